@@ -40,6 +40,7 @@ KINDS = {
     "CRASH": "a node exited unexpectedly",
     "DUP": "an effect that happened twice",
     "ES": "election safety: two leaders in one term",
+    "LAG": "a member stayed behind its peers, although the system claims that it catches up",
     "GROWTH": "a log grew beyond the limit that the system claims",
     "IDLE": "a worker that took no more jobs after the faults",
     "ISO": "transaction isolation was violated",

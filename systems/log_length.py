@@ -3,12 +3,54 @@
 A node is due to compact its log at a *threshold*. It may put that off for a while, but not past `limit_for`.
 It notes `log-length {length, threshold}` each time that the log has grown by a further step, so a log that is
 never compacted shows in a few notes, and a short one in none.
+
+Compaction writes the whole state. So that the cost of a write stays level, a node with a large state also
+waits until its log has as many bytes as that state (Ongaro's thesis, section 5.1.2). Its notes then have
+`bytes` and `state_bytes` too, and its log is too long only if it is past both limits.
 """
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 NOTE = "log-length"
 SETTINGS = ("compact_after", "snapshot_after")
 """The settings that hold the threshold, of `Node` and of Raft."""
 LEAST_STEP = 50
+SMALL_STATE_BYTES = 16_384
+"""Writing this much costs little more than writing one record."""
+MAX_BYTES_FOR_EACH_OF_THE_STATE = 3
+
+
+class LogSize:
+    """The bytes of a node's log: those of the state at its last compaction, and all others.
+
+    Both count from a restart, so the first compaction after one is due by the number of records alone.
+    """
+
+    def __init__(self) -> None:
+        self.state_bytes = 0
+        self.bytes = 0
+
+    def replace(self, kinds: Sequence[str], texts: Sequence[str]) -> None:
+        """Count a compacted log. Several records of one type are entries carried over, and not state."""
+        counts = Counter(kinds)
+        self.state_bytes = sum(
+            len(text) for kind, text in zip(kinds, texts, strict=True) if counts[kind] == 1
+        )
+        self.bytes = sum(map(len, texts)) - self.state_bytes
+
+    def is_worth_compacting(self) -> bool:
+        return self.state_bytes <= max(self.bytes, SMALL_STATE_BYTES)
+
+    def fields(self) -> dict[str, int]:
+        """Return what a note of the log's length has to say about its bytes."""
+        is_small = self.state_bytes <= SMALL_STATE_BYTES
+        return {} if is_small else {"bytes": self.bytes, "state_bytes": self.state_bytes}
 
 
 def limit_for(threshold: int) -> int:

@@ -22,7 +22,8 @@ this handler or an earlier one. `after=record` waits for an earlier record, `aft
 never wait.
 
 *The log is compacted on request.* If the system has the setting `compact_after`, then after so many records
-the log is replaced by those that `compact_state` returns, and by the cached answers.
+the log is replaced by those that `compact_state` returns, and by the cached answers. A large state is written
+only when the log has outgrown it (`log_length.py`).
 
 `Node` translates this to the events and effects of `contract.py`. `fields.py` reads the handlers' signatures.
 """
@@ -33,7 +34,7 @@ from functools import cache
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from . import contract, log_length
+from . import catching_up, contract, log_length
 from .contract import (
     SECOND,
     CancelTimer,
@@ -120,6 +121,8 @@ class Node(contract.BaseNode):
         self._latest_requests: dict[str, _LatestRequest] = {}
         self._compaction_threshold: int | None = self.settings.get("compact_after")
         self._records_in_log = self._records_at_last_step = self._records_after_compaction = 0
+        self._log_size = log_length.LogSize()
+        self._transfer_clock = catching_up.TransferClock()
         handlers = handlers_of(type(self))
         self._on = handlers["on_"]
         self._serve = handlers["serve_"]
@@ -264,6 +267,11 @@ class Node(contract.BaseNode):
         wait = self.newest if after is NEWEST else self._wait(after)
         self.effects.append(_new(Note, (kind, checked, wait, self._replaying)))
 
+    def note_transfer(self, snapshot: int, received: int) -> None:
+        """Report how many bytes have arrived of the snapshot up to a position (see `System.catches_up`)."""
+        if self._transfer_clock.is_worth_a_note(snapshot, self.clock.steady):
+            self.note(catching_up.NOTE, after=None, snapshot=snapshot, received=received)
+
     def persist(self, kind: str, /, **fields: Json) -> int:
         """Write a record, call `wrote_TYPE` with its fields, and return its number, for use as `after`.
 
@@ -278,6 +286,7 @@ class Node(contract.BaseNode):
         number = self.newest = 0 if self.newest is None else self.newest + 1
         self.effects.append(_new(Persist, (number, kind, record)))
         self._records_in_log += 1
+        self._log_size.bytes += len(record)
         self._take(reread(record))
         return number
 
@@ -287,7 +296,9 @@ class Node(contract.BaseNode):
         Each record is a type and its fields. No handler is called, since the state already matches them.
         """
         incarnation = [("life", {"number": self._incarnation})] if self._incarnation else []
-        texts = [encode(body_of(kind, dict(fields))) for kind, fields in (*incarnation, *records)]
+        written = [*incarnation, *records]
+        texts = [encode(body_of(kind, dict(fields))) for kind, fields in written]
+        self._log_size.replace([kind for kind, _ in written], texts)
         number = self.newest = 0 if self.newest is None else self.newest + 1
         self.effects.append(Replace(number, texts))
         self._records_in_log = self._records_after_compaction = len(texts)
@@ -373,7 +384,8 @@ class Node(contract.BaseNode):
 
     def _keep_log_short(self, threshold: int) -> None:
         """Compact the log if that is due. Only between two steps does the state match the records."""
-        is_due = self._records_in_log - self._records_after_compaction >= threshold
+        has_enough_records = self._records_in_log - self._records_after_compaction >= threshold
+        is_due = has_enough_records and self._log_size.is_worth_compacting()
         if is_due and compacts_its_log(self.__class__) and (records := self.compact_state()) is not None:
             answers = [
                 (client, latest.msg_id, latest.answer) for client, latest in self._latest_requests.items()
@@ -381,7 +393,8 @@ class Node(contract.BaseNode):
             cached = [("cached_answers", {"answers": answers})] if self.once and answers else []
             self.replace_log([*records, *cached])
         if log_length.is_worth_a_note(self._records_at_last_step, self._records_in_log, threshold):
-            self.note(log_length.NOTE, after=None, length=self._records_in_log, threshold=threshold)
+            sizes = self._log_size.fields()
+            self.note(log_length.NOTE, after=None, length=self._records_in_log, threshold=threshold, **sizes)
         self._records_at_last_step = self._records_in_log
 
     def _drop(self, src: str, body: Body, handler: Handler | None) -> None:

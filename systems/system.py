@@ -138,7 +138,12 @@ class System:
     that may lead."""
     bounded_log: ClassVar[bool] = False
     """Whether it claims that no node's log grows beyond three times the setting `compact_after`, plus 100
-    records. A subclass with other `roles` or `settings` doesn't inherit the claim."""
+    records, and also beyond three times the bytes of its state. A subclass with other `roles` or `settings`
+    doesn't inherit the claim."""
+    catches_up: ClassVar[Mapping[str, str]] = {}
+    """The claim that a member which is behind its peers catches up. Name the notes that show how far a node
+    is, each with its field, as in `{"applied": "slot"}`. Call `note_transfer` for each chunk of a snapshot. A
+    subclass with other `roles` doesn't inherit the claim."""
     leaders: ClassVar[Mapping[str, Leader]] = {}
     """The elected positions in a group, such as `{"leader": Leader(...)}`. Faults can target them."""
     one_leader_per_term: ClassVar[bool | None] = None
@@ -173,6 +178,8 @@ class System:
         roles = vars(cls).get("roles")
         if vars(cls).keys() & {"roles", "settings"} and "bounded_log" not in vars(cls):
             cls.bounded_log = False
+        if roles is not None and "catches_up" not in vars(cls):
+            cls.catches_up = {}
         if isinstance(roles, dict):
             for role in roles.values():
                 node = getattr(role, "node", None)

@@ -50,6 +50,7 @@ BY_KIND = {
     "CRASH": "crash",
     "DUP": "duplicate effect",
     "ES": "two leaders in one term",
+    "LAG": "member does not catch up",
     "GROWTH": "log is not compacted",
     "IDLE": "worker takes no more jobs",
     "ISO": "isolation anomaly",

@@ -24,6 +24,7 @@ from ..spec.reach import Reach
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved
 from ..verdict import Cause
 from .administration import check_administration
+from .catching_up import absent_members, check_catching_up
 from .elections import check_elections
 from .log_growth import check_log_growth
 from .rules.exits import crash
@@ -101,6 +102,8 @@ def check_run(
     results += check_elections(resolved.system, recorded.members, recorded.notes)
     results += check_administration(run, recorded.records)
     results += check_log_growth(resolved.system, run)
+    absent = absent_members(recorded.records, recorded.excused)
+    results += check_catching_up(resolved.system, run, absent, certain=recorded.certain)
     results.append(_crashes(recorded.exits, recorded.excused))
     return [*results, *_liveness(resolved, recorded)]
 

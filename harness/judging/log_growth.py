@@ -1,4 +1,4 @@
-"""Checks a system's claim that its logs stay bounded, by the lengths that its nodes note."""
+"""Checks a system's claim that its logs stay bounded, by the lengths and bytes that its nodes note."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.protocols.notes import cited_notes
 from splitbrain.checkers.result import CheckResult, Violation
-from splitbrain.systems.log_length import NOTE, SETTINGS, limit_for
+from splitbrain.systems.log_length import MAX_BYTES_FOR_EACH_OF_THE_STATE, NOTE, SETTINGS, limit_for
 
 from ..verdict import Cause
 
 if TYPE_CHECKING:
-    from splitbrain.systems.promise import Run
+    from splitbrain.systems.promise import NodeNote, Run
     from splitbrain.systems.system import System
 
 CHECK, KIND = "bounded-log", "GROWTH"
@@ -39,13 +39,35 @@ def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.SET_UP)]
     if not notes:
         return []
-    worst = max(notes, key=lambda note: note.fields["length"] - limit_for(note.fields["threshold"]))
-    length, threshold = worst.fields["length"], worst.fields["threshold"]
-    if length <= limit_for(threshold):
+    too_long = [note for note in notes if _excess(note) > 0 and not _is_small_beside_its_state(note)]
+    if not too_long:
         return [CheckResult(CHECK, True, "notes", "No log was seen to outgrow its limit.")]
+    worst = max(too_long, key=_excess)
+    length, threshold = worst.fields["length"], worst.fields["threshold"]
     summary = (
         f"The log of {worst.node} grew to {length:,} entries. It is due for compaction after {threshold:,}, "
         f"and may have at most {limit_for(threshold):,}."
     )
+    if sizes := _sizes(worst):
+        summary += " It had {:,} bytes, beside a state of {:,}.".format(*sizes)
     evidence = {"notes": cited_notes([(worst, "its log is this long")]), "time": worst.time}
     return [CheckResult(CHECK, False, "notes", summary, [Violation(KIND, summary, evidence)])]
+
+
+def _excess(note: NodeNote) -> int:
+    return int(note.fields["length"] - limit_for(note.fields["threshold"]))
+
+
+def _sizes(note: NodeNote) -> tuple[int, int] | None:
+    """Return the bytes of a log and of its node's state, if the note has them."""
+    log_bytes = note.fields.get("bytes")
+    state_bytes = note.fields.get("state_bytes")
+    return (log_bytes, state_bytes) if type(log_bytes) is int and type(state_bytes) is int else None
+
+
+def _is_small_beside_its_state(note: NodeNote) -> bool:
+    sizes = _sizes(note)
+    if sizes is None:
+        return False
+    log_bytes, state_bytes = sizes
+    return log_bytes <= MAX_BYTES_FOR_EACH_OF_THE_STATE * state_bytes

@@ -33,8 +33,8 @@ def check_memory(spec: RunSpec) -> None:
     if needed > memory:
         raise UsageError(
             f"A run of {spec.plan.duration:,.0f} s at this rate needs at least {needed / GIGABYTE:,.1f} GB "
-            f"of memory, but this machine has {memory / GIGABYTE:,.1f} GB; lower --rate, or keep --time-limit "
-            f"well below {memory / bytes_a_second:,.0f} s."
+            f"of memory, but this machine has {memory / GIGABYTE:,.1f} GB; lower --rate, or keep "
+            f"--time-limit well below {memory / bytes_a_second:,.0f} s."
         )
 
 

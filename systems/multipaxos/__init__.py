@@ -16,7 +16,7 @@ To replicate another state machine, set `machine` in a subclass of `Server`.
 5. A leader that no longer hears a majority steps down.
 
 Runs are checked for linearizability. All servers must also apply the same command in each slot. The system
-has to answer while a majority is connected.
+has to answer while a majority is connected, and every connected server has to catch up.
 """
 
 from .server import Server

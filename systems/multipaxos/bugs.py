@@ -4,6 +4,7 @@ from .. import Json
 from ..system import SeededBugs
 from .acceptor import Ballot
 from .server import Server
+from .snapshots import Upload
 
 BUGS = SeededBugs({"server": Server})
 
@@ -71,3 +72,19 @@ class DeafLeaderStays(Server):
     def hears_a_majority(self) -> bool:
         """Assume so (removes: a leader steps down unless a majority answers)."""
         return True
+
+
+@BUGS.seed(
+    "P13",
+    "LAG",
+    "splitbrain 0.10.0; Chandra, Griesemer & Redstone, Paxos Made Live, 2007, section 5.5",
+    on="sim",
+    rate=30,
+    settings={"compact_after": 5, "snapshot_chunk": 1},
+)
+class CompactionEndsTransfer(Server):
+    """Each new snapshot ends the transfer of the last, so a follower never gets a whole one."""
+
+    def is_running(self, upload: Upload) -> bool:
+        """Drop it (removes: a transfer stays with its snapshot)."""
+        return False

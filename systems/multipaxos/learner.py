@@ -20,6 +20,10 @@ if TYPE_CHECKING:
 
 MAX_CATCH_UP_COMMANDS = 100
 """The most commands in one catch-up message."""
+MAX_SLOTS_AHEAD = 20
+"""How many slots a leader may be ahead of those whose commands were carried out: the paper's alpha."""
+MAX_FAR_AHEAD = 100_000
+"""The most commands that a server keeps in memory while it waits for earlier ones."""
 
 
 class Learner(Node):
@@ -32,6 +36,7 @@ class Learner(Node):
         super().setup()
         self.state = self.machine()
         self.chosen: dict[int, Json] = {}
+        self.far_ahead: dict[int, Json] = {}  # chosen commands that don't fit in the log yet
         self.done = 0  # the commands of all slots up to this one were carried out
         self.compacted = 0  # a snapshot has replaced the commands of all slots up to this one
         self.answers: dict[str, tuple[int, Body]] = {}  # client -> its last request, and the answer
@@ -39,8 +44,24 @@ class Learner(Node):
 
     def learn(self, slot: int, command: Json) -> None:
         """Persist a chosen command. Nothing waits for this write: a majority has it on disk."""
-        if slot > self.compacted and slot not in self.chosen:
+        if slot <= self.compacted or slot in self.chosen:
+            return
+        if self.fits_in_log(slot):
+            self.far_ahead.pop(slot, None)
             self.persist("chosen", slot=slot, command=command)
+        elif len(self.far_ahead) < MAX_FAR_AHEAD:
+            self.far_ahead[slot] = command
+
+    def fits_in_log(self, slot: int) -> bool:
+        """Write nothing about a slot far beyond a gap, since no compaction could remove that from the log."""
+        threshold = self.settings.get("compact_after")
+        return type(threshold) is not int or slot <= self.done + threshold + MAX_SLOTS_AHEAD
+
+    def end_step(self) -> None:
+        """Go on with the commands that arrived while this server was far behind."""
+        while self.done + 1 in self.far_ahead:
+            slot = self.done + 1
+            self.learn(slot, self.far_ahead.pop(slot))
 
     def wrote_chosen(self, slot: int, command: Json) -> None:
         self.chosen[slot] = command
@@ -90,9 +111,8 @@ class Learner(Node):
 
     def on_missed(self, src: str, first: int) -> None:
         """Tell a server what was chosen."""
-        commands = [
-            self.chosen[slot] for slot in range(first, min(first + MAX_CATCH_UP_COMMANDS, self.done + 1))
-        ]
+        end = min(first + MAX_CATCH_UP_COMMANDS, self.done + 1)
+        commands = [self.chosen[slot] for slot in range(first, end)]
         self.send(src, "chosen", after=None, first=first, commands=first_batch(commands))
 
     def on_chosen(self, src: str, first: int, commands: list[Json]) -> None:

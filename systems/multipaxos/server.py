@@ -16,14 +16,12 @@ from typing import TYPE_CHECKING
 
 from .. import is_majority
 from .acceptor import Ballot, Proposal
+from .learner import MAX_SLOTS_AHEAD
 from .snapshots import Snapshots
 
 if TYPE_CHECKING:
     from .. import Json, Request
     from ..contract import Body
-
-MAX_SLOTS_AHEAD = 20
-"""How many slots a leader may be ahead of those whose commands were carried out: the paper's alpha."""
 
 
 class Server(Snapshots):
@@ -58,12 +56,13 @@ class Server(Snapshots):
     def before_message(self, src: str, body: Body) -> None:
         """Follow the highest ballot, since a lower one can't get anything chosen."""
         ballot = body.get("ballot", [])
+        is_from_current_leader = ballot == self.highest and src == ballot[1] and src != self.name
         if ballot > self.highest:
             self.highest = ballot
             self.leads = False
             self.promises = None
             self.await_leader()
-        elif ballot == self.highest and src == ballot[1] != self.name:
+        elif is_from_current_leader:
             self.await_leader()
 
     def when_no_leader(self) -> None:
@@ -187,9 +186,10 @@ class Server(Snapshots):
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Propose a client's command for the next slot (3; phase 2a). Reads are commands, too."""
+        has_free_slot = self.next_slot <= self.done + MAX_SLOTS_AHEAD
         if self.was_done(request.client, request.msg_id):
             self.answer_again(request)
-        elif self.leads and self.next_slot <= self.done + MAX_SLOTS_AHEAD:
+        elif self.leads and has_free_slot:
             self.waiting[self.next_slot] = request
             self.propose([request.client, request.msg_id, operation, self.clock.wall])
         else:
@@ -209,9 +209,15 @@ class Server(Snapshots):
             self.send(self.servers, "accept", ballot=self.highest, slot=slot, command=command)
             self.timer("ask", slot, delay=self.settings["retry"])
 
+    def on_accept(self, src: str, ballot: list[Json], slot: int, command: Json) -> None:
+        """Accept nothing while far behind. The leader asks again, and a heartbeat makes this one catch up."""
+        if ballot < self.promised or self.fits_in_log(slot):
+            super().on_accept(src, ballot, slot, command)
+
     def on_accepted(self, src: str, ballot: list[Json], slot: int) -> None:
         """A command is chosen when a majority has accepted it under one ballot (2.3)."""
-        if not self.leads or ballot != self.highest or slot not in self.proposed:
+        is_for_current_ballot = self.leads and ballot == self.highest
+        if not is_for_current_ballot or slot not in self.proposed:
             return
         acceptors = self.acceptances.setdefault(slot, set())
         acceptors.add(src)
@@ -228,16 +234,26 @@ class Server(Snapshots):
         if not hasattr(self.state, "snapshot"):  # a subclass may have a machine that only applies commands
             return None
         snapshot = self.take_snapshot()
-        accepted = [(slot, *proposal) for slot, proposal in self.accepted.items()]
         return [
             ("snapshot", {"snapshot": snapshot}),
             ("tried", {"ballot": self.highest}),
             ("promised", {"ballot": self.promised}),
-            ("open_slots", {"accepted": accepted, "chosen": list(self.chosen.items())}),
+            *(("open_slots", fields) for fields in self.open_slots()),
+        ]
+
+    def open_slots(self) -> list[dict[str, Json]]:
+        """Return the slots after the snapshot. Those of a backlog get a record each, so that they count."""
+        accepted = [(slot, *proposal) for slot, proposal in self.accepted.items()]
+        chosen = list(self.chosen.items())
+        if max(len(accepted), len(chosen)) <= MAX_SLOTS_AHEAD:
+            return [{"accepted": accepted, "chosen": chosen}]
+        return [
+            *({"accepted": [proposal], "chosen": []} for proposal in accepted),
+            *({"accepted": [], "chosen": [command]} for command in chosen),
         ]
 
     def wrote_open_slots(
         self, accepted: list[tuple[int, Ballot, Json]], chosen: list[tuple[int, Json]]
     ) -> None:
-        self.accepted = {slot: Proposal(ballot, command) for slot, ballot, command in accepted}
-        self.chosen = dict(chosen)
+        self.accepted.update((slot, Proposal(ballot, command)) for slot, ballot, command in accepted)
+        self.chosen.update(chosen)

@@ -1,9 +1,11 @@
 """Snapshots, which replace the applied slots (Chandra, Griesemer & Redstone, Paxos Made Live, 2007, 5.5).
 
 A server that asks for a slot which is gone gets the snapshot instead. Its text may be longer than a message,
-so the receiver asks for one chunk after the other.
+so the receiver asks for one chunk after the other. A transfer stays with its snapshot while the sender takes
+newer ones, or a slow one would never end.
 """
 
+from dataclasses import dataclass
 from typing import NamedTuple
 
 from .. import Json
@@ -11,11 +13,23 @@ from ..json_text import MAX_BATCH_BYTES, encode, reread
 from .acceptor import Acceptor
 from .learner import Learner
 
+MAX_UPLOAD_SILENCE = 10
+"""After so many times `patience` without a request, the next compaction drops a transfer's snapshot."""
+
+
+@dataclass
+class Upload:
+    """The `text` of the snapshot up to `slot`, of which the chunk at `offset` was last sent at `sent_at`."""
+
+    slot: int
+    text: str
+    offset: int = 0
+    sent_at: float = 0.0
+
 
 class Download(NamedTuple):
-    """The text that has arrived so far of the snapshot that `sender` has of the slots up to `slot`."""
+    """The text that has arrived so far of the snapshot of the slots up to `slot`."""
 
-    sender: str
     slot: int
     text: str
 
@@ -26,13 +40,21 @@ class Snapshots(Acceptor, Learner):
     def setup(self) -> None:
         super().setup()
         self.snapshot_text = ""
-        self.download = Download("", 0, "")
+        self.chunk_size: int = self.settings.get("snapshot_chunk", MAX_BATCH_BYTES)
+        if self.chunk_size < 1:
+            raise ValueError(f"`snapshot_chunk` must be at least 1 character, not {self.chunk_size}.")
+        self.uploads: dict[str, Upload] = {}  # by receiver
+        self.downloads: dict[str, Download] = {}  # by sender
 
     def take_snapshot(self) -> dict[str, Json]:
         """Return the state after the applied slots, and forget those. Retries need the answers too."""
         snapshot = {"slot": self.done, "state": self.state.snapshot(), "answers": self.answers}
         self.replace_slots(snapshot)
+        self.uploads = {peer: upload for peer, upload in self.uploads.items() if self.is_running(upload)}
         return snapshot
+
+    def is_running(self, upload: Upload) -> bool:
+        return bool(self.now - upload.sent_at < MAX_UPLOAD_SILENCE * self.settings["patience"])
 
     def replace_slots(self, snapshot: dict[str, Json]) -> None:
         """Forget the slots that a snapshot covers. Clients that still wait for one of them will ask again."""
@@ -41,6 +63,8 @@ class Snapshots(Acceptor, Learner):
         self.chosen = {slot: command for slot, command in self.chosen.items() if slot > last}
         self.accepted = {slot: proposal for slot, proposal in self.accepted.items() if slot > last}
         self.waiting = {slot: request for slot, request in self.waiting.items() if slot > last}
+        self.far_ahead = {slot: command for slot, command in self.far_ahead.items() if slot > last}
+        self.downloads = {peer: download for peer, download in self.downloads.items() if download.slot > last}
 
     def wrote_snapshot(self, snapshot: dict[str, Json]) -> None:
         """Go on from a snapshot, with the chosen commands that follow it."""
@@ -52,28 +76,43 @@ class Snapshots(Acceptor, Learner):
         self.apply_chosen()
 
     def on_missed(self, src: str, first: int) -> None:
-        """Send the snapshot if the missed commands are gone."""
-        if first <= self.compacted:
-            self.on_next_chunk(src, self.compacted, offset=0)
-        else:
+        """Send the snapshot if the missed commands are gone. A server asks again at each heartbeat."""
+        if first > self.compacted:
             super().on_missed(src, first)
+            return
+        upload = self.uploads.get(src)
+        if upload is None or upload.slot < first:
+            upload = Upload(self.compacted, self.snapshot_text)
+            if len(upload.text) > self.chunk_size:
+                self.uploads[src] = upload
+            self.send_chunk(src, upload)
+        elif self.now - upload.sent_at > self.settings["patience"]:  # the chunk or its answer was lost
+            self.send_chunk(src, upload)
 
     def on_next_chunk(self, src: str, slot: int, offset: int) -> None:
-        """Send a chunk, unless a newer snapshot has replaced that one."""
-        if slot == self.compacted:
-            data = self.snapshot_text[offset : offset + MAX_BATCH_BYTES]
-            size = len(self.snapshot_text)
-            self.send(src, "chunk", after=None, slot=slot, offset=offset, data=data, size=size)
+        """Send the chunk that follows what has arrived, unless it is on its way."""
+        upload = self.uploads.get(src)
+        if upload is not None and upload.slot == slot and upload.offset != offset:
+            upload.offset = offset
+            self.send_chunk(src, upload)
+
+    def send_chunk(self, receiver: str, upload: Upload) -> None:
+        upload.sent_at = self.now
+        data = upload.text[upload.offset : upload.offset + self.chunk_size]
+        size = len(upload.text)
+        self.send(receiver, "chunk", after=None, slot=upload.slot, offset=upload.offset, data=data, size=size)
 
     def on_chunk(self, src: str, slot: int, offset: int, data: str, size: int) -> None:
-        """Collect a snapshot, and install it. A first chunk that comes again resumes a stalled download."""
-        text = self.download.text if (self.download.sender, self.download.slot) == (src, slot) else ""
-        if slot <= self.done or offset not in (0, len(text)):
+        """Collect a snapshot, and install it. Ignore a chunk that doesn't continue the text."""
+        download = self.downloads.get(src, Download(slot, ""))
+        if slot <= self.done:
             return
+        text = download.text if download.slot == slot else ""
         if offset == len(text):
             text += data
-        self.download = Download(src, slot, text)
+        self.downloads[src] = Download(slot, text)
         if len(text) == size:
             self.persist("snapshot", snapshot=reread(text))
         else:
+            self.note_transfer(slot, len(text))
             self.send(src, "next_chunk", after=None, slot=slot, offset=len(text))

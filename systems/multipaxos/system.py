@@ -1,6 +1,7 @@
 """The `System` description of Multi-Paxos."""
 
 from .. import Leader, NotePattern, Role, System
+from ..json_text import MAX_BATCH_BYTES
 from .bugs import BUGS
 from .server import Server
 
@@ -12,16 +13,24 @@ class MultiPaxos(System):
     summary = "Multi-Paxos: a replicated key-value store (Lamport 2001, section 3)"
     roles = {"server": Role(Server, 3, least=3)}
     takes = "all"
-    settings = {"heartbeat": 0.05, "patience": 0.4, "retry": 0.1, "compact_after": 1000}
+    settings = {
+        "heartbeat": 0.05,
+        "patience": 0.4,
+        "retry": 0.1,
+        "compact_after": 1000,
+        "snapshot_chunk": MAX_BATCH_BYTES,
+    }
     variations = {
         "patience": (0.2, 0.8),
         "heartbeat": (0.02,),
         "attempt_timeout": (0.1,),
         "compact_after": (20, 100),
+        "snapshot_chunk": (16, 256),
     }
     tolerates_outsiders = True
     redirects_clients = True
     bounded_log = True
+    catches_up = {"applied": "slot", "snapshot-installed": "slot"}
     promises = ("linearizable", "consensus", "state-machine-safety")
     tolerates = (*System.tolerates, "reorder", "slow-disk", "clock-jump", "clock-skew")
     clock_bound = 0.2  # for progress only: decisions depend on no clock

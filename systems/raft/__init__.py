@@ -16,12 +16,12 @@ client's retries. Each rule is a method that cites its section of the paper.
 4. Before the leader answers a read, a majority must confirm that it still leads. With `reads=lease`, it
    relies on such a confirmation for a short time afterwards. That needs clocks that drift by at most 20 % and
    do not jump.
-5. To replace a machine, remove its server, empty its disk, and add it again. It takes no part in elections
-   until it has caught up.
+5. To replace a machine, remove its server, empty its disk, and add it again. It then follows only a leader
+   that a majority has confirmed since, and takes no part in elections until it has caught up.
 
 Runs are checked for linearizability, and for the safety properties of the Raft paper, such as that a term has
-only one leader. The system has to answer while a majority is connected. The seeded bugs
-`commit-old-term` and `no-leader-noop` cause a failure only if you switch both on.
+only one leader. The system has to answer while a majority is connected, and every connected member has to
+catch up. The seeded bugs `commit-old-term` and `no-leader-noop` cause a failure only if you switch both on.
 
 For maintainers: a server is one object, `RaftNode`. Its class is assembled from one class for each part of
 the protocol, and all of them share its state. A part inherits from those whose methods it calls:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 
 from .. import log_length
 from ..json_text import frozen
-from .leader_state import NEVER, Leadership, Progress
+from .leader_state import NEVER, FollowerState, Leadership, Progress
 from .quorums import Quorums
 from .snapshots import EncodedSnapshot, Snapshot
 
@@ -35,13 +35,16 @@ class Compaction(Quorums):
     # Taking a snapshot.
 
     def compact_log(self) -> None:
-        """Take a snapshot when enough entries were applied since the last one (7; thesis 5.1.2)."""
+        """Take a snapshot when the log has enough applied entries, and outgrew the last (thesis 5.1.2)."""
         threshold = self.limits.snapshot_after
-        if self.applied_since_snapshot() >= threshold and self.may_compact():
+        is_due = self.applied_since_snapshot() >= threshold and self._log_size.is_worth_compacting()
+        if is_due and self.may_compact():
             self.take_snapshot()
         length = self.applied_since_snapshot()
         if log_length.is_worth_a_note(self.last_log_length, length, threshold):
-            self.note(log_length.NOTE, length=length, threshold=threshold, after=None)
+            self.note(
+                log_length.NOTE, length=length, threshold=threshold, after=None, **self._log_size.fields()
+            )
         self.last_log_length = length
 
     def applied_since_snapshot(self) -> int:
@@ -59,7 +62,8 @@ class Compaction(Quorums):
         """Return the followers that answer, and have not caught up since they were sent a snapshot."""
         followers = self.leadership.followers.values() if self.leadership else ()
         since = self.clock.steady - self.limits.election_maximum
-        return [progress for progress in followers if progress.catching_up and progress.heard >= since]
+        behind = (progress for progress in followers if progress.state is not FollowerState.REPLICATING)
+        return [progress for progress in behind if progress.heard >= since]
 
     def is_compaction_overdue(self) -> bool:
         """Wait for no follower once the log has twice its usual length: a distant one is always behind."""
@@ -71,9 +75,7 @@ class Compaction(Quorums):
         One that is catching up will need all entries after its snapshot. They stay only in memory.
         """
         usual = int(TRAILING_SHARE * self.limits.snapshot_after) if self.leadership else 0
-        needed = (
-            self.applied_index - max(progress.sending, progress.match) for progress in self._catching_up()
-        )
+        needed = (self.applied_index - progress.needs_entries_after for progress in self._catching_up())
         return max([usual, *(count for count in needed if count <= MAX_TRAILING_ENTRIES)])
 
     def take_snapshot(self) -> None:
@@ -113,16 +115,13 @@ class Compaction(Quorums):
 
         A transfer stays with its snapshot as long as the log has the entries that follow it.
         """
-        if progress.snapshot is None or progress.snapshot.index < self.log.base_index:
-            progress.snapshot = self.snapshot
-        snapshot = progress.snapshot
-        assert snapshot is not None
-        if progress.sending != snapshot.index:
-            progress.sending = snapshot.index
-            progress.offset = 0
-            progress.catching_up = True
+        transfer = progress.transfer
+        if transfer is None or transfer.snapshot.index < self.log.base_index:
+            assert self.snapshot is not None
+            transfer = progress.begin_transfer(self.snapshot)
+        snapshot = transfer.snapshot
         text = self.snapshot_text(snapshot)
-        offset = min(progress.offset, len(text))
+        offset = min(transfer.offset, len(text))
         data = text[offset : offset + self.limits.snapshot_chunk]
         progress.flight = snapshot.index
         progress.flight_round = led.round
@@ -152,9 +151,11 @@ class Compaction(Quorums):
         progress = self.heard_from(follower, term, round_)
         if led is None or progress is None:
             return
-        current = self.needs_snapshot(progress) and index == progress.sending
-        if current and offset != progress.offset:
-            progress.offset = offset
+        transfer = progress.transfer
+        if transfer is None or transfer.snapshot.index != index or not self.needs_snapshot(progress):
+            return
+        if offset != transfer.offset:
+            transfer.offset = offset
             self.send_chunk(led, follower, progress)
 
     def heard_from(self, follower: str, term: int, round_number: int) -> Progress | None:

@@ -186,12 +186,14 @@ class Follower(Compaction):
             return
         incoming = self.part_of(leader, index).with_part(offset, data)
         size = len(incoming.text)
-        if done and size == offset + len(data):
+        is_complete = done and size == offset + len(data)
+        if is_complete:
             self.incoming = None
             self.install_snapshot(from_text(incoming.text))
             self.consent(leader, "appended", round_, index)
         else:
             self.incoming = incoming
+            self.note_transfer(index, size)
             after = self.hard_state()
             self.send(
                 leader,

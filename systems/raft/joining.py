@@ -1,15 +1,31 @@
 """A server that starts with an empty disk, which may have replaced one that was lost (thesis 3.8 and 4.4).
 
-Such a server has forgotten its votes and its entries. If it took part in elections, two of its kind could
-found a second cluster, or elect a server that was removed long ago. So it only follows, until
-
-- it has what a leader had committed when they first spoke, which includes its own removal; or
-- every other server says that its log is empty too, so that the cluster is new.
-
-A server that is known to have its original disk doesn't wait, so a majority can found a cluster.
-
 To replace a machine, remove its server, start it with an empty disk, and add it again. A server that loses
 its disk while it is a member is beyond Raft's fault model.
+
+The emptied server has forgotten its term, its vote and its entries, but it has kept its name. A leader or
+candidate that missed the removal still counts that name towards its majorities. The invariant is:
+
+    *An emptied server never counts for a configuration in which its name stood for the old machine,
+    and it can vote before any configuration names the new one.*
+
+Three rules keep it:
+
+1. It follows no leader before one *admits* it. The leader first has a majority of the other members confirm
+   its leadership, in a round that began after it heard of this start of the server. So the server takes a
+   term that is at least that of its own removal, and refuses every leader from before.
+2. It neither votes nor asks for votes before its log has what that leader had committed, which includes its
+   removal. So it refuses every candidate from before. It has then *joined*.
+3. It acknowledges that part of the log only when it has stored that it has joined, and a leader adds it only
+   after this acknowledgement. A new member therefore needs no leader to begin voting.
+
+A server also joins if every other server says that its log is empty too, since the cluster is then new. One
+that is known to have its original disk doesn't wait at all, so a majority can found a cluster.
+
+The dissertation needs none of this: a server that has lost its storage must rejoin under a new identity
+(3.8), and every server answers every leader and candidate, whatever its configuration (4.1). etcd's Raft does
+the same: an ID is used only once, even after its node was removed. Here names come from the deployment, as
+host names do, so the nonce of each start stands in for the new identity.
 """
 
 from __future__ import annotations
@@ -19,16 +35,21 @@ from typing import TYPE_CHECKING
 
 from ..contract import SECOND
 from .election import Election
+from .leader_state import Application, Progress
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from ..contract import Json
+    from .leader_state import Leadership
 
 
 @dataclass
 class Admission:
-    """What a joining server has learnt since it started. `nonce` tells its answers from older ones."""
+    """What a joining server has learnt since it started. `nonce` tells its answers from older ones.
+
+    `needed_index` is what the leader that admitted it had committed, or None if none has admitted it yet.
+    """
 
     nonce: int
     empty_peers: set[str] = field(default_factory=set)
@@ -36,7 +57,7 @@ class Admission:
 
 
 class Joining(Election):
-    """The rules of a server with an empty disk."""
+    """The rules of a server with an empty disk, and of the leader that admits it."""
 
     def setup(self) -> None:
         super().setup()
@@ -52,6 +73,10 @@ class Joining(Election):
     def wrote_joining(self) -> None:
         self.admission = Admission(nonce=self.random.getrandbits(48))
         self.timer("ask_peers", delay=0)
+
+    def join(self) -> None:
+        """Take part in elections from now on. Whatever waits for the term also waits for this record."""
+        self.durability.term = self.persist("joined")
 
     def wrote_joined(self) -> None:
         self.admission = None
@@ -81,15 +106,61 @@ class Joining(Election):
         if self.admission and nonce == self.admission.nonce:
             self.admission.empty_peers.add(peer)
             if self.admission.empty_peers.issuperset(self.peers):
-                self.persist("joined")
+                self.join()
 
-    # A cluster that has a leader.
+    # A cluster that has a leader: the emptied server's side.
 
-    def follower_commit(self, leader_commit: int, last_new: int) -> int:
-        """Also join once the log matches up to the first commit index that was heard (thesis 4.2.1)."""
-        if self.admission:
-            if self.admission.needed_index is None:
-                self.admission.needed_index = leader_commit
-            if last_new >= self.admission.needed_index:
-                self.persist("joined")
-        return super().follower_commit(leader_commit, last_new)
+    def takes_from(self, leader: str, term: int) -> bool:
+        """Until this server is admitted, answer a leader only with a request for that (rule 1)."""
+        if self.admission is not None and not self.is_admitted(self.admission) and not self.is_stale(term):
+            self.send(leader, "request_admission", term=term, nonce=self.admission.nonce, after=None)
+            return False
+        return super().takes_from(leader, term)
+
+    def is_admitted(self, admission: Admission) -> bool:
+        return admission.needed_index is not None
+
+    def on_admit(self, leader: str, term: int, nonce: int, commit: int) -> None:
+        """Follow leaders from now on. `before_message` has adopted this one's term, if that is newer."""
+        admission = self.admission
+        if admission is not None and admission.nonce == nonce and admission.needed_index is None:
+            admission.needed_index = commit
+
+    def consent(self, leader: str, kind: str, round_number: int, match: int) -> int | None:
+        """Join before the acknowledgement, whether that is of entries, a heartbeat or a snapshot (rule 3)."""
+        if self.admission is not None and self.may_join(self.admission, match):
+            self.join()
+        return super().consent(leader, kind, round_number, match)
+
+    def may_join(self, admission: Admission, match: int) -> bool:
+        """Join once the log matches a leader's up to what was committed at the admission (rule 2)."""
+        return admission.needed_index is not None and match >= admission.needed_index
+
+    # The leader's side.
+
+    def on_request_admission(self, server: str, term: int, nonce: int) -> None:
+        """Admit a server once a later round is confirmed (rule 1). It asks again at each heartbeat."""
+        led = self.leadership
+        if led is None or term != self.term or server not in led.followers:
+            return
+        application = led.followers[server].application
+        if application is None or application.nonce != nonce:
+            self.forget_progress(led, server, Application(nonce, led.round + 1))
+        elif self.confirmed_round(led) >= application.round and self.commit_index >= led.start:
+            self.admit(led, server, nonce)
+
+    def forget_progress(self, led: Leadership, server: str, application: Application) -> None:
+        """Begin anew with a server, since its earlier answers may be from the machine that it replaced."""
+        led.followers[server] = Progress(
+            next=self.log.last_index + 1,
+            heard=led.followers[server].heard,
+            first_round=application.round,
+            application=application,
+        )
+        self.follow_members(led)
+
+    def admit(self, led: Leadership, server: str, nonce: int) -> None:
+        """Tell a server up to where it needs the log, and don't add it before it has that much (rule 3)."""
+        if led.newcomer is not None and led.newcomer.server == server:
+            led.newcomer = led.newcomer._replace(target=max(led.newcomer.target, self.commit_index))
+        self.send(server, "admit", term=self.term, nonce=nonce, commit=self.commit_index, after=None)

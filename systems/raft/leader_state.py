@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections import deque
 from dataclasses import dataclass, field
+from enum import Enum, auto
 from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
@@ -20,17 +21,40 @@ NEVER = -(1 << 62)
 """A steady time before all others."""
 
 
+class FollowerState(Enum):
+    """How a leader brings a follower up to date. A follower goes through these in turn."""
+
+    REPLICATING = auto()
+    """It is sent entries from the log. It has no `transfer`."""
+    RECEIVING_SNAPSHOT = auto()
+    """It lacks compacted entries, and is sent its `transfer`. The leader keeps the entries after that."""
+    CATCHING_UP = auto()
+    """It has the snapshot, but not yet all that is committed. The leader keeps the entries after `match`."""
+
+
+@dataclass(slots=True)
+class Transfer:
+    """A snapshot that is being sent, and how much of its text has arrived."""
+
+    snapshot: Snapshot
+    offset: int = 0
+
+
+class Application(NamedTuple):
+    """An emptied server's request to be admitted, which waits for `round` to be confirmed (`joining.py`)."""
+
+    nonce: int
+    round: int
+
+
 @dataclass(slots=True)
 class Progress:
     """The leader's view of one follower. Times are steady nanoseconds.
 
     `match` is the highest index known to be durable there, and `next` the first index of the next message. At
-    most one message of entries is in flight: `flight` is its last index (0: none), and it was sent at
-    `flight_time` in `flight_round`. `round` is the newest round answered, `confirmed` the time when that
-    round was sent (for leases, see `reads.py`), and `heard` the time of the newest answer.
-
-    `sending` is the index of the snapshot being sent, and `offset` how much of its text has arrived.
-    `catching_up` is true from the start of a snapshot until the follower reaches the commit index.
+    most one message of entries or one chunk is in flight: `flight` is its last index (0: none), and it was
+    sent at `flight_time` in `flight_round`. `round` is the newest round answered, `confirmed` the time when
+    that round was sent (for leases, see `reads.py`), and `heard` the time of the newest answer.
 
     Answers to rounds before `first_round` don't count: they may be from a machine that was since replaced.
     """
@@ -43,12 +67,29 @@ class Progress:
     flight_time: int = 0
     round: int = 0
     confirmed: int = NEVER
-    snapshot: Snapshot | None = None
-    """The snapshot that it was last sent."""
-    sending: int = 0
-    offset: int = 0
-    catching_up: bool = False
     first_round: int = 0
+    state: FollowerState = FollowerState.REPLICATING
+    transfer: Transfer | None = None
+    application: Application | None = None
+
+    @property
+    def needs_entries_after(self) -> int:
+        """The index above which it will have to be sent entries."""
+        return self.match if self.transfer is None else self.transfer.snapshot.index
+
+    def begin_transfer(self, snapshot: Snapshot) -> Transfer:
+        self.state = FollowerState.RECEIVING_SNAPSHOT
+        self.transfer = Transfer(snapshot)
+        return self.transfer
+
+    def update_state(self, commit_index: int) -> None:
+        """Go on to the next state if `match` has risen far enough."""
+        if self.match >= commit_index:
+            self.state = FollowerState.REPLICATING
+            self.transfer = None
+        elif self.transfer is not None and self.match >= self.transfer.snapshot.index:
+            self.state = FollowerState.CATCHING_UP
+            self.transfer = None
 
 
 class PendingRead(NamedTuple):

@@ -81,7 +81,8 @@ class Membership(Replication):
         if led is None:
             self.redirect(request, self.leader)
         elif self.is_change_under_way(led):
-            if request not in (led.newcomer and led.newcomer.request, led.change and led.change.request):
+            is_retry = any(pending.request == request for pending in (led.newcomer, led.change) if pending)
+            if not is_retry:
                 self.refuse_change(request, TEMPORARILY_UNAVAILABLE, "another change is under way")
         elif not self.may_change_configuration(led):
             self.refuse_change(request, TEMPORARILY_UNAVAILABLE, "this leader has committed nothing yet")
@@ -99,7 +100,7 @@ class Membership(Replication):
 
     def append_configuration(self, led: Leadership, request: Request, members: tuple[str, ...]) -> None:
         """Append the new configuration as an entry, and use it from now on (thesis 4.1)."""
-        if led.change is not None and led.change.round:  # it changes nothing, so it makes way
+        if led.change is not None and led.change.round:  # that request changes nothing, so it makes way
             self.refuse_change(led.change.request, TEMPORARILY_UNAVAILABLE, "another change is under way")
         index = self.log.append(self.term, configuration_command(members))
         led.change = Change(index, request)
@@ -150,11 +151,14 @@ class Membership(Replication):
             if silence > 2 * self.limits.election_maximum:
                 self.give_up(led, led.newcomer)
         change = led.change
-        if change and change.at <= self.commit_index and change.round <= self.confirmed_round(led):
+        if change is not None and self.is_settled(led, change):
             self.confirm_change(change.request)
             led.change = None
         if self.was_removed():
             self.become_follower(None)
+
+    def is_settled(self, led: Leadership, change: Change) -> bool:
+        return change.at <= self.commit_index and change.round <= self.confirmed_round(led)
 
     def commit(self, index: int) -> None:
         """Also note a configuration that this commits."""

@@ -16,6 +16,8 @@ Messages between servers (figure 2). The sender is known, so they don't name the
     install_snapshot   {"term", "round", "index", "index_term", "offset", "data", "done"}  (figure 13)
     snapshot_received  {"term", "round", "index", "offset"}  the length of the text received so far
     is_log_empty       {"nonce"}  from a server with an empty disk; the only answer is `log_is_empty`
+    request_admission  {"term", "nonce"}  its only answer to a leader, until it is admitted (`joining.py`)
+    admit              {"term", "nonce", "commit"}  it may follow, and may vote once its log reaches "commit"
 
 A "round" numbers a leader's broadcasts within its term. The answer echoes it, so the leader knows that a
 follower still recognised it *after* that broadcast began (thesis 6.4).
@@ -38,6 +40,7 @@ Notes (kind, fields). A note about durable state waits for its record, so the in
     configured     {"index", "term": of its entry, "members": [...], "role"}  the new configuration
     members-committed   {"index", "members"}  the newest configuration that it knows to be committed
     log-length     {"length", "threshold"}  the applied entries in its log, and `snapshot_after`
+    snapshot-arriving   {"snapshot", "received"}  once a second, while a snapshot takes longer than that
     committed      {"index", "term": of the entry, "digest", "in_term": current, "role"}
     applied        {"first", "digests": [...], "term": current}
     answered       {"client", "msg_id", "type"}  right after the answer to a mutator

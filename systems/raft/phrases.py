@@ -84,6 +84,8 @@ MESSAGES: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
     "prevote": _prevote,
     "is_log_empty": lambda _: "asks {to} whether its log is empty",
     "log_is_empty": lambda _: "tells {to} that its log is empty",
+    "request_admission": lambda _: "has a new disk, and asks {to} to admit it",
+    "admit": lambda body: f"admits {{to}}, which may vote once it has entry {body['commit']}",
     "install_snapshot": _snapshot,
     "snapshot_received": _snapshot_received,
 }

@@ -73,7 +73,7 @@ class Reads(Replication):
                 lease=self.holds_lease(led),
                 after=None,
             )
-        if led.reads and led.reads[-1].round > led.round == self.confirmed_round(led):
+        if led.reads and self.is_round_due_for_reads(led):
             self.await_flush(led)
 
     def is_confirmed(self, led: Leadership, read: PendingRead) -> bool:

@@ -33,8 +33,12 @@ class Replication(Follower):
             return
         led.flushing = False
         self.save_new_entries(led)
-        newest = led.reads[-1].round if led.reads else 0
-        self.broadcast(heartbeat=newest > led.round == self.confirmed_round(led))
+        self.broadcast(heartbeat=self.is_round_due_for_reads(led))
+
+    def is_round_due_for_reads(self, led: Leadership) -> bool:
+        """Begin a round for waiting reads only when the last one is confirmed, so that reads share rounds."""
+        read_needs_new_round = bool(led.reads) and led.reads[-1].round > led.round
+        return read_needs_new_round and self.confirmed_round(led) == led.round
 
     def broadcast(self, *, heartbeat: bool) -> None:
         """Send each follower the entries that it lacks, or else, on a `heartbeat`, an empty message.
@@ -63,8 +67,9 @@ class Replication(Follower):
 
     def was_lost(self, progress: Progress) -> bool:
         """Return whether entries went unanswered though a later message was answered (5.3: retry)."""
-        unanswered = self.clock.steady - progress.flight_time > 2 * self.limits.heartbeat
-        return progress.flight > 0 and unanswered and progress.round > progress.flight_round
+        is_overdue = self.clock.steady - progress.flight_time > 2 * self.limits.heartbeat
+        later_round_was_answered = progress.round > progress.flight_round
+        return progress.flight > 0 and is_overdue and later_round_was_answered
 
     def send_entries(self, led: Leadership, peer: str, progress: Progress, limit: int) -> None:
         """Send at most `limit` entries, and name the one before them for the consistency check (5.3).
@@ -119,7 +124,8 @@ class Replication(Follower):
         progress = self.heard_from(follower, term, round_)
         if led is None or progress is None:
             return
-        if previous == progress.next - 1 and previous > progress.match:
+        is_about_newest_message = previous == progress.next - 1
+        if is_about_newest_message and previous > progress.match:
             progress.flight = 0
             progress.next = self.next_after_rejection(progress, previous, conflict_term, conflict_first)
             self.await_flush(led)
@@ -135,8 +141,7 @@ class Replication(Follower):
         # that.
         progress.match = min(match, self.log.last_index)
         progress.next = max(progress.next, progress.match + 1)
-        if progress.match >= self.commit_index:
-            progress.catching_up = False
+        progress.update_state(self.commit_index)
         if progress.match >= progress.flight:
             progress.flight = 0
             if progress.next <= self.log.last_index:

@@ -57,7 +57,8 @@ class ClientSessions(Replication):
         if client not in self.sessions:
             return False
         last, answer = self.sessions[client]
-        return msg_id < last or (msg_id == last and answer.get("code") != TEMPORARILY_UNAVAILABLE)
+        last_took_effect = answer.get("code") != TEMPORARILY_UNAVAILABLE
+        return msg_id < last or (msg_id == last and last_took_effect)
 
     def answer_from_session(self, request: Request) -> None:
         """Send the cached answer to a session's last operation. Ignore older ones (thesis 6.3)."""

@@ -32,6 +32,12 @@ class RaftSystem(System):
     tolerates_outsiders = True
     redirects_clients = True
     bounded_log = True
+    catches_up = {
+        "committed": "index",
+        "snapshot-taken": "index",
+        "snapshot-installed": "index",
+        "recovered": "snapshot.index",
+    }
     leaders = {"leader": Leader("role", {"role": "leader"}, rank_by="term")}
     progress = (NotePattern("elected"), NotePattern("committed"))
     promises: ClassVar[tuple[str, ...]] = ("linearizable", "raft")

@@ -64,8 +64,12 @@ def test_every_seeded_bug_has_a_replay(system):
 def test_a_replay_is_short_enough_to_be_read(file):
     case = read_replay(file).case
     assert case.operations is not None
-    # Shares and the length of a log are judged by many requests, which are all alike.
-    most = {("forgotten-weight",): 100, ("compaction-waits-forever",): 185}
+    # Shares, the length of a log and a transfer under load are judged by many requests, which are all alike.
+    most = {
+        ("forgotten-weight",): 100,
+        ("compaction-waits-forever",): 185,
+        ("compaction-ends-transfer",): 155,
+    }
     assert len(case.operations) <= most.get(case.bugs, 10)
     assert len(case.plan.faults) + len(case.crash_points) <= 6
     assert len(case.overrides) <= 10

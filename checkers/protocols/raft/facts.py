@@ -70,11 +70,12 @@ class Commit(NamedTuple):
 
 
 class Vote(NamedTuple):
-    """A node voted for `candidate` in `term`."""
+    """A node voted for `candidate` in `term`, after so many `replacements` of its machine."""
 
     term: int
     candidate: str
     note: NodeNote
+    replacements: int
 
 
 class Prefixes(Generic[Subject]):

@@ -87,6 +87,7 @@ class _NodeReader:
         self.node = node
         self.log = facts.logs[node]
         self.startup: NodeNote | None = None
+        self.replacements = 0
         self.truncation: LogSpan | None = None
 
     def read_all(self) -> None:
@@ -137,7 +138,7 @@ class _NodeReader:
         candidate = note.fields.get("for")
         if not isinstance(candidate, str):
             raise MalformedNoteError
-        self.facts.votes.append(Vote(_number(note.fields, "term"), candidate, note))
+        self.facts.votes.append(Vote(_number(note.fields, "term"), candidate, note, self.replacements))
 
     def read_appended(self, note: NodeNote, place: Place) -> None:
         self.add_span(_span(note.fields, place))
@@ -151,6 +152,7 @@ class _NodeReader:
             if _number(snapshot, "index") != span.first - 1:
                 raise MalformedNoteError
             self.add_snapshot(span.first - 1, _number(snapshot, "term"), span.before, place)
+        self.replacements += span.is_new_disk
         self.add_span(span)
 
     def read_truncated(self, note: NodeNote, place: Place) -> None:

@@ -2,6 +2,7 @@
 
 from ...node import Request
 from ...system import SeededBugs
+from ..joining import Admission
 from ..leader_state import Leadership
 from ..node import RaftNode
 
@@ -34,3 +35,32 @@ class UnconfirmedMembers(RaftNode):
     def confirm_unchanged(self, led: Leadership, request: Request) -> None:
         """Answer at once (removes: the heartbeat round before an answer from local state, thesis 6.4)."""
         self.confirm_change(request)
+
+
+@BUGS.seed(
+    "R28", "LIN LC SMS LM ES", "splitbrain 0.10.0; Ongaro's thesis, section 3.8", nodes=3, on="sim", rate=60
+)
+class EmptiedFollowsAnyone(RaftNode):
+    """A server with a new disk follows a deposed leader, for which it still stands for the old machine."""
+
+    def is_admitted(self, admission: Admission) -> bool:
+        """Admit itself (removes: only a leader that a majority has just confirmed admits a server)."""
+        admission.needed_index = 1
+        return True
+
+
+@BUGS.seed(
+    "R29",
+    "LIVE",
+    "splitbrain 0.10.0; Ongaro's thesis, section 4.2.1",
+    nodes=3,
+    on="sim",
+    rate=10,
+    settings={"snapshot_after": 1},
+)
+class AddedBeforeJoining(RaftNode):
+    """A server that has caught up by a snapshot is added before it may vote, so no leader can be elected."""
+
+    def may_join(self, admission: Admission, match: int) -> bool:
+        """Wait for an entry after the snapshot (removes: it joins before any sufficient acknowledgement)."""
+        return super().may_join(admission, match) and match > self.log.base_index

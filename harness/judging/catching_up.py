@@ -1,0 +1,183 @@
+"""Checks a system's claim that its members catch up, by the positions that its nodes note.
+
+Clients can't see a member that stays behind while a majority serves, but the system then survives one failure
+less than it claims. `System.catches_up` names the notes that show a node's *position*, such as its last slot.
+
+A member *stalls* if a peer has noted a higher position, and it then makes no headway for the system's whole
+patience, although no fault is on and all members run and reach each other. Headway is any note of a position,
+or more bytes of a snapshot than have arrived of any since its last position. So no speed is assumed: a large
+snapshot may take long, but a transfer that starts over again and again is a stall.
+
+On real processes a busy machine could stop a member for that long. There a stall is a violation only if a
+peer went on all the time and the member itself is known to have run meanwhile, or shares the peer's machine.
+"""
+
+from __future__ import annotations
+
+from itertools import pairwise
+from typing import TYPE_CHECKING, NamedTuple
+
+from splitbrain.checkers.protocols.notes import cited_notes
+from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.systems import catching_up
+from splitbrain.systems.promise import of_kind
+
+from ..verdict import Cause
+from .rules.objections import seconds
+from .rules.thresholds import real_patience, simulated_patience
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterator, Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.system import System
+
+    from ..backends.events import NodeGaveUp
+    from ..faults.occurrence import FaultRecord
+
+CHECK, KIND = "members-catch-up", "LAG"
+STEADY_PARTS = 5
+"""A peer went on all the time if it noted a position in each of so many parts of a stall."""
+
+
+class Standstill(NamedTuple):
+    """A calm span in which a node made no headway. `reached` is the note of its highest position, if any."""
+
+    node: str
+    start: int
+    end: int
+    position: int
+    reached: NodeNote | None
+
+
+class Stall(NamedTuple):
+    """A standstill, which counts from `start` on, when a peer had noted a higher position in `ahead`."""
+
+    standstill: Standstill
+    start: int
+    ahead: NodeNote
+
+
+def check_catching_up(
+    system: type[System], run: Run, absent: Collection[str], *, certain: bool
+) -> list[CheckResult]:
+    """Return the result for a system with that claim, if the run was calm for long enough to test it."""
+    fields = system.catches_up
+    patience = simulated_patience(system.recovery) if certain else real_patience(system.recovery)
+    if not fields or run.ended < patience:
+        return []
+    calm = [(start, end) for start, end in _calm_spans(run) if end - start >= patience]
+    if not calm:
+        return []
+    present = [node for node in run.notes if node not in absent]
+    standstills = [still for node in present for still in _standstills(run, node, fields, calm, patience)]
+    stalls = [stall for still in standstills if (stall := _as_stall(run, still, fields, patience))]
+    if not stalls:
+        return [CheckResult(CHECK, True, "notes", "No member was seen to stay behind its peers.")]
+    proven = next(
+        (stall for stall in stalls if certain or _is_no_fault_of_the_machine(run, stall, fields)), None
+    )
+    if proven is None:
+        reason = f"{_describe(stalls[0], fields)} A busy machine may be to blame; a simulated run could tell."
+        return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.DID_NOT_SERVE)]
+    summary = _describe(proven, fields)
+    reached = proven.standstill.reached
+    cited = [(proven.ahead, "its peer is this far"), *([(reached, "it gets no further")] if reached else [])]
+    evidence = {"notes": cited_notes(cited), "time": proven.start + patience}
+    return [CheckResult(CHECK, False, "notes", summary, [Violation(KIND, summary, evidence)])]
+
+
+def absent_members(faults: Sequence[FaultRecord], gave_up: Sequence[NodeGaveUp]) -> set[str]:
+    """Return the nodes that a fault may have left stopped, or outside the cluster."""
+    unfinished = (fault for fault in faults if fault.error or fault.has_ended is False)
+    return {node for fault in unfinished for node in fault.nodes} | {event.node for event in gave_up}
+
+
+def _calm_spans(run: Run) -> Iterator[tuple[int, int]]:
+    """Yield the spans without a fault, in which all members ran and reached each other."""
+    if run.exits:
+        return  # a member that has exited is behind for a reason that another check reports
+    troubles = [(fault.began, run.ended if fault.ended is None else fault.ended) for fault in run.faults]
+    for now, following in pairwise([*run.disturbances, None]):
+        if now is not None and (now.silent or now.impaired):
+            troubles.append((now.time, run.ended if following is None else following.time))
+    start = 0
+    for began, ended in sorted(troubles):
+        if began > start:
+            yield start, began
+        start = max(start, ended)
+    yield start, run.ended
+
+
+def _position(note: NodeNote, fields: Mapping[str, str]) -> int:
+    """Return the position that a note shows, or 0."""
+    value: object = note.fields
+    for name in fields[note.kind].split("."):
+        value = value.get(name) if isinstance(value, dict) else None
+    return value if type(value) is int else 0
+
+
+def _standstills(
+    run: Run, node: str, fields: Mapping[str, str], calm: Sequence[tuple[int, int]], patience: int
+) -> Iterator[Standstill]:
+    """Yield the calm spans of at least `patience` in which a node made no headway."""
+    since = position = most_received = 0
+    reached = None
+
+    def until(time: int) -> Iterator[Standstill]:
+        for start, end in calm:
+            if min(end, time) - max(start, since) >= patience:
+                yield Standstill(node, max(start, since), min(end, time), position, reached)
+
+    for note in of_kind(run.notes[node], *fields, catching_up.NOTE):
+        if note.kind == catching_up.NOTE:
+            received = note.fields.get("received")
+            is_disturbed = not any(start <= note.time <= end for start, end in calm)
+            if type(received) is not int or (received <= most_received and not is_disturbed):
+                continue
+            most_received = 0 if is_disturbed else received  # a fault may make it start over
+        else:
+            most_received = 0
+        if note.time - since >= patience:
+            yield from until(note.time)
+        since = note.time
+        if note.kind in fields and _position(note, fields) > position:
+            position = _position(note, fields)
+            reached = note
+    yield from until(run.ended)
+
+
+def _as_stall(run: Run, still: Standstill, fields: Mapping[str, str], patience: int) -> Stall | None:
+    """Return the stall if a peer was ahead for long enough during a standstill."""
+    groups = {member.name: (member.role, member.group) for member in run.members}
+    for peer, notes in run.notes.items():
+        if peer == still.node or groups.get(peer) != groups.get(still.node):
+            continue
+        ahead = next(
+            (note for note in of_kind(notes, *fields) if _position(note, fields) > still.position), None
+        )
+        if ahead is not None and (start := max(still.start, ahead.time)) + patience <= still.end:
+            return Stall(still, start, ahead)
+    return None
+
+
+def _is_no_fault_of_the_machine(run: Run, stall: Stall, fields: Mapping[str, str]) -> bool:
+    """Return whether the peer went on throughout a stall, and the stalled member got to run too."""
+    still = stall.standstill
+
+    def is_steady(notes: Iterator[NodeNote]) -> bool:
+        parts = {(note.time - stall.start) * STEADY_PARTS // (still.end - stall.start) for note in notes}
+        return parts.issuperset(range(STEADY_PARTS))
+
+    shares_machine = not run.margins.get(still.node) and not run.margins.get(stall.ahead.node)
+    has_run = shares_machine or is_steady(iter(run.notes[still.node]))
+    return has_run and is_steady(of_kind(run.notes[stall.ahead.node], *fields))
+
+
+def _describe(stall: Stall, fields: Mapping[str, str]) -> str:
+    still = stall.standstill
+    return (
+        f"{still.node} did not catch up: it stayed at position {still.position:,} from "
+        f"{seconds(stall.start)} to {seconds(still.end)}, although {stall.ahead.node} had reached "
+        f"{_position(stall.ahead, fields):,} and no fault was on."
+    )
