@@ -4,6 +4,10 @@
     distant node    no fault, but one node far from the others, under a steady load and low thresholds
     partial cut     a leader loses some of its links for longer than the system may take to recover
     administrators  members are changed through a new leader, and through the old one that doesn't know yet
+    smallest        a tiny case on the smallest cluster that the system allows, which may be one node
+
+The cases of `recoveries.py` also take their turns here. They replace machines, and end in ways that show
+whether a node has really recovered.
 
 None is specific to a protocol. Together they take a small part of a search's time.
 """
@@ -25,19 +29,21 @@ from ...backends.sim.overrides import CrashPoint
 from ...faults.plan import Plan, PlannedFault
 from ...judging.rules.thresholds import PATIENCE_FACTOR
 from ...spec.run_spec import RunSpec, places
+from . import recoveries
 from .cases import MIN_SURVIVABLE_SIZE, draw_settings
 from .distributions import TIMEOUTS, draws
 from .faults import SLACK
 from .scenarios import SETTLED
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator
+    from collections.abc import Callable, Iterator, Sequence
 
     from .distributions import Draws
     from .space import Space
 
 TINY_CASES, TINY_CASES_WITHOUT_PARTITIONS = 1, 10
 """How many tiny cases each seed has. Without partitions, hardly any other case lets one node hear late."""
+SMALLEST_PERIOD = 3
 PERIOD = 24
 """One seed in so many has a case of each other kind."""
 NEAR_SECONDS, FAR_SECONDS = (0.0005, 0.01), (0.05, 0.28)
@@ -68,6 +74,9 @@ def extra_cases(space: Space, seed: int) -> list[RunSpec]:
         kinds.append(_administrators)
     if seed % PERIOD == 19 and system.bounded_log:
         kinds.append(_distant_node)
+    if seed % SMALLEST_PERIOD == 0 and space.faults.keys() & {"kill", "power-cut"}:
+        kinds.append(_smallest)
+    kinds += recoveries.kinds_of(space, seed)
     cases = []
     for number, kind in enumerate(kinds):
         random = draws(seed, "extra", number)
@@ -111,6 +120,8 @@ def _tiny(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     links |= {link: random.uniform(*FAR_SECONDS) for link in random.sample(list(links), random.randint(1, 2))}
     varied = draw_settings(space.described.variations, random) if random.sometimes(0.3) else {}
     options = space.workloads[case.workload].options
+    # After a message, others act on what a crashed node has said.
+    sends = [f"send {message}" for message, _ in space.vocabulary.messages]
     return replace(
         _with_slow_links(case, links, duration),
         settings={**varied, **space.settings},
@@ -118,21 +129,39 @@ def _tiny(space: Space, case: RunSpec, random: Draws) -> RunSpec:
         concurrency=random.randint(1, 2),
         rate=round(random.randint(2, 5) / duration, 2),
         operation_timeout=max(TIMEOUTS),
-        crash_points=tuple(_early_crashes(space, case.names, random)),
+        crash_points=tuple(_early_crashes(space, case.names, sends, random)),
     )
 
 
-def _early_crashes(space: Space, nodes: tuple[str, ...], random: Draws) -> Iterator[CrashPoint]:
-    """Crash nodes after they have sent something: others then act on what a crashed node has said."""
+def _smallest(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Restart the fewest nodes that a system allows after any effect, since a single node sends nothing."""
+    members = space.described.members({role: sizes[0] for role, sizes in space.sizes().items()})
+    case = replace(case, members=places(members))
+    duration = SETTLED + random.uniform(0.3, 1.5)
+    effects = [label for label, _ in space.vocabulary.labels]
+    return replace(
+        case,
+        plan=replace(case.plan, duration=round(duration, 3)),
+        settings={**draw_settings(space.described.variations, random), **space.settings},
+        concurrency=random.randint(1, 3),
+        rate=round(random.randint(5, 20) / duration, 2),
+        crash_points=tuple(_early_crashes(space, case.names, effects, random)),
+    )
+
+
+def _early_crashes(
+    space: Space, nodes: tuple[str, ...], effects: Sequence[str], random: Draws
+) -> Iterator[CrashPoint]:
+    """Crash nodes right after their first effects of some of these kinds."""
     crashes = [name for name in ("kill", "power-cut") if name in space.faults]
-    for message, _ in space.vocabulary.messages:
+    for effect in effects:
         if not random.sometimes(CRASHING_KINDS):
             continue
         for node, ordinal in product(nodes, range(FIRST_EFFECTS)):
             if random.sometimes(CRASHING_EFFECTS):
                 power = random.choice(crashes) == "power-cut"
                 lasts = round(random.spread(0.001, 0.05) * SECOND)
-                yield CrashPoint(node, f"send {message}", ordinal, power, lasts, random.getrandbits(32))
+                yield CrashPoint(node, effect, ordinal, power, lasts, random.getrandbits(32))
 
 
 def _distant_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
@@ -140,11 +169,9 @@ def _distant_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     distant = random.choice(case.names)
     delay = random.uniform(0.03, 0.15)
     links = {link: delay for link in permutations(case.names, 2) if distant in link}
-    variations = space.described.variations
-    thresholds = {name: min(variations[name]) for name in log_length.SETTINGS if variations.get(name)}
     return replace(
         _with_slow_links(case, links, STEADY_SECONDS),
-        settings={**thresholds, **space.settings},
+        settings=recoveries.lowest_settings(space, log_length.SETTINGS),
         rate=round(STEADY_LOAD * space.workloads[case.workload].most_operations / STEADY_SECONDS, 2),
     )
 

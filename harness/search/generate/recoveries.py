@@ -1,0 +1,177 @@
+"""Cases that show whether a node has really recovered, which a healthy majority around it would hide.
+
+    calm end        a node misses many operations; then the load goes on for long, without a fault
+    bare majority   some nodes are hurt; then all others stop, except those that the system needs beside them
+    hurt newcomer   a machine is replaced, and nodes crash while it is added; then a bare majority is left
+    forgotten       a leader sleeps while it is removed and another machine is replaced; then those two meet
+
+They have low thresholds of compaction and small chunks, so that nodes recover by snapshots of several parts.
+None is specific to a protocol. `extra_cases.py` gives each the case without faults from which it starts.
+"""
+
+from __future__ import annotations
+
+from itertools import permutations
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from splitbrain.systems import catching_up, log_length
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.topology import Up
+
+from ...backends.sim.environment import SlowLink
+from ...faults.plan import PlannedFault, Trigger
+from .distributions import CROWD, TIMEOUTS
+from .faults import SLACK
+from .scenarios import SETTLED, WAYS
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Sequence
+
+    from ...faults.plan import Target
+    from ...spec.run_spec import RunSpec
+    from .distributions import Draws
+    from .space import Space
+
+PERIOD = 24
+"""One seed in so many has a case of each kind, and two have those that must hit a short window."""
+REMOTE_SECONDS = (0.006, 0.017)
+"""The latency of a node that hears everything last, but not so late that it would excuse an outage."""
+ABSENT_SECONDS = (0.8, 2.0)
+REPLACEMENT_SECONDS = 1.2
+"""Time enough for an election and a change of members."""
+
+
+def kinds_of(space: Space, seed: int) -> list[Callable[[Space, RunSpec, Draws], RunSpec]]:
+    """Return the functions that make a seed's cases."""
+    system = space.described
+    turn = seed % PERIOD
+    faults = space.faults.keys()
+    can_replace = bool(system.leaders) and {"membership", "kill"} <= faults
+    if turn == 1 and system.catches_up and faults & WAYS.keys():
+        return [_calm_end]
+    if turn == 5 and "kill" in faults:
+        return [_bare_majority]
+    if turn in (2, 14) and can_replace:
+        return [_hurt_newcomer]
+    if turn in (4, 16) and can_replace and {"partition", "pause"} <= faults and space.vocabulary.messages:
+        return [_forgotten]
+    return []
+
+
+def lowest_settings(space: Space, names: Collection[str]) -> dict[str, Any]:
+    """Return the lowest variation of each of these settings that a system has, unless the user fixed it."""
+    variations = space.described.variations
+    return {name: min(variations[name]) for name in names if variations.get(name)} | dict(space.settings)
+
+
+class _Script:
+    """The faults of a case, as they are planned."""
+
+    def __init__(self, space: Space, case: RunSpec, random: Draws) -> None:
+        self._space = space
+        self._case = case
+        self._random = random
+        self._faults: list[PlannedFault] = []
+        self.long = SLACK * case.patience
+        """Seconds in which a system has to show that it works."""
+
+    def add(self, fault: str, start: float | Trigger, lasts: float, target: Target, **how: Any) -> None:
+        at = None if isinstance(start, Trigger) else round(start, 3)
+        when = start if isinstance(start, Trigger) else None
+        how |= {"shape": "one-node"} if fault == "partition" else {}
+        name = f"{fault}-{len(self._faults) + 1}"
+        self._faults.append(PlannedFault(name, fault, round(lasts, 3), at, when, target, how))
+
+    def take_out(self, node: str, at: float) -> float:
+        """Keep a node away from the others for a while, and return when it is back."""
+        way = self._random.weighted([(way, 1.0) for way in WAYS if way in self._space.faults])
+        lasts = self._random.uniform(*ABSENT_SECONDS)
+        self.add(way, at, lasts, (node,))
+        return at + lasts
+
+    def spare_nodes(self, needed: Collection[str]) -> tuple[str, ...]:
+        """Return as many nodes, other than these, as the system claims to do without."""
+        members = self._case.members_of(self._space.described)
+        up = set(self._case.names)
+        for node in self._random.sample(self._case.names, len(up)):
+            if node not in needed and self._space.described.serves(Up(members, frozenset(up - {node}))):
+                up.remove(node)
+        return tuple(node for node in self._case.names if node not in up)
+
+    def finish(self, duration: float, *, rate: float, remote: Sequence[str] = ()) -> RunSpec:
+        """Return the case, in which the `remote` nodes hear everything last."""
+        case = self._case
+        latency = round(self._random.uniform(*REMOTE_SECONDS) * SECOND)
+        links = [link for link in permutations(case.names, 2) if not set(remote).isdisjoint(link)]
+        network = replace(
+            case.environment.network, slow_links=tuple(SlowLink(*link, latency) for link in links)
+        )
+        return replace(
+            case,
+            plan=replace(case.plan, duration=round(duration, 3), faults=tuple(self._faults)),
+            environment=replace(case.environment, network=network),
+            settings=lowest_settings(self._space, (*log_length.SETTINGS, catching_up.CHUNK_SETTING)),
+            rate=round(rate, 2),
+        )
+
+
+def _calm_end(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Let a node catch up under load. No election comes to its aid, which would begin its transfer anew."""
+    script = _Script(space, case, random)
+    behind = random.choice(case.names)
+    duration = script.take_out(behind, SETTLED) + script.long
+    rate = random.uniform(1.0, 2.0) * space.workloads[case.workload].most_operations / duration
+    return script.finish(duration, rate=rate, remote=[behind])
+
+
+def _bare_majority(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Hurt a node once or twice, and then leave the system no choice but to rely on it."""
+    script = _Script(space, case, random)
+    hurt = random.choice(case.names)
+    at = SETTLED
+    for _ in range(random.randint(1, 2)):
+        at = script.take_out(hurt, at) + random.spread(0.01, 1.0)
+    if spare := script.spare_nodes([hurt]):
+        script.add("kill", at, script.long, spare)
+        at += script.long
+    return script.finish(at, rate=random.uniform(8.0, 20.0), remote=[hurt])
+
+
+def _hurt_newcomer(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Crash a server while it is added, or just as that is confirmed. Before it is back, the leader stops."""
+    script = _Script(space, case, random)
+    newcomer = random.choice(case.names)
+    added_at = SETTLED + REPLACEMENT_SECONDS
+    script.add("membership", SETTLED, REPLACEMENT_SECONDS, (newcomer,), empty_disk=True)
+    crash = random.choice([name for name in ("kill", "power-cut") if name in space.faults])
+    if random.sometimes(0.6):
+        script.add(crash, Trigger("answer add_server", after=round(added_at - 0.01, 3)), 1.2, (newcomer,))
+    else:
+        for _ in range(random.randint(1, 3)):
+            script.add(crash, added_at + random.uniform(0.0, 0.5), random.spread(0.005, 0.3), "one")
+    leader = next(iter(space.described.leaders))
+    last_fault = added_at + 1.0
+    script.add("kill", last_fault, script.long + 1.0, leader)
+    return script.finish(last_fault + script.long + 1.0, rate=random.uniform(6.0, 15.0), remote=[newcomer])
+
+
+def _forgotten(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Remove a leader that is stopped in the middle of a step, and replace another machine.
+
+    When it goes on, it reaches all but its successor. It still takes the new machine for the old one.
+    """
+    script = _Script(space, case, random)
+    leader = next(iter(space.described.leaders))
+    commonest, _ = max(space.vocabulary.messages, key=lambda message: message[1])
+    stalls = Trigger(f"send {commonest}", node=leader, skip=random.randint(0, 3), after=SETTLED)
+    asleep = REPLACEMENT_SECONDS + 0.6
+    awake = random.uniform(1.0, 2.0)
+    script.add("pause", stalls, asleep, "triggered")
+    script.add("partition", SETTLED, asleep - 0.01, leader)
+    script.add("membership", SETTLED + 0.2, asleep + awake - 0.2, "cut-off")
+    script.add("membership", SETTLED + REPLACEMENT_SECONDS, 0.6 + awake, "one", empty_disk=True)
+    script.add("partition", SETTLED + asleep - 0.1, awake, leader)
+    finished = script.finish(SETTLED + asleep + awake, rate=random.uniform(30.0, 60.0))
+    return replace(finished, concurrency=CROWD, operation_timeout=min(TIMEOUTS))
