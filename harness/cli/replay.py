@@ -56,6 +56,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from ..faults.plan import Plan
     from ..runner.prepare import Prepared
     from ..verdict import Verdict
 
@@ -263,7 +264,13 @@ def _run_real(
             say(f"One pass does not show that the failure of {directory.path} is gone.")
         return verdict.exit_code
     become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
-    answer = repeat_failure(directory, partial(run_with_progress, prepared, store), say, options["seconds"])
+
+    def run_plan(plan: Plan) -> tuple[Verdict, RunDirectory]:
+        return run_with_progress(replace(prepared, spec=structs.replace(prepared.spec, plan=plan)), store)
+
+    run_again = partial(run_with_progress, prepared, store)
+    system = prepared.resolved.system
+    answer = repeat_failure(directory, run_again, say, options["seconds"], run_plan=run_plan, system=system)
     show_verdict(answer.to_json(), json_output=json_output)
     return answer.verdict.exit_code
 

@@ -8,6 +8,9 @@ fails, or until so many repetitions have passed that luck is an unlikely reason 
     gone            enough repetitions passed, and the system has changed since the failure  exit 0
     unchanged       they passed, but with the code and the programs that had failed          exit 2
     undecided       too few passed, since time ran out or the others had no verdict          exit 2
+
+If the plan aims at a call on the disk, the repetitions also aim at those that a fix has put in its place
+(`moved_calls.py`).
 """
 
 from __future__ import annotations
@@ -18,17 +21,22 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
+from splitbrain.checkers.values import listed
+
 from ..errors import UsageError
 from ..findings.fingerprint import SIGNATURE, blamed_in, grouped_shape, nearest, title_of_run
 from ..judging.signatures import read_shrunk
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory
 from ..verdict import Cause
+from .code_versions import HOW_TO_NAME_FILES, has_newer_listed_file, is_change_in_sight
+from .code_versions import may_differ as may_differ  # noqa: PLC0414  it was released here
+from .moved_calls import Aim, Aims
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ..spec.record import RunRecord
+    from ..faults.plan import Plan
     from ..verdict import Verdict
 
     Violations = Sequence[Mapping[str, Any]]
@@ -88,48 +96,125 @@ def repeat_failure(
     run_again: Callable[[], tuple[Verdict, RunDirectory]],
     say: Callable[[str], object],
     seconds: float | None = None,
+    *,
+    run_plan: Callable[[Plan], tuple[Verdict, RunDirectory]] | None = None,
+    system: type | None = None,
 ) -> Answer:
-    """Repeat a failed run until there is an answer. No repetition begins after `seconds`."""
-    recorded = recorded_violations(directory)
-    before = rate_before(directory)
-    needed = passes_needed(before)
+    """Repeat a failed run until there is an answer. No repetition begins after `seconds`.
+
+    `run_plan` repeats it with another plan, and `system` is the class that the repetitions test.
+    """
+    record = stored_record(directory)
+    repetitions = _Repetitions(directory, system, say, may_aim=run_plan is not None)
     deadline = time.monotonic() + (seconds or math.inf)
-    if seconds is None and stored_record(directory).spec.endpoints:
+    if system is not None and not is_change_in_sight(record, system):
+        say(
+            "No change shows in the files that the run has recorded, and passes can't prove that unchanged "
+            f"code is fixed. {HOW_TO_NAME_FILES}"
+        )
+    if seconds is None and record.spec.endpoints:
         deadline = -math.inf  # others may use that system, so only its owner can ask for more faults
         say("A running system gets one run. To repeat it until there is an answer, give a --time-limit.")
     else:
+        needed = repetitions.needed
         say(f"The run is repeated until it fails, or has passed {needed} times. --once makes a single run.")
-    passed = undecided = 0
-    result: Result | None = None
-    while result is None:
-        verdict, made = run_again()
-        passed += verdict.valid is True
-        undecided += verdict.valid == "unknown"
-        is_over = Cause.INTERRUPTED in verdict.causes or time.monotonic() >= deadline
+    while True:
+        aim = repetitions.aims.next_aim()
+        verdict, made = run_plan(repetitions.aims.plan_for(aim)) if aim and run_plan else run_again()
+        result = repetitions.add(verdict, made, aim)
+        if result or Cause.INTERRUPTED in verdict.causes or time.monotonic() >= deadline:
+            return repetitions.answer(result or "undecided", verdict, aim)
+
+
+class _Repetitions:
+    """Counts the repetitions of a failed run."""
+
+    def __init__(
+        self, directory: RunDirectory, system: type | None, say: Callable[[str], object], *, may_aim: bool
+    ) -> None:
+        self._record = record = stored_record(directory)
+        self._recorded = recorded_violations(directory)
+        self._before = rate_before(directory)
+        self._system = system
+        self._say = say
+        self._may_aim = may_aim
+        self.needed = passes_needed(self._before)
+        self.aims = Aims(record.spec.plan, record.outcome.crash_points if record.outcome else ())
+        self._passed = self._undecided = 0
+        self._passed_elsewhere = 0
+        """The passes at other calls while the recorded call is still made. They say nothing about that."""
+
+    def add(self, verdict: Verdict, made: RunDirectory, aim: Aim | None) -> Result | None:
+        """Count a repetition, and return the result if there now is one."""
         if verdict.valid is False:
-            result = "reproduced" if _recurs(recorded, verdict.to_json()["violations"]) else "other-failure"
-        elif passed == needed:
-            result = "gone" if may_differ(stored_record(directory), stored_record(made)) else "unchanged"
-        elif is_over or undecided - passed >= MAX_UNDECIDED:
-            result = "undecided"
-        elif verdict.valid is True:
-            say(f"Passed: {passed} of {needed}.")
+            return (
+                "reproduced" if _recurs(self._recorded, verdict.to_json()["violations"]) else "other-failure"
+            )
+        has_fired = all(gate.held for gate in verdict.gates if gate.gate == "triggers-fired")
+        has_changed = self._has_changed(made)
+        outcome = stored_record(made).outcome
+        is_whole = verdict.valid is True or set(verdict.causes) == {Cause.TESTED_TOO_LITTLE}
+        may_look = self._may_aim and has_changed and is_whole
+        if may_look and outcome and self.aims.look(outcome.crash_points, has_fired=has_fired):
+            self._say(self._about_aims())
+        if verdict.valid is True:
+            self._count_pass(aim)
+        elif aim and is_whole and not has_fired and not self.aims.passes[aim]:
+            del self.aims.passes[aim]
+            self._say(f"The server does not make the call `{aim.effect}` while the fault is due.")
+        elif aim or not self.aims.removed:
+            self._undecided += 1
+            self._say(f"This run does not count: {verdict.reason}")
+        if verdict.valid is True and self._passed >= self.needed and self.aims.are_covered:
+            return "gone" if has_changed else "unchanged"
+        has_no_aim = bool(self.aims.removed) and not self.aims.passes
+        passes = self._passed + self._passed_elsewhere
+        return "undecided" if has_no_aim or self._undecided - passes >= MAX_UNDECIDED else None
+
+    def _has_changed(self, made: RunDirectory) -> bool:
+        if may_differ(self._record, stored_record(made)):
+            return True
+        return self._system is not None and has_newer_listed_file(self._record, self._system)
+
+    def _count_pass(self, aim: Aim | None) -> None:
+        if aim:
+            self.aims.passes[aim] += 1
+        if aim and not self.aims.removed:
+            self._passed_elsewhere += 1
+            self._say(f"Passed with the fault {aim}.")
         else:
-            say(f"This run does not count: {verdict.reason}")
-    now = Rate(int(result == "reproduced"), passed + (verdict.valid is False))
-    counts = f"showed in {now} runs, before in {before}"
-    reason = {
-        "reproduced": f"{verdict.reason} The recorded failure is still there: it {counts}.",
-        "other-failure": f"{verdict.reason} This is another failure than the recorded one "
-        f"({title_of_run(recorded)}), which {counts}.",
-        "gone": f"The recorded failure is gone: it {counts}.",
-        "unchanged": f"The recorded failure {counts}. But none of the code and the programs that the run "
-        "recorded has changed, so it can't be gone.",
-        "undecided": f"The recorded failure {counts}. It takes {needed} passes to call it gone."
-        + f" The last run had no verdict: {verdict.reason}" * (verdict.valid == "unknown"),
-    }[result]
-    valid = "unknown" if result in ("unchanged", "undecided") else verdict.valid
-    return Answer(result, now, before, replace(verdict, valid=valid, reason=reason))
+            self._passed += 1
+            counted = f"{self._passed} of {self.needed}" if self._passed <= self.needed else self._passed
+            self._say(f"Passed: {counted}{f', with the fault {aim}' if aim else ''}.")
+
+    def _about_aims(self) -> str:
+        calls = listed(sorted({f"`{aim.effect}`" for aim in self.aims.passes})) if self.aims.passes else ""
+        if not self.aims.removed:
+            return f"The server makes new calls on its disk, so the fault also strikes at {calls}."
+        removed = listed([f"`{effect}`" for effect in self.aims.removed])
+        instead = f"so the fault strikes at {calls}" if calls else "nor any other at which it could strike"
+        return f"The server no longer makes the call {removed} at which the plan aims, {instead}."
+
+    def answer(self, result: Result, verdict: Verdict, aim: Aim | None) -> Answer:
+        """Return the answer, given the verdict and the aim of the last repetition."""
+        runs = self._passed + self._passed_elsewhere + (verdict.valid is False)
+        now = Rate(int(result == "reproduced"), runs)
+        counts = f"showed in {now} runs, before in {self._before}"
+        there = f"has only moved, to a fault {aim}" if aim else "is still there"
+        reason = {
+            "reproduced": f"{verdict.reason} The recorded failure {there}: it {counts}.",
+            "other-failure": f"{verdict.reason} This is another failure than the recorded one "
+            f"({title_of_run(self._recorded)}), which {counts}.",
+            "gone": f"The recorded failure is gone: it {counts}.",
+            "unchanged": f"The recorded failure {counts}. But none of the code and the programs that the run "
+            f"recorded has changed, so nothing shows that it is gone. {HOW_TO_NAME_FILES}",
+            "undecided": f"The recorded failure {counts}. It takes {self.needed} passes to call it gone."
+            + f" The last run had no verdict: {verdict.reason}" * (verdict.valid == "unknown"),
+        }[result]
+        if verdict.valid is not False and (self.aims.passes or self.aims.removed):
+            reason += f" {self._about_aims()}"
+        valid = "unknown" if result in ("unchanged", "undecided") else verdict.valid
+        return Answer(result, now, self._before, replace(verdict, valid=valid, reason=reason))
 
 
 def rate_before(directory: RunDirectory) -> Rate:
@@ -161,34 +246,6 @@ def rate_before(directory: RunDirectory) -> Rate:
                 failed = failed + _recurs(recorded, verdict["violations"])
                 runs = runs + 1
     return Rate(failed, runs)
-
-
-def may_differ(one: RunRecord, other: RunRecord) -> bool:
-    """Return whether two runs may have tested different code.
-
-    What a running system or a compose project consists of is not recorded, so those always may.
-    """
-    if one.spec.endpoints or one.spec.is_of_compose_project:
-        return True
-    if {file.sha256 for file in one.code} != {file.sha256 for file in other.code}:
-        return True
-    before = _versions(one)
-    after = _versions(other)
-    return any(before[name] != after[name] for name in before.keys() & after.keys())
-
-
-def _versions(record: RunRecord) -> dict[tuple[str, ...], str]:
-    """Return what is known of the version of each part. It is chance whether a short program is seen."""
-    versions: dict[tuple[str, ...], str] = {
-        ("revision",): record.revision,
-        ("libraries",): " ".join(record.libraries),
-    }
-    if record.outcome:
-        for program in record.outcome.programs:
-            facts = {"version": program.version, "image": program.image, "digest": program.digest}
-            for name, value in (facts | program.executed).items():
-                versions[program.node, program.stage, name] = value
-    return {name: value for name, value in versions.items() if value}
 
 
 def _recurs(recorded: Violations, found: Violations) -> bool:

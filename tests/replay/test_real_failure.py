@@ -6,8 +6,12 @@ import sys
 
 import pytest
 
+from splitbrain.agent.servers.imported import imported_files
+from splitbrain.backends.events import DiskPoint
 from splitbrain.errors import UsageError
+from splitbrain.faults.plan import Plan, PlannedFault, Trigger
 from splitbrain.plugins import allowed_code
+from splitbrain.replay.moved_calls import Aims
 from splitbrain.replay.real_failure import Rate, passes_needed, repeat_failure
 from splitbrain.store.directory import RunDirectory
 from splitbrain.verdict import Verdict
@@ -106,3 +110,40 @@ def test_a_failure_is_gone_only_after_an_edit_and_enough_passes(tmp_path):
 
     (tmp_path / "server.py").write_text(SERVER.replace('data.get(key, "none")', '"987654321"'))
     assert "This is another failure" in made("replay", failed.path, code=1)[0].reason
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"main.py": "import os, table as t", "table.py": "from db import (\n  log,\n)", "db/log.py": ""},
+        {"main.py": "import db.a", "db/__init__.py": "", "db/a.py": "from .b import c", "db/b.py": ""},
+        {"main.js": "require('./lib/log')", "lib/log.js": "import x from '../db'", "db/index.js": ""},
+    ],
+)
+def test_the_modules_that_a_script_imports_are_seen_and_no_others(tmp_path, files):
+    for name, source in (files | {"unused.py": "", "os.py": ""}).items():
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(source)
+    found = imported_files([tmp_path / next(iter(files))], [tmp_path], lambda _: True)
+    assert set(found) == {tmp_path / name for name in files}
+
+
+def calls(*effects):
+    return [DiskPoint(effect, "", seen=9, serving=9) for effect in effects]
+
+
+@pytest.mark.parametrize(
+    ("now", "has_fired", "aimed_at"),
+    [
+        (calls("write state", "write log"), True, set()),
+        (calls("write state", "write log"), False, set()),
+        (calls("write state", "write log", "write copy"), True, {"write copy"}),
+        (calls("write next", "write log"), False, {"write next", "write log"}),
+    ],
+)
+def test_a_replay_aims_at_the_calls_to_which_a_bug_may_have_moved(now, has_fired, aimed_at):
+    kill = PlannedFault("crash", "kill", 0.1, when=Trigger("write state"))
+    aims = Aims(Plan(1, 2.0, faults=(kill,)), calls("write state", "write log"))
+    aims.look(now, has_fired=has_fired)
+    assert {aims.plan_for(aim).faults[0].when.effect for aim in aims.passes} == aimed_at
+    assert aims.are_covered is not bool(aimed_at)

@@ -2,8 +2,8 @@
 
 They are each process's binary, the scripts and archives among its arguments, and the libraries that it has
 loaded from the user's own folders or under the name of one of the user's.
-Modules that an interpreter imports are not seen, nor is a process that
-has ended before the look.
+So are the user's modules that those scripts import (`imported.py`). A process that has ended before the look
+is not seen.
 """
 
 from __future__ import annotations
@@ -15,6 +15,8 @@ import stat
 from contextlib import suppress
 from pathlib import Path
 from typing import TYPE_CHECKING
+
+from .imported import files_of_module, imported_files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -38,6 +40,7 @@ class Executed:
         self._node_folder = node_folder
         self._user_folders = tuple(f"{folder}/" for folder in user_folders)
         self._digests: dict[tuple[int, ...], str] = {}
+        self._imported: dict[tuple[tuple[Path, ...], ...], list[Path]] = {}
 
     def files_of(self, pids: Sequence[int], program: str) -> dict[str, str]:
         """Return the digests of what some processes execute, and of the program that began them, by path."""
@@ -69,12 +72,15 @@ class Executed:
             return  # a fork of the launcher
         if arguments[0].startswith("/") and not os.access(process / "exe", os.F_OK):
             yield arguments[0], Path(arguments[0])
+        scripts = []
         for word in (word for argument in arguments[1:] for word in argument.split(os.pathsep)):
             # The kernel gives a script's path to its interpreter as the first argument.
             if word.endswith(CODE_SUFFIXES) or word == arguments[1]:
                 file = Path(os.path.normpath((process / "cwd").readlink() / word))
                 if self._counts(file) and (word.endswith(CODE_SUFFIXES) or os.access(file, os.X_OK)):
+                    scripts.append(Path(os.path.realpath(file)))
                     yield os.path.realpath(file), file
+        yield from ((os.path.realpath(file), file) for file in self._modules(process, arguments, scripts))
         yield str((process / "exe").readlink()).removesuffix(" (deleted)"), process / "exe"
         if self._user_folders:
             for line in (process / "maps").read_bytes().splitlines():
@@ -83,6 +89,28 @@ class Executed:
                     path.startswith(self._user_folders) or library_name(path) in self._libraries
                 ):
                     yield path, Path(path)
+
+    def _modules(self, process: Path, arguments: Sequence[str], scripts: Sequence[Path]) -> list[Path]:
+        """Return the user's files that a process imports. They are looked for once, and read each time."""
+        is_python = Path(arguments[0]).name.startswith(("python", "pypy"))
+        module = arguments[arguments.index("-m") + 1] if is_python and "-m" in arguments[:-1] else ""
+        if not (scripts or module):
+            return []
+        here = (process / "cwd").readlink()
+        variables = os.fsdecode((process / "environ").read_bytes()).split("\0")
+        path = next((text.partition("=")[2] for text in variables if text.startswith("PYTHONPATH=")), "")
+        folders = (
+            *([here] if module else [script.parent for script in scripts[:1]]),
+            *(here / folder for folder in path.split(os.pathsep) if folder),
+            # An editable installation leads there.
+            *(Path(folder, inner) for folder in self._user_folders for inner in ("", "src")),
+        )
+        folders = tuple(filter(self._counts, folders))
+        main = files_of_module(f"{module}.__main__", folders, os.path.isfile) if module else ()
+        key = ((*scripts, *main), folders)
+        if key not in self._imported:
+            self._imported[key] = imported_files(key[0], folders, self._counts)
+        return self._imported[key]
 
     def _counts(self, file: Path) -> bool:
         """Decide by the path alone: a call on the node's faulty disk may hang."""

@@ -1,0 +1,102 @@
+"""Follows a fix that has changed the disk calls at which a recorded plan aims.
+
+A shrunk plan strikes at one call, and the usual fix removes that call or adds others around it. The plan
+would then never strike, or miss a bug that has only moved. So the replay also strikes before and after each
+call that the server now makes, or only at the new ones if the recorded call is still there.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from fnmatch import fnmatchcase
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec.structs import replace
+
+from ..agent.disk.crash_points import ANY_POINT, FAILING_CALLS
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from ..backends.events import DiskPoint
+    from ..faults.plan import Plan, PlannedFault, Trigger
+
+PASSES_AT_EACH_CALL = 2
+
+
+class Aim(NamedTuple):
+    """A call on the disk, the call that it follows, and whether a fault strikes before or after it."""
+
+    effect: str
+    follows: str
+    phase: str
+
+    def __str__(self) -> str:
+        return f"{self.phase} `{self.effect}`"
+
+
+class Aims:
+    """The plans of a replay. `recorded_calls` are those of the run that failed."""
+
+    def __init__(self, plan: Plan, recorded_calls: Sequence[DiskPoint]) -> None:
+        self._plan = plan
+        self._recorded = {(call.effect, call.follows) for call in recorded_calls}
+        self._moving = [fault for fault in plan.faults if _aims_at_a_call(fault)]
+        self.removed: list[str] = []
+        """The calls at which the plan aims, and that the server no longer makes."""
+        self.passes: Counter[Aim] = Counter()
+        """How often the server has survived a strike at each further aim."""
+        self._has_looked = False
+
+    def look(self, calls: Sequence[DiskPoint], *, has_fired: bool) -> bool:
+        """Learn the calls of the first run with a verdict. Return whether they have changed the aims."""
+        missing = [fault for fault in self._moving if not any(_fits(fault.when, call) for call in calls)]
+        if self._has_looked or not self._moving or not (has_fired or missing):
+            return False
+        self._has_looked = True
+        if not has_fired:
+            self._moving = missing
+            self.removed = sorted({fault.when.effect for fault in missing if fault.when})
+        where = self._moving[0].when.where if self._moving[0].when else {}
+        for call in calls:
+            is_new = (call.effect, call.follows) not in self._recorded
+            is_made = call.recovering if where.get("recovery") else call.serving
+            can_strike = not where.get("failing") or call.effect.partition(" ")[0] in FAILING_CALLS
+            if is_made and can_strike and (is_new or self.removed):
+                for phase in ("before",) if where.get("failing") else ("before", "after"):
+                    self.passes[Aim(call.effect, call.follows, phase)] = 0
+        return bool(self.passes or self.removed)
+
+    def next_aim(self) -> Aim | None:
+        """Return the aim with the fewest passes, or None if the recorded plan is due."""
+        least = min(self.passes, key=self.passes.__getitem__, default=None)
+        return least if self.removed or not self.are_covered else None
+
+    @property
+    def are_covered(self) -> bool:
+        """Whether the server has survived enough strikes at each further aim."""
+        return all(passes >= PASSES_AT_EACH_CALL for passes in self.passes.values())
+
+    def plan_for(self, aim: Aim) -> Plan:
+        """Return the recorded plan with another aim."""
+        faults = (_aimed(fault, aim) if fault in self._moving else fault for fault in self._plan.faults)
+        return replace(self._plan, faults=tuple(faults))
+
+
+def _aims_at_a_call(fault: PlannedFault) -> bool:
+    return fault.when is not None and fault.when.on_disk and fault.when.effect != ANY_POINT
+
+
+def _fits(trigger: Trigger | None, call: DiskPoint) -> bool:
+    assert trigger is not None
+    effect = trigger.effect if " " in trigger.effect else f"{trigger.effect} *"
+    is_made = call.recovering if trigger.where.get("recovery") else call.serving
+    follows = trigger.where.get("follows", "*")
+    return bool(is_made) and fnmatchcase(call.effect, effect) and fnmatchcase(call.follows, follows)
+
+
+def _aimed(fault: PlannedFault, aim: Aim) -> PlannedFault:
+    assert fault.when is not None
+    where = {**fault.when.where, "follows": aim.follows, "phase": aim.phase}
+    where.pop("besides", None)
+    return replace(fault, when=replace(fault.when, effect=aim.effect, where=where, skip=0))
