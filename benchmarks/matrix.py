@@ -17,6 +17,8 @@ from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from machine import machine
+from splitbrain.report.documents.matrix import Matrix
+from splitbrain.report.documents.reading import typed
 from splitbrain.report.matrix import control_of, rate_of, result_of, verdict_of, where
 
 if TYPE_CHECKING:
@@ -43,29 +45,31 @@ def summary(made: Mapping[str, Any], tries: int) -> Iterator[str]:
     yield f"{machine()}; {tries} {'try' if tries == 1 else 'tries'} a bug.\n"
     yield "| on | detected | median time | slowest | bugs whose control failed |"
     yield "|---|---|---|---|---|"
-    for number, column in enumerate(made["columns"]):
-        cells = [cell for bug in made["bugs"] if (cell := bug["cells"][number])["tries"]]
-        times = [cell["median"] for cell in cells if cell["median"] is not None]
-        found = f"{sum(cell['found'] for cell in cells)} of {sum(cell['tries'] for cell in cells)}"
+    matrix = typed(Matrix, made)
+    for number, column in enumerate(matrix.columns):
+        cells = [cell for bug in matrix.bugs if (cell := bug.cells[number])["tries"]]
+        times = [cell.median for cell in cells if cell.median is not None]
+        found = f"{sum(cell.found for cell in cells)} of {sum(cell.tries for cell in cells)}"
         took = f"{median(times):.1f} s | {max(times):.1f} s" if times else "- | -"
-        alarms = sum(bool(cell["control"]["kinds"]) for cell in cells)
+        alarms = sum(bool(cell.control.kinds) for cell in cells)
         yield f"| {where(column)} | {found} | {took} | {alarms} |"
 
 
 def tables(made: Mapping[str, Any]) -> Iterator[str]:
     """Yield the lines of a table for each column, the hardest bugs first."""
-    for number, column in enumerate(made["columns"]):
-        rows = [(bug, bug["cells"][number]) for bug in made["bugs"]]
-        tried = [(bug, cell) for bug, cell in rows if cell["tries"]]
+    matrix = typed(Matrix, made)
+    for number, column in enumerate(matrix.columns):
+        rows = [(bug, bug.cells[number]) for bug in matrix.bugs]
+        tried = [(bug, cell) for bug, cell in rows if cell.tries]
         if not tried:
             continue
-        found = sum(cell["found"] for _, cell in tried) / sum(cell["tries"] for _, cell in tried)
+        found = sum(cell.found for _, cell in tried) / sum(cell.tries for _, cell in tried)
         yield f"\nOn {where(column)}: {found:.0%} found.\n"
         yield "| bug | result | violations | runs that failed | median time | without the bug |"
         yield "|---|---|---|---|---|---|"
         for bug, cell in tried:
-            name = f"{bug['system']} {' + '.join(bug['bugs'])}"
-            time = "-" if cell["median"] is None else f"{cell['median']:.1f} s"
+            name = f"{bug.system} {' + '.join(bug.bugs)}"
+            time = "-" if cell.median is None else f"{cell.median:.1f} s"
             told = (name, result_of(cell), verdict_of(bug, cell), rate_of(cell), time, control_of(cell))
             yield f"| {' | '.join(told)} |"
 

@@ -31,6 +31,8 @@ from splitbrain.campaign.matrix.summary import summarise
 from splitbrain.campaign.matrix.targets import targets
 from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
+from splitbrain.report.documents.matrix import BugRow
+from splitbrain.report.documents.reading import typed
 from splitbrain.report.matrix import rate_of, verdict_of
 
 if TYPE_CHECKING:
@@ -59,8 +61,9 @@ def table(bugs: Sequence[Mapping[str, Any]], seeds: int) -> Iterator[str]:
     for bug, cell in zip(bugs, cells, strict=True):
         name = f"{bug['system']} {' + '.join(bug['bugs'])}"
         time = "-" if cell["median"] is None else f"{cell['median']:.2f} s"
+        row = typed(BugRow, bug)
         counts = (f"{cell['found']} of {cell['tries']}", f"{cell['runs']:,}")
-        told = (name, *counts, rate_of(cell), time, verdict_of(bug, cell))
+        told = (name, *counts, rate_of(row.cells[0]), time, verdict_of(row, row.cells[0]))
         yield f"| {' | '.join(told)} |"
 
 

@@ -4,12 +4,19 @@ from __future__ import annotations
 
 from collections import Counter
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from ..findings.nights import FAILING
 from ..findings.scope import WITH, WITHOUT
-from ..findings.titles import capitalized, title_of
 from .code_changes import changes_file
+from .documents.campaign import (
+    CampaignSummary,
+    CountedTest,
+    DescribedTest,
+    Outline,
+    RunsUnderFault,
+    SummarisedFinding,
+)
+from .documents.reading import Json, typed
 from .explore import extent_in_words
 from .junit import JunitCase, Suite, render_suites
 from .progress import LiveLine
@@ -18,7 +25,7 @@ from .text import GAP, plural, printable, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Sequence
 
 MAX_FINDINGS, MAX_BRIEF_FINDINGS = 10, 3
 """Findings in the text, with and without `verbose`. The others are counted, and the page has them all."""
@@ -54,24 +61,29 @@ def duration(seconds: float) -> str:
 
 
 def render_campaign(
-    summary: Mapping[str, Any], *, width: int | None = None, verbose: bool = False, colour: bool | None = None
+    summary: CampaignSummary | Json,
+    *,
+    width: int | None = None,
+    verbose: bool = False,
+    colour: bool | None = None,
 ) -> str:
     """Return a campaign's verdict in the shape of `verdict.py`.
 
     `verbose` adds the expected findings, the bounds that were kept, and the runs of each test and fault.
     """
+    summary = typed(CampaignSummary, summary)
     width = terminal_width() if width is None else width
-    quiet = [each for each in summary["findings"] if not is_failing(each)]
-    findings = [each for each in summary["findings"] if is_failing(each) and (verbose or each["wanting"])]
+    quiet = [each for each in summary.findings if not each.is_failing]
+    findings = [each for each in summary.findings if each.is_failing and (verbose or each.wanting)]
     shown = findings[: MAX_FINDINGS if verbose else MAX_BRIEF_FINDINGS]
-    evidence = [_finding(each, width, with_story=each is shown[0] and each["wanting"]) for each in shown]
+    evidence = [_finding(each, width, with_story=each is shown[0] and each.wanting) for each in shown]
     if len(findings) > len(shown):
         evidence.append([f"The report has {plural(len(findings) - len(shown), 'more finding')}."])
     evidence += [
         [
-            heading_of(each),
-            f"    {each['id']}  {printable(each['told'])}",
-            *wrap(each["replayed"], width, "    "),
+            each.heading,
+            f"    {each.id}  {printable(each.told)}",
+            *wrap(each.replayed, width, "    "),
         ]
         for each in quiet
     ]
@@ -81,137 +93,121 @@ def render_campaign(
     head = headline(summary, width, colour=colour)
     sections = [head, *evidence, tested] if evidence else [[*head, *indented(tested)]]
     if verbose:
-        rows = [_test(each) for each in [*summary["tests"], *summary["canaries"]]]
+        rows = [_test(each) for each in [*summary.tests, *summary.canaries]]
         sections.append([render_table(rows, list(rows[0]), width=width)])
-        sections.append(wrap(f"Runs under each fault: {_by_fault(summary['coverage'])}.", width, rest=GAP))
-    commands = [f"report: {summary['folder']}/report.html"]
-    commands += [f"settle: {command}" for command in summary.get("settle", ())]
+        sections.append(wrap(f"Runs under each fault: {_by_fault(summary.coverage)}.", width, rest=GAP))
+    commands = [f"report: {summary.folder}/report.html"]
+    commands += [f"settle: {command}" for command in summary.settle]
+    commands += [f"outage: {outage.run}" for outage in summary.cleared_outages[:MAX_BRIEF_LIMITS]]
     commands += [
-        f"outage: {outage['run']}" for outage in summary.get("cleared_outages", ())[:MAX_BRIEF_LIMITS]
+        f"changed since the campaign before: {changes_file(Path(summary.folder), each.system)}"
+        for each in summary.systems
+        if each.changed and shown
     ]
-    commands += [
-        f"changed since the campaign before: {changes_file(Path(summary['folder']), each['system'])}"
-        for each in summary.get("systems", ())
-        if each["changed"] and shown
-    ]
-    if summary["findings"]:
-        first = ["show", shown[0]["id"]] if shown else []
-        commands.append(command_line("next", "findings", *first, "--store", summary["store"]))
+    if summary.findings:
+        first = ["show", shown[0].id] if shown else []
+        commands.append(command_line("next", "findings", *first, "--store", summary.store))
     return joined([*sections, commands])
 
 
-def heading_of(finding: Mapping[str, Any]) -> str:
-    """Return the title of a finding. The summaries of earlier releases have only its kind."""
-    return printable(capitalized(finding.get("title") or title_of(finding)))
-
-
-def change_of(finding: Mapping[str, Any]) -> str:
-    """Return what became of a finding in a campaign. Earlier releases listed only those that failed."""
-    return str(finding.get("change") or ("new" if finding["in_campaign"]["first"] else "still failing"))
-
-
-def is_failing(finding: Mapping[str, Any]) -> bool:
-    """Return whether a finding failed in a campaign."""
-    return change_of(finding) in FAILING
-
-
-def _limits(summary: Mapping[str, Any], *, verbose: bool) -> Iterator[str]:
+def _limits(summary: CampaignSummary, *, verbose: bool) -> Iterator[str]:
     """Say what was tested, and what limits the verdict unless its reason says so."""
-    faults = {each["fault"] for each in summary["coverage"]} - {"none"}
+    faults = {each.fault for each in summary.coverage} - {"none"}
     under = f"under {plural(len(faults), 'kind')} of fault" if faults else "without faults"
-    yield f"Made {plural(summary['runs'], 'run')} of {plural(len(summary['tests']), 'test')}, {under}."
-    if share := summary.get("under_faults"):
+    yield f"Made {plural(summary.runs, 'run')} of {plural(len(summary.tests), 'test')}, {under}."
+    if share := summary.under_faults:
         yield f"Real runs spent {100 * share:.0f} % of their time under faults."
-    if canaries := summary["canaries"]:
-        detected = sum(each["convicted"] for each in canaries)
+    if canaries := summary.canaries:
+        detected = sum(bool(each.convicted) for each in canaries)
         yield (
             f"Canaries (bugs that are planted to prove that the campaign can find one): {detected} of "
             f"{len(canaries)} detected."
         )
-    if verbose or summary["valid"] is not False:
+    if verbose or summary.valid is not False:
         yield from left_out(summary)
-    bounds = [each["told"] for each in summary["bounds"] if verbose or each["state"] != "kept"]
-    limits = [each for each in (*bounds, *summary["doubts"]) if each not in summary["reason"]]
+    bounds = [each.told for each in summary.bounds if verbose or each.state != "kept"]
+    limits = [each for each in (*bounds, *summary.doubts) if each not in summary.reason]
     yield from limits[: None if verbose else MAX_BRIEF_LIMITS]
     if verbose:
-        yield from (f"{name}: {extent}" for name, extent in looked(summary["tests"]))
+        yield from (f"{name}: {extent}" for name, extent in looked(summary.tests))
     elif len(limits) > MAX_BRIEF_LIMITS:
         yield f"--verbose lists {plural(len(limits) - MAX_BRIEF_LIMITS, 'more limit')}."
 
 
-def left_out(summary: Mapping[str, Any]) -> Iterator[str]:
+def left_out(summary: CampaignSummary) -> Iterator[str]:
     """Say what the real tests did not test, and tell of the outages that did not count."""
-    for test in summary["tests"]:
-        not_tested = not_tested_in_words(test.get("not_tested", {}))
-        for sentence in filter(None, [test.get("alarm"), not_tested]):
+    for test in summary.tests:
+        not_tested = not_tested_in_words(test.not_tested)
+        for sentence in filter(None, [test.alarm, not_tested]):
             yield f"{what(test)}. {sentence}"
-    if longest := summary.get("longest_outage"):
+    if longest := summary.longest_outage:
         yield longest
-    if outages := summary.get("cleared_outages"):
+    if outages := summary.cleared_outages:
         yield (
             f"{plural(len(outages), 'run')} had an outage, but passed in a later repetition. "
-            f"In {outages[0]['test']}: {outages[0]['reason']}"
+            f"In {outages[0].test}: {outages[0].reason}"
         )
 
 
-def looked(tests: Sequence[Mapping[str, Any]]) -> Iterator[tuple[str, str]]:
+def looked(tests: Sequence[CountedTest]) -> Iterator[tuple[str, str]]:
     """Yield the simulated tests that found nothing, each with its search coverage."""
-    for each in tests:
-        if "extent" in each and not each["invalid"]:
-            few = f" It had {each['too_few']}." if each.get("too_few") else ""
-            yield what(each), extent_in_words(each["extent"]) + few
+    for test in tests:
+        if test.extent is not None and not test.invalid:
+            few = f" It had {test.too_few}." if test.too_few else ""
+            yield what(test), extent_in_words(test.extent) + few
 
 
-def _by_fault(coverage: Sequence[Mapping[str, Any]]) -> str:
+def _by_fault(coverage: Sequence[RunsUnderFault]) -> str:
     """List the faults with their runs, summed over all systems; the page has them for each system."""
     runs: Counter[str] = Counter()
-    for each in coverage:
-        runs[each["fault"]] += each["runs"]
+    for counted in coverage:
+        runs[counted.fault] += counted.runs
     return ", ".join(f"{fault} {count:,}" for fault, count in sorted(runs.items())) or "none"
 
 
-def rate_of(finding: Mapping[str, Any]) -> str:
+def rate_of(finding: SummarisedFinding) -> str:
     """Describe how many of a campaign's runs showed a finding, and since when."""
-    here = finding["in_campaign"]
-    first = finding["first"]
-    since = f"since {first['at'][:10]}" + (f" (commit {first['revision']})" if first["revision"] else "")
-    when = "for the first time" if here["first"] else since
-    replay = " and its replay" if (finding.get("nights") or [{}])[-1].get("showed") else ""
-    return f"{here['runs']:,} of {plural(here['of'], 'run')}{replay}, {when}"
+    here = finding.in_campaign
+    first = finding.first
+    since = f"since {first.at[:10]}" + (f" (commit {first.revision})" if first.revision else "")
+    when = "for the first time" if here.first else since
+    replay = " and its replay" if finding.nights and finding.nights[-1].showed else ""
+    return f"{here.runs:,} of {plural(here.of, 'run')}{replay}, {when}"
 
 
-def covered(coverage: Sequence[Mapping[str, Any]]) -> tuple[list[str], list[dict[str, str]]]:
+def covered(coverage: Sequence[RunsUnderFault]) -> tuple[list[str], list[dict[str, str]]]:
     """Return the faults, and for each system, backend and workload how many runs had each of them."""
-    faults = sorted({each["fault"] for each in coverage} - {"none"})
-    faults += ["none"] if any(each["fault"] == "none" for each in coverage) else []
+    faults = sorted({counted.fault for counted in coverage} - {"none"})
+    faults += ["none"] if any(counted.fault == "none" for counted in coverage) else []
     rows: dict[str, dict[str, str]] = {}
-    for each in coverage:
-        name = f"{each['system']} on {each['on']}, {each['workload']}"
+    for counted in coverage:
+        name = f"{counted.system} on {counted.on}, {counted.workload}"
         row = rows.setdefault(name, {"system": name})
-        failed = f" ({each['invalid']:,} failed)" if each["invalid"] else ""
-        row[each["fault"]] = f"{each['runs']:,}{failed}"
+        failed = f" ({counted.invalid:,} failed)" if counted.invalid else ""
+        row[counted.fault] = f"{counted.runs:,}{failed}"
     return faults, [dict.fromkeys(faults, "") | row for row in rows.values()]
 
 
-def render_campaign_junit(summary: Mapping[str, Any]) -> str:
+def render_campaign_junit(summary: CampaignSummary | Json) -> str:
     """Return a test case for each test, canary, finding and bound, and the coverage as properties.
 
     Unexpected findings are failures, expected ones are skipped, and doubts are errors. CI follows a case by
     its name and that of its suite, so neither has a time, a count or a seed in it.
     """
+    summary = typed(CampaignSummary, summary)
     coverage = [
-        (f"runs of {each['system']} on {each['on']}, {each['workload']}, under {each['fault']}", each["runs"])
-        for each in summary["coverage"]
+        (f"runs of {each.system} on {each.on}, {each.workload}, under {each.fault}", each.runs)
+        for each in summary.coverage
     ]
-    cases = [*map(_finding_case, summary["findings"]), *(JunitCase(*each) for each in _cases(summary))]
-    properties = [("campaign", summary["campaign"]), *coverage]
-    properties += [(what(test), _runs_in_words(test)) for test in summary["tests"]]
-    name = Path(summary["plan"]).stem
-    return render_suites(Suite(name, _told_apart(cases), summary["seconds"], properties))
+    cases = [*map(_finding_case, summary.findings), *(JunitCase(*each) for each in _cases(summary))]
+    properties = [("campaign", summary.campaign), *coverage]
+    properties += [(what(test), _runs_in_words(test)) for test in summary.tests]
+    name = Path(summary.plan).stem
+    return render_suites(Suite(name, _told_apart(cases), summary.seconds, properties))
 
 
-def _runs_in_words(test: Mapping[str, Any]) -> str:
-    return plural(test["runs"], "run") + (", barely searched" if test.get("too_few") else "")
+def _runs_in_words(test: CountedTest) -> str:
+    return plural(test.runs, "run") + (", barely searched" if test.too_few else "")
 
 
 def _told_apart(cases: Sequence[JunitCase]) -> list[JunitCase]:
@@ -225,85 +221,89 @@ def _told_apart(cases: Sequence[JunitCase]) -> list[JunitCase]:
     return distinct
 
 
-def _finding_case(finding: Mapping[str, Any]) -> JunitCase:
+def _finding_case(finding: SummarisedFinding) -> JunitCase:
     """Return a finding of a campaign as a test case, which passes once the finding is gone."""
-    message = (
-        f"{heading_of(finding)} ({finding['told']}): {finding['sentence']} Repeat it: {finding['command']}"
-    )
-    outcome = "failure" if finding["wanting"] else "" if finding["change"] == "gone" else "skipped"
-    details = [*(finding["brief"] or finding["replayed"]).splitlines(), "", finding["command"]]
+    message = f"{finding.heading} ({finding.told}): {finding.sentence} Repeat it: {finding.command}"
+    outcome = "failure" if finding.wanting else "" if finding.change == "gone" else "skipped"
+    details = [*(finding.brief or finding.replayed).splitlines(), "", finding.command]
     # CI follows a case by its name, and a title may change with the next run.
-    return JunitCase("findings", finding["id"], outcome, message, details)
+    return JunitCase("findings", finding.id, outcome, message, details)
 
 
-def _cases(summary: Mapping[str, Any]) -> Iterator[tuple[str, str, str, str]]:
+def _cases(summary: CampaignSummary) -> Iterator[tuple[str, str, str, str]]:
     """Yield group, name, outcome (empty for a pass) and message."""
-    for each in summary["canaries"]:
-        word = "" if each["convicted"] else "failure"
-        yield "canaries", what(each), word, "The bug that was planted to test the campaign was not detected."
-    for each in summary["bounds"]:
-        word = {"missed": "failure", "undecided": "skipped", "kept": ""}[each["state"]]
-        yield "bounds", f"{each['test']}: {each['bound']}", word, each["told"]
-    for test in summary["tests"]:
-        yield "tests", what(test), "" if test["runs"] else "skipped", "This test was not run."
-    failed = " ".join(dict.fromkeys(run["reason"] for run in summary["failed"]))
-    yield "campaign", "every run was carried out", "error" if summary["failed"] else "", failed
-    doubts = " ".join(summary["doubts"])
+    for canary in summary.canaries:
+        word = "" if canary.convicted else "failure"
+        yield (
+            "canaries",
+            what(canary),
+            word,
+            "The bug that was planted to test the campaign was not detected.",
+        )
+    for bound in summary.bounds:
+        word = {"missed": "failure", "undecided": "skipped", "kept": ""}[bound.state]
+        yield "bounds", f"{bound.test}: {bound.bound}", word, bound.told
+    for test in summary.tests:
+        yield "tests", what(test), "" if test.runs else "skipped", "This test was not run."
+    failed = " ".join(dict.fromkeys(run.reason for run in summary.failed))
+    yield "campaign", "every run was carried out", "error" if summary.failed else "", failed
+    doubts = " ".join(summary.doubts)
     yield "campaign", "the runs are conclusive", "error" if doubts else "", doubts
     # A crash that did not come back fails the night, and has no finding.
-    is_unexplained = summary["valid"] is False and not any(found["wanting"] for found in summary["findings"])
-    yield "campaign", "no failure without a finding", "failure" if is_unexplained else "", summary["reason"]
+    is_unexplained = summary.valid is False and not any(found.wanting for found in summary.findings)
+    yield "campaign", "no failure without a finding", "failure" if is_unexplained else "", summary.reason
 
 
-def what(test: Mapping[str, Any]) -> str:
+def what(test: DescribedTest) -> str:
     """Describe what a test runs, and whether it is a canary."""
-    faults = test["faults"]
+    faults = test.faults
     under = "" if faults is None else f" under {', '.join(faults) or 'no faults'}"
-    bugs = f" with {' and '.join(test['bugs'])}" if test["bugs"] else ""
-    workload = f", {test['workload']}" if test["workload"] else ""
-    canary = "canary: " if "convicted" in test else ""
-    settings = f" ({', '.join(test['settings'])})" if test.get("settings") else ""
-    return f"{canary}{test['system']}{settings}{bugs} on {test['on']}{workload}{under}"
+    bugs = f" with {' and '.join(test.bugs)}" if test.bugs else ""
+    workload = f", {test.workload}" if test.workload else ""
+    canary = "canary: " if test.convicted is not None else ""
+    settings = f" ({', '.join(test.settings)})" if test.settings else ""
+    return f"{canary}{test.system}{settings}{bugs} on {test.on}{workload}{under}"
 
 
-def _finding(each: Mapping[str, Any], width: int, *, with_story: bool) -> list[str]:
-    story = [f"    {line}".rstrip() for line in each["brief"].splitlines()] if with_story else []
+def _finding(finding: SummarisedFinding, width: int, *, with_story: bool) -> list[str]:
+    story = [f"    {line}".rstrip() for line in finding.brief.splitlines()] if with_story else []
     return [
-        heading_of(each),
-        f"    {each['id']}  {printable(each['told'])}: {rate_of(each)}",
-        *(wrap(OUTSIDE_A_MARK, width, "    ") if WITH in each["id"] or WITHOUT in each["id"] else ()),
-        *(story or wrap(each["sentence"], width, "    ")),
-        f"    {printable(each['command'])}",
+        finding.heading,
+        f"    {finding.id}  {printable(finding.told)}: {rate_of(finding)}",
+        *(wrap(OUTSIDE_A_MARK, width, "    ") if WITH in finding.id or WITHOUT in finding.id else ()),
+        *(story or wrap(finding.sentence, width, "    ")),
+        f"    {printable(finding.command)}",
     ]
 
 
-def render_dry_run(dry_run: Mapping[str, Any]) -> str:
+def render_dry_run(dry_run: Outline | Json) -> str:
     """Return what a campaign would do."""
+    dry_run = typed(Outline, dry_run)
     width = terminal_width()
     rows = [
         {
             "test": what(each),
-            "share of the time": f"{each['share']:.0%}",
-            "most runs": f"{each['runs'] or 'no limit'}",
+            "share of the time": f"{each.share:.0%}",
+            "most runs": f"{each.runs or 'no limit'}",
         }
-        for each in dry_run["tests"]
+        for each in dry_run.tests
     ]
-    head = f"{dry_run['plan']} has {plural(len(rows), 'test')}, and no mistake. Nothing was run."
+    head = f"{dry_run.plan} has {plural(len(rows), 'test')}, and no mistake. Nothing was run."
     sentences = [
         f"To show that it can find bugs, it would also test a system with a deliberate bug: {what(each)}."
-        for each in dry_run["canaries"]
+        for each in dry_run.canaries
     ]
     sentences += (
-        [f"The campaign would first replay the findings {', '.join(dry_run['replays'])}."]
-        if dry_run["replays"]
+        [f"The campaign would first replay the findings {', '.join(dry_run.replays)}."]
+        if dry_run.replays
         else []
     )
-    sentences += [f"The campaign would resume {dry_run['resumes']}."] if dry_run["resumes"] else []
-    lines = [line for each in (*sentences, *dry_run["warnings"]) for line in wrap(each, width, rest=GAP)]
+    sentences += [f"The campaign would resume {dry_run.resumes}."] if dry_run.resumes else []
+    lines = [line for each in (*sentences, *dry_run.warnings) for line in wrap(each, width, rest=GAP)]
     return joined([[head], [render_table(rows, list(rows[0]), width=width)], lines])
 
 
-def _test(each: Mapping[str, Any]) -> dict[str, str]:
-    heads = {"invalid": "invalid", "unknown": "unknown", "failed": "could not run"}
-    counts = {head: f"{each[word]:,}" if each[word] else "" for word, head in heads.items()}
-    return {"test": what(each), "runs": f"{each['runs']:,}", **counts}
+def _test(test: CountedTest) -> dict[str, str]:
+    outcomes = {"invalid": test.invalid, "unknown": test.unknown, "could not run": test.failed}
+    counts = {head: f"{count:,}" if count else "" for head, count in outcomes.items()}
+    return {"test": what(test), "runs": f"{test.runs:,}", **counts}

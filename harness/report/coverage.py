@@ -6,8 +6,10 @@ The least covered rows come first.
 from __future__ import annotations
 
 from itertools import chain
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
+from .documents.reading import Json, typed
+from .documents.searches import RuleCoverage
 from .text import plural, terminal_width, wrap
 
 if TYPE_CHECKING:
@@ -26,38 +28,46 @@ class Reached(NamedTuple):
     counts: Mapping[str, int]
 
 
-def workloads_of(coverage: Mapping[str, Any]) -> list[str]:
+def workloads_of(coverage: RuleCoverage) -> list[str]:
     """Return the workloads that ran, sorted."""
     return sorted({workload for _, _, counts in _every(coverage) for workload in counts})
 
 
-def reached_under(coverage: Mapping[str, Any], workload: str) -> tuple[list[str], list[Reached]]:
+def reached_under(coverage: RuleCoverage | Json, workload: str) -> tuple[list[str], list[Reached]]:
     """Return the faults that a workload met, and what was reached under each, the least covered first."""
-    rows = [Reached(kind, name, counts.get(workload, {})) for kind, name, counts in _every(coverage)]
+    rows = [
+        Reached(kind, name, counts.get(workload, {}))
+        for kind, name, counts in _every(typed(RuleCoverage, coverage))
+    ]
     faults = sorted(set(chain.from_iterable(row.counts for row in rows)))
     faults.sort(key=lambda fault: fault != "no fault")
     rows.sort(key=lambda row: sum(map(bool, row.counts.values())))
     return faults, rows
 
 
-def _every(coverage: Mapping[str, Any]) -> Iterator[tuple[str, str, Mapping[str, Mapping[str, int]]]]:
-    for kind in ("milestone", "rule", "note"):
-        for name, counts in coverage[f"{kind}s"].items():
+def _every(coverage: RuleCoverage) -> Iterator[tuple[str, str, Mapping[str, Mapping[str, int]]]]:
+    for kind, reached in (
+        ("milestone", coverage.milestones),
+        ("rule", coverage.rules),
+        ("note", coverage.notes),
+    ):
+        for name, counts in reached.items():
             yield kind, name, counts
 
 
-def render_coverage(coverage: Mapping[str, Any], *, table: bool = False) -> list[str]:
+def render_coverage(coverage: RuleCoverage | Json, *, table: bool = False) -> list[str]:
     """Return which rules never ran, and how many ran under each fault; with `table`, every count.
 
     Only a sample of the runs is counted, so missed milestones are not reported: others may have seen them.
     """
-    rules = coverage["rules"]
+    coverage = typed(RuleCoverage, coverage)
+    rules = coverage.rules
     width = terminal_width()
     if not rules:
         return []
-    never = ", ".join(name for name in coverage["unreached"] if name in rules)
+    never = ", ".join(name for name in coverage.unreached if name in rules)
     told = f"Rules of the protocol that never ran: {never}" if never else "All rules of the protocol ran"
-    lines = wrap(f"{told} (counted in {plural(coverage['runs'], 'run')}).", width, rest="  ")
+    lines = wrap(f"{told} (counted in {plural(coverage.runs, 'run')}).", width, rest="  ")
     for workload in workloads_of(coverage):
         faults, rows = reached_under(coverage, workload)
         if table:

@@ -4,19 +4,22 @@ from __future__ import annotations
 
 import shlex
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from ..findings.titles import title_of
 from ..search.verdict import article
 from .coverage import render_coverage
 from .documents.reading import Json, typed
+from .documents.searches import CrashSearch, Extent, SimulatedSearch, Undecided
 from .documents.verdict import StoredVerdict
 from .progress import LOG_LINE_SECONDS, LiveLine
 from .text import GAP, plural, render_table, terminal_width, wrap
 from .verdict import command_line, headline, indented, joined, with_witness
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
+
+    from .documents.evidence import StoredViolation
 
 MAX_SEEDS_NAMED = 8
 MAX_POINTS_NAMED = 5
@@ -48,8 +51,8 @@ class ExplorationLine(LiveLine):
 
 
 def render_campaign(
-    verdict: Mapping[str, Any],
-    first: Mapping[str, Any] | None = None,
+    verdict: SimulatedSearch | Json,
+    first: StoredVerdict | Json | None = None,
     *,
     table: bool = False,
     verbose: bool = False,
@@ -58,76 +61,78 @@ def render_campaign(
 
     `verbose` adds milestones and rule coverage, and `table` how often each rule ran under each fault.
     """
+    verdict = typed(SimulatedSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
     inner = width - len(GAP)
-    limits = [*_searched(verdict, inner), *_undecided(verdict["undecided"], inner)]
-    if verdict["unrepeated"]:
-        limits += wrap(f"Violations that did not repeat: {_seeds(verdict['unrepeated'])}.", inner)
-    if verbose or not verdict["violations"]:
+    limits = [*_searched(verdict, inner), *_undecided(verdict.undecided, inner)]
+    if verdict.unrepeated:
+        limits += wrap(f"Violations that did not repeat: {_seeds(verdict.unrepeated)}.", inner)
+    if verbose or not verdict.violations:
         limits += _milestones(verdict, inner, verbose=verbose)
-    if verdict["valid"] is True and verdict.get("longest_outage"):
-        limits += wrap(verdict["longest_outage"], inner)
-    coverage = render_coverage(verdict["coverage"], table=table) if verbose or table else []
-    if not verdict["violations"]:
-        files = [each["file"] for each in verdict["undecided"]["seeds"] if each["file"]]
+    if verdict.valid is True and verdict.longest_outage:
+        limits += wrap(verdict.longest_outage, inner)
+    coverage = render_coverage(verdict.coverage, table=table) if verbose or table else []
+    if not verdict.violations:
+        files = [each.file for each in verdict.undecided.seeds if each.file]
         commands = [command_line("repeat", "replay", file) for file in files[: None if verbose else 1]]
-        if verdict["runs"] and not commands:
-            unused = verdict["first_seed"] + verdict["runs"]
+        if verdict.runs and not commands:
+            unused = verdict.first_seed + verdict.runs
             commands = [f"next:   add --seed {unused} to search on without repeating runs"]
-        if verdict["valid"] is True:
-            measure = command_line("worth", "mutate", verdict["system"])
+        if verdict.valid is True:
+            measure = command_line("worth", "mutate", verdict.system)
             commands.append(f"{measure}   # which small mistakes a search would miss")
         return joined([[*head, *indented(limits)], coverage, commands])
-    worst, *others = verdict["violations"]
-    found = wrap(f"Found with {_seeds(worst['seeds'], worst['runs'])}.", width)
+    worst, *others = verdict.violations
+    found = wrap(f"Found with {_seeds(worst.seeds, worst.runs)}.", width)
     for each in others:
         sentence = (
-            f"Also found with {_seeds(each['seeds'], each['runs'])}: {title_of(each)}. {each['summary']}"
+            f"Also found with {_seeds(each.seeds, each.runs)}: {title_of(each.to_json())}. {each.summary}"
         )
         found += wrap(sentence, width, rest=GAP)
-        if each["file"] not in (None, worst["file"]):
-            found.append(f"{GAP}splitbrain replay {shlex.quote(each['file'])}")
-    for known in verdict.get("known", ()):
-        found += wrap(f"Known: {known['finding']}, in {plural(known['runs'], 'run')}.", width, rest=GAP)
-    return with_found(head, worst, first, [[*found, *limits], coverage, _commands(worst["file"])], width)
+        if each.file not in (None, worst.file):
+            found.append(f"{GAP}splitbrain replay {shlex.quote(each.file)}")
+    for known in verdict.known:
+        found += wrap(f"Known: {known.finding}, in {plural(known.runs, 'run')}.", width, rest=GAP)
+    return with_found(head, worst, first, [[*found, *limits], coverage, _commands(worst.file)], width)
 
 
-def render_crashes(verdict: Mapping[str, Any], first: Mapping[str, Any] | None = None) -> str:
+def render_crashes(verdict: CrashSearch | Json, first: StoredVerdict | Json | None = None) -> str:
     """Return the verdict of a crash at each point of a scenario; `first` is that of the first failing run."""
+    verdict = typed(CrashSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
-    points_in_all = plural(verdict["points"], "crash point")
-    tried = f"Tried {verdict['tried']:,} of {points_in_all} in {verdict['seconds']:.1f} s."
-    if not verdict["violations"]:
+    points_in_all = plural(verdict.points, "crash point")
+    tried = f"Tried {verdict.tried:,} of {points_in_all} in {verdict.seconds:.1f} s."
+    if not verdict.violations:
         return joined([[*head, f"{GAP}{tried}"]])
     rows = [
         {
-            "node": each["crash"]["node"],
-            "right after": f"{each['crash']['after']} {each['crash']['ordinal']}",
-            "by": "power cut" if each["crash"]["power"] else "kill",
-            "violation": each["kind"],
+            "node": each.crash.node,
+            "right after": f"{each.crash.after} {each.crash.ordinal}",
+            "by": "power cut" if each.crash.power else "kill",
+            "violation": each.kind,
         }
-        for each in verdict["violations"][:MAX_POINTS_NAMED]
+        for each in verdict.violations[:MAX_POINTS_NAMED]
     ]
-    left = len(verdict["violations"]) - len(rows)
+    left = len(verdict.violations) - len(rows)
     points = render_table(rows, list(rows[0])).split("\n")
     points += [f"and {plural(left, 'more point')}"] if left else []
-    file, *others = verdict["files"].values()
+    file, *others = verdict.files.values()
     commands = [*_commands(file), *(command_line("repeat", "replay", each) for each in others)]
-    return with_found(head, verdict["violations"][0], first, [[*points, tried], commands], width)
+    return with_found(head, verdict.violations[0], first, [[*points, tried], commands], width)
 
 
 def with_found(
     head: Sequence[str],
-    found: Mapping[str, Any],
+    found: StoredViolation,
     run: StoredVerdict | Json | None,
     rest: Sequence[Sequence[str]],
     width: int,
 ) -> str:
     """Show what a search found by the witness in its run's verdict; without one, by its summary."""
     run = typed(StoredVerdict, run or {})
-    of_its_kind = (violation for violation in run.violations if violation.kind == found["kind"])
+    of_its_kind = (violation for violation in run.violations if violation.kind == found.kind)
     return with_witness(head, next(of_its_kind, found), run.context, rest, width, title=run.title)
 
 
@@ -142,17 +147,18 @@ def _commands(file: str | None) -> list[str]:
     ]
 
 
-def _searched(verdict: Mapping[str, Any], width: int) -> list[str]:
-    seconds = verdict["virtual_hours"] * 3600
+def _searched(verdict: SimulatedSearch, width: int) -> list[str]:
+    seconds = verdict.virtual_hours * 3600
     simulated = f"{seconds / 3600:,.1f} hours" if seconds >= 3600 else f"{seconds:,.0f} s"
-    runs, first = verdict["runs"], verdict["first_seed"]
+    runs, first = verdict.runs, verdict.first_seed
     sentence = f"The search made {plural(runs, 'run')}"
     if runs:
         sentence += f" (seed {first})" if runs == 1 else f" (seeds {first} to {first + runs - 1})"
-    sentence += f" in {verdict['seconds']:.1f} s"
+    sentence += f" in {verdict.seconds:.1f} s"
     sentence += f" ({simulated} of simulated time)" if seconds >= 1 else ""
-    looked = not verdict["violations"] and verdict["runs"] and "extent" in verdict
-    return wrap(f"{sentence}: {extent_in_words(verdict['extent'])}" if looked else f"{sentence}.", width)
+    if verdict.violations or not runs or verdict.extent is None:
+        return wrap(f"{sentence}.", width)
+    return wrap(f"{sentence}: {extent_in_words(verdict.extent)}", width)
 
 
 def _seeds(seeds: Sequence[int], count: int = 0) -> str:
@@ -161,48 +167,48 @@ def _seeds(seeds: Sequence[int], count: int = 0) -> str:
     return f"{'seed' if len(seeds) == 1 else 'seeds'} {named}{f' and {more:,} more' if more else ''}"
 
 
-def extent_in_words(extent: Mapping[str, Any]) -> str:
+def extent_in_words(extent: Extent | Json) -> str:
     """Describe the coverage of a search without violations: cluster sizes, states and unused faults."""
+    extent = typed(Extent, extent)
     sizes = ", ".join(
-        f"{plural(count, 'run')} with {plural(int(nodes), 'node')}"
-        for nodes, count in extent["nodes"].items()
+        f"{plural(count, 'run')} with {plural(int(nodes), 'node')}" for nodes, count in extent.nodes.items()
     )
-    unused = extent.get("unused_faults", ())
+    unused = extent.unused_faults
     left_out = f" Faults not used: {', '.join(unused)}." if unused else ""
     if "reorder" in unused:
         left_out += " Messages were never reordered: add `reorder` to the system's `tolerates` to try that."
     return f"{sizes}. {_states(extent)}{left_out}"
 
 
-def _states(extent: Mapping[str, Any]) -> str:
-    if extent["states"] <= 1:
+def _states(extent: Extent) -> str:
+    if extent.states <= 1:
         return (
             "The search can't measure its coverage, since the nodes report too few events. If they are "
             "your code, call `self.note(...)` at their main steps."
         )
-    states = f"The runs brought the nodes into {plural(extent['states'], 'distinct state')}"
-    if not extent["late_states"]:
-        return f"{states}, and no new one after run {extent['last_new_state']:,}."
+    states = f"The runs brought the nodes into {plural(extent.states, 'distinct state')}"
+    if not extent.late_states:
+        return f"{states}, and no new one after run {extent.last_new_state:,}."
     return (
-        f"{states}. New ones were still appearing ({extent['late_states']:,} in the second half, "
-        f"the last in run {extent['last_new_state']:,}), so a longer search may find more."
+        f"{states}. New ones were still appearing ({extent.late_states:,} in the second half, "
+        f"the last in run {extent.last_new_state:,}), so a longer search may find more."
     )
 
 
-def _undecided(undecided: Mapping[str, Any], width: int) -> list[str]:
+def _undecided(undecided: Undecided, width: int) -> list[str]:
     """Name the runs without a verdict, with the commonest reason."""
-    if not undecided["runs"]:
+    if not undecided.runs:
         return []
-    reasons = [each["reason"] for each in undecided["seeds"]]
-    seeds = _seeds([each["seed"] for each in undecided["seeds"]], undecided["runs"])
+    reasons = [each.reason for each in undecided.seeds]
+    seeds = _seeds([each.seed for each in undecided.seeds], undecided.runs)
     commonest = max(reasons, key=reasons.count)
-    return wrap(f"{plural(undecided['runs'], 'run')} had no verdict ({seeds}): {commonest}", width)
+    return wrap(f"{plural(undecided.runs, 'run')} had no verdict ({seeds}): {commonest}", width)
 
 
-def _milestones(verdict: Mapping[str, Any], width: int, *, verbose: bool) -> list[str]:
-    counts = verdict["milestones"]
+def _milestones(verdict: SimulatedSearch, width: int, *, verbose: bool) -> list[str]:
+    counts = verdict.milestones
     missed = [f"No run saw {article(name)}." for name, count in counts.items() if not count]
-    sentences = [each for each in missed if each not in verdict["reason"]]
+    sentences = [each for each in missed if each not in verdict.reason]
     if verbose and any(counts.values()):
         seen = ", ".join(f"{name} in {plural(count, 'run')}" for name, count in counts.items() if count)
         sentences.append(f"Seen: {seen}.")

@@ -3,17 +3,19 @@
 from __future__ import annotations
 
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 from xml.etree import ElementTree as ET
 
 from ..errors import UsageError
 from ..findings.fingerprint import title_of_run
 from ..findings.titles import capitalized
 from ..store.directory import RunDirectory
+from .documents.reading import Json, typed
+from .documents.verdict import ReportedVerdict
 from .text import printable
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Sequence
 
 
 class JunitCase(NamedTuple):
@@ -76,30 +78,34 @@ def _suite(suite: Suite) -> ET.Element:
     return element
 
 
-def render_junit(verdicts: Sequence[Mapping[str, Any]]) -> str:
+def render_junit(verdicts: Sequence[Json]) -> str:
     """Return a test case for each verdict: a violation or a missed bound fails, and unknown is an error."""
-    return render_suites(Suite("splitbrain", [_of_verdict(each) for each in verdicts]))
+    return render_suites(
+        Suite("splitbrain", [_of_verdict(typed(ReportedVerdict, verdict)) for verdict in verdicts])
+    )
 
 
-def _of_verdict(verdict: Mapping[str, Any]) -> JunitCase:
-    path = Path(str(verdict.get("file") or verdict.get("run") or f"explore/{verdict.get('system')}"))
-    outcome = "" if verdict["valid"] is True else "failure" if verdict["valid"] is False else "error"
-    if not outcome and not all(bound["held"] for bound in verdict.get("requirements", ())):
+def _of_verdict(verdict: ReportedVerdict) -> JunitCase:
+    path = Path(str(verdict.file or verdict.run or f"explore/{verdict.system}"))
+    outcome = "" if verdict.valid is True else "failure" if verdict.valid is False else "error"
+    if not outcome and not all(bound.held for bound in verdict.requirements):
         outcome = "failure"
-    details = [str(each["summary"]) for each in verdict["violations"]]
+    details = [str(each.summary) for each in verdict.violations]
     name = path.name
-    if verdict.get("run") and (tested := _what_ran(Path(verdict["run"]))):
+    if verdict.run and (tested := _what_ran(Path(verdict.run))):
         name = tested
-        details = [f"Run {verdict['run']}.", *details]
-    return JunitCase(str(path.parent), name, outcome, _message(verdict), details, float(verdict["seconds"]))
+        details = [f"Run {verdict.run}.", *details]
+    return JunitCase(str(path.parent), name, outcome, _message(verdict), details, float(verdict.seconds))
 
 
-def _message(verdict: Mapping[str, Any]) -> str:
+def _message(verdict: ReportedVerdict) -> str:
     """Begin with the titles. A search has those of its findings, and a run or a file has the evidence."""
-    violations = verdict["violations"]
-    titles = "; ".join(dict.fromkeys(found["title"] for found in violations if found.get("title")))
-    heading = capitalized(titles) or title_of_run([found for found in violations if "evidence" in found])
-    return f"{heading}. {verdict['reason']}" if heading else str(verdict["reason"])
+    violations = verdict.violations
+    titles = "; ".join(dict.fromkeys(found.title for found in violations if found.title))
+    heading = capitalized(titles) or title_of_run(
+        [found.to_json() for found in violations if found.fields is not None]
+    )
+    return f"{heading}. {verdict.reason}" if heading else str(verdict.reason)
 
 
 def _what_ran(run: Path) -> str:

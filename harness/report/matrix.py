@@ -2,42 +2,43 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from .documents.matrix import BugRow, Cell, Column, Control, Matrix
+from .documents.reading import Json, typed
 from .text import GAP, plural, render_table, terminal_width, wrap
 from .verdict import command_line, headline, joined, legend
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from .documents.searches import RuleCoverage
 
 RETRY_SECONDS = 600
 """The search time that is suggested for a bug that survived."""
 
 
-def render_matrix(matrix: Mapping[str, Any], *, verbose: bool = False) -> str:
+def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
     """Return a matrix in the shape of `verdict.py`. `verbose` adds the coverage of each system."""
+    matrix = typed(Matrix, matrix)
     width = terminal_width()
-    alarms = [each for each in matrix["controls"] if each["kinds"] or each["trouble"]]
-    cells = [(bug, cell) for bug in matrix["bugs"] for cell in bug["cells"] if cell["tries"]]
+    alarms = [each for each in matrix.controls if each.kinds or each.trouble]
+    cells = [(bug, cell) for bug in matrix.bugs for cell in bug.cells if cell.tries]
     rows = [_row(*each) for each in cells]
-    reached = [_reached(system, coverage) for system, coverage in matrix["coverage"].items()]
+    reached = [_reached(system, coverage) for system, coverage in matrix.coverage.items()]
     reached.sort(key=lambda row: row["never reached"] == "-")
     limits = []
-    if not matrix["controls"]:
+    if not matrix.controls:
         limits = wrap("No system was run without its bug, so a failure may have another cause.", width)
     elif verbose and reached:
         title = "Coverage without a seeded bug (rules are counted in a sample of the runs):"
         limits = [title, render_table(reached, list(reached[0]))]
     elif gaps := [row["system"] for row in reached if row["never reached"] != "-"]:
         limits = wrap(f"Some steps of the protocol of {listed(gaps)} never ran; --verbose lists them.", width)
-    commands = [f"repeat: {each['replay']}" for each in alarms if each["replay"]]
-    for bug in [bug for bug, cell in cells if cell["result"] == "survived"][:1]:
-        seeded = (word for name in bug["bugs"] for word in ("--bug", name))
-        commands.append(
-            command_line("next", "explore", bug["system"], *seeded, "--time-limit", RETRY_SECONDS)
-        )
+    commands = [f"repeat: {each.replay}" for each in alarms if each.replay]
+    for bug in [bug for bug, cell in cells if cell.result == "survived"][:1]:
+        seeded = (word for name in bug.bugs for word in ("--bug", name))
+        commands.append(command_line("next", "explore", bug.system, *seeded, "--time-limit", RETRY_SECONDS))
     return joined(
         [
             [
@@ -45,78 +46,77 @@ def render_matrix(matrix: Mapping[str, Any], *, verbose: bool = False) -> str:
                 *(line for each in alarms for line in wrap(tell_control(each), width, GAP)),
             ],
             [render_table(rows, list(rows[0]))] if rows else [],
-            legend((kind for _, cell in cells for kind in cell["kinds"]), width),
+            legend((kind for _, cell in cells for kind in cell.kinds), width),
             limits,
             commands or ["next:   add --html FILE.html to see this in a browser"],
         ]
     )
 
 
-def _reached(system: str, coverage: Mapping[str, Any]) -> dict[str, str]:
+def _reached(system: str, coverage: RuleCoverage) -> dict[str, str]:
     """Return how much of a system its controls reached."""
     row = {"system": system}
-    for kind in ("milestones", "rules"):
-        names = coverage[kind].keys()
-        row[kind] = f"{len(names - set(coverage['unreached']))} of {len(names)}"
-    row["rules"] += f" in {plural(coverage['runs'], 'run')}"
-    return {**row, "never reached": ", ".join(coverage["unreached"]) or "-"}
+    for kind, names in (("milestones", coverage.milestones.keys()), ("rules", coverage.rules.keys())):
+        row[kind] = f"{len(names - set(coverage.unreached))} of {len(names)}"
+    row["rules"] += f" in {plural(coverage.runs, 'run')}"
+    return {**row, "never reached": ", ".join(coverage.unreached) or "-"}
 
 
-def _row(bug: Mapping[str, Any], cell: Mapping[str, Any]) -> dict[str, str]:
+def _row(bug: BugRow, cell: Cell) -> dict[str, str]:
     return {
-        "bug": f"{bug['system']} {' + '.join(bug['bugs'])}",
+        "bug": f"{bug.system} {' + '.join(bug.bugs)}",
         "on": where(cell),
         "result": result_of(cell),
         "verdict": verdict_of(bug, cell),
         "runs failed": rate_of(cell),
-        "found after": "-" if cell["median"] is None else f"{cell['median']:.1f} s",
+        "found after": "-" if cell.median is None else f"{cell.median:.1f} s",
         "without the bug": control_of(cell),
     }
 
 
-def where(cell: Mapping[str, Any]) -> str:
+def where(cell: Column) -> str:
     """Return the backend, and the faults if they were chosen."""
-    faults = cell["faults"]
-    return cell["on"] if faults is None else f"{cell['on']}: {', '.join(faults) or 'no faults'}"
+    faults = cell.faults
+    return cell.on if faults is None else f"{cell.on}: {', '.join(faults) or 'no faults'}"
 
 
-def result_of(cell: Mapping[str, Any]) -> str:
+def result_of(cell: Cell) -> str:
     """Return the result for a bug, and in how many tries if there were several."""
-    many = f" {cell['found']} of {cell['tries']}" if cell["tries"] > 1 else ""
-    return f"{cell['result'].upper() if cell['result'] == 'survived' else cell['result']}{many}"
+    many = f" {cell.found} of {cell.tries}" if cell.tries > 1 else ""
+    return f"{cell.result.upper() if cell.result == 'survived' else cell.result}{many}"
 
 
-def verdict_of(bug: Mapping[str, Any], cell: Mapping[str, Any]) -> str:
+def verdict_of(bug: BugRow, cell: Cell) -> str:
     """Return the kinds of violation that were seen, or the expected ones if there was none."""
-    if cell["trouble"]:
-        return str(cell["trouble"])
-    if not cell["kinds"]:
-        return f"none of {', '.join(bug['verdicts'])}"
-    wanted = f" (not {', '.join(bug['verdicts'])})" if cell["result"] == "other verdict" else ""
-    return ", ".join(cell["kinds"]) + wanted
+    if cell.trouble:
+        return str(cell.trouble)
+    if not cell.kinds:
+        return f"none of {', '.join(bug.verdicts)}"
+    wanted = f" (not {', '.join(bug.verdicts)})" if cell.result == "other verdict" else ""
+    return ", ".join(cell.kinds) + wanted
 
 
-def rate_of(cell: Mapping[str, Any]) -> str:
+def rate_of(cell: Cell) -> str:
     """Return how many runs failed, as a rate per 1,000 if there were several failures."""
-    if not cell["runs"]:
+    if not cell.runs:
         return "-"
-    if cell["failures"] > 1:
-        return f"{cell['per_1000']:,.2f} in 1,000"
-    return f"{cell['failures']} in {cell['runs']:,}"
+    if cell.failures > 1:
+        return f"{cell.per_1000:,.2f} in 1,000"
+    return f"{cell.failures} in {cell.runs:,}"
 
 
-def control_of(cell: Mapping[str, Any]) -> str:
+def control_of(cell: Cell) -> str:
     """Return what the unmutated system showed under the same conditions."""
-    control = cell["control"]
-    if control["kinds"]:
-        return f"{', '.join(control['kinds'])}!"
-    if control["runs"]:
+    control = cell.control
+    if control.kinds:
+        return f"{', '.join(control.kinds)}!"
+    if control.runs:
         return "passed"
-    return "error" if control["trouble"] else "-"
+    return "error" if control.trouble else "-"
 
 
-def tell_control(control: Mapping[str, Any]) -> str:
+def tell_control(control: Control) -> str:
     """Describe the violation or error of a system without a seeded bug."""
-    under = f" under the plan of {control['plan_of']}" if control["plan_of"] else ""
-    told = control["trouble"] or f"{', '.join(control['kinds'])}: {control['summary']}"
-    return f"{control['system']} without a bug, on {where(control)}{under}: {told}"
+    under = f" under the plan of {control.plan_of}" if control.plan_of else ""
+    told = control.trouble or f"{', '.join(control.kinds)}: {control.summary}"
+    return f"{control.system} without a bug, on {where(control)}{under}: {told}"

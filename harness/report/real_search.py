@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import shlex
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
+
+from msgspec.structs import replace
 
 from splitbrain.checkers.values import listed
 
@@ -17,6 +19,18 @@ from ..spec.members import as_typed
 from ..store.recognise import is_run
 from ..support.server_settings import DISK, SPARE
 from ..support.typed_json import to_json
+from .documents.reading import Json, typed
+from .documents.searches import (
+    FaultOfPlan,
+    PlannedFaults,
+    PlanSize,
+    RealCoverage,
+    RealFinding,
+    RealSearch,
+    Shrunk,
+    Suspicion,
+    UndecidedGroup,
+)
 from .explore import with_found
 from .tested import not_tested_in_words
 from .text import GAP, plural, printable, shorten, terminal_width, wrap
@@ -24,6 +38,8 @@ from .verdict import command_line, headline, joined
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
+
+    from .documents.verdict import StoredVerdict
 
 MAX_FAULTS_LISTED = MAX_SEEDS_LISTED = MAX_PAIRS_LISTED = 5
 MAX_SUMMARY_CHARS = 300
@@ -41,39 +57,40 @@ def progress_line(*, seconds: float, runs: int, running: int, findings: int, see
 
 
 def render_search(
-    verdict: Mapping[str, Any], first: Mapping[str, Any] | None = None, *, is_foreign: bool = True
+    verdict: RealSearch | Json, first: StoredVerdict | Json | None = None, *, is_foreign: bool = True
 ) -> str:
     """Return the verdict of a search, with the witness in `first`, the verdict of its first finding's run.
 
     The failure of a system that is not foreign, but has nodes in Python, is shrunk in simulation.
     """
+    verdict = typed(RealSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
-    undecided, reports = _undecided(verdict["undecided"]["reasons"], width)
-    for sentence in (*_cleared(verdict.get("suspicions", ())), *verdict.get("remarks", ())):
-        undecided += wrap(sentence, width, GAP) if sentence not in verdict["reason"] else ()
-    to_settle = [each["settle"] for each in verdict.get("suspicions", ()) if each["settle"]]
+    undecided, reports = _undecided(verdict.undecided.reasons, width)
+    for sentence in (*_cleared(verdict.suspicions), *verdict.remarks):
+        undecided += wrap(sentence, width, GAP) if sentence not in verdict.reason else ()
+    to_settle = [each.settle for each in verdict.suspicions if each.settle]
     reports += [f"settle: {command}" for command in to_settle[:MAX_SEEDS_LISTED]]
-    outages = [outage["run"] for outage in verdict.get("suspicions", ()) if outage["state"] == "cleared"]
+    outages = [outage.run for outage in verdict.suspicions if outage.state == "cleared"]
     reports += [f"outage: {run}" for run in outages[:MAX_SEEDS_LISTED] if run]
-    if not verdict["violations"]:
+    if not verdict.violations:
         sentences = _covered(verdict)
-        if cut_off := verdict.get("cut_off"):
+        if cut_off := verdict.cut_off:
             sentences.append(
                 f"Not counted: {plural(cut_off, 'run')} that had not finished when the time was up."
             )
-        if verdict.get("valid_run"):
-            reports = [*reports, command_line("valid", "report", verdict["valid_run"])]
-        if verdict.get("next_seed") and not to_settle:
-            reports.append(f"next:   add --seed {verdict['next_seed']} to search on with other plans")
+        if verdict.valid_run:
+            reports = [*reports, command_line("valid", "report", verdict.valid_run)]
+        if verdict.next_seed and not to_settle:
+            reports.append(f"next:   add --seed {verdict.next_seed} to search on with other plans")
         limits = [line for sentence in sentences for line in wrap(sentence, width, GAP)]
         return joined([[*head, *limits, *undecided], reports])
-    found, *others = verdict["violations"]
+    found, *others = verdict.violations
     also = []
     for finding in others:
-        label = "Known:" if finding.get("known") else "Also found:"
-        also += wrap(f"{label} {_named(finding)}: {_brief(finding['summary'])}", width, rest=GAP)
-        also.append(command_line("report", "report", finding["run"]))
+        label = "Known:" if finding.known else "Also found:"
+        also += wrap(f"{label} {_named(finding)}: {_brief(finding.summary)}", width, rest=GAP)
+        also.append(command_line("report", "report", finding.run))
     return with_found(
         head,
         found,
@@ -83,42 +100,40 @@ def render_search(
     )
 
 
-def _cleared(suspicions: Sequence[Mapping[str, Any]]) -> list[str]:
+def _cleared(suspicions: Sequence[Suspicion]) -> list[str]:
     """Tell of the outages that a follow-up has cleared."""
-    cleared = [suspicion for suspicion in suspicions if suspicion["state"] == "cleared"]
+    cleared = [suspicion for suspicion in suspicions if suspicion.state == "cleared"]
     if not cleared:
         return []
     sentence = (
         f"{plural(len(cleared), 'run')} had an outage, but passed in a later repetition. With "
-        f"seed {cleared[0]['seed']}: {_brief(cleared[0]['reason'])}"
+        f"seed {cleared[0].seed}: {_brief(cleared[0].reason)}"
     )
     return [sentence]
 
 
-def _undecided(reasons: Sequence[Mapping[str, Any]], width: int) -> tuple[list[str], list[str]]:
+def _undecided(reasons: Sequence[UndecidedGroup], width: int) -> tuple[list[str], list[str]]:
     """Return a paragraph for each reason why runs decided nothing, and where a run of each is."""
     lines = []
     places = []
     for group in reasons:
-        seeds = f"seed{'s' * (group['runs'] > 1)} {', '.join(map(str, group['seeds'][:MAX_SEEDS_LISTED]))}"
-        lines += wrap(
-            f"Undecided, {plural(group['runs'], 'run')} ({seeds}): {_brief(group['reason'])}", width, GAP
-        )
-        if run := group["run"]:
+        seeds = f"seed{'s' * (group.runs > 1)} {', '.join(map(str, group.seeds[:MAX_SEEDS_LISTED]))}"
+        lines += wrap(f"Undecided, {plural(group.runs, 'run')} ({seeds}): {_brief(group.reason)}", width, GAP)
+        if run := group.run:
             places.append(command_line("report", "report", run) if is_run(Path(run)) else f"logs:   {run}")
     return lines, places
 
 
-def _finding(found: Mapping[str, Any], width: int, *, is_foreign: bool) -> list[str]:
-    settings = f" and {as_typed(found['settings'])}" if found["settings"] else ""
-    how = f"after {found['found_after']:.0f} s, with the workload {found['workload']}{settings}"
-    known = " The failure is marked as known, and the search found nothing new." if found.get("known") else ""
+def _finding(found: RealFinding, width: int, *, is_foreign: bool) -> list[str]:
+    settings = f" and {as_typed(found.settings)}" if found.settings else ""
+    how = f"after {found.found_after:.0f} s, with the workload {found.workload}{settings}"
+    known = " The failure is marked as known, and the search found nothing new." if found.known else ""
     lines = wrap(f"Found: {_named(found)}, {how}.{known}", width)
-    if shrunk := found.get("shrunk"):
-        run = shrunk["files"][1] if shrunk["repeated"] else found["run"]
-        lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk['files'][0]}"]
+    if shrunk := found.shrunk:
+        run = shrunk.files[1] if shrunk.repeated else found.run
+        lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk.files[0]}"]
     else:
-        run = found["run"]
+        run = found.run
         words = ("shrink", run) if is_foreign else ("replay", run, "--on", "sim", "--search")
         lines.append(command_line("shrink", *words))
     return [
@@ -128,67 +143,67 @@ def _finding(found: Mapping[str, Any], width: int, *, is_foreign: bool) -> list[
     ]
 
 
-def _named(finding: Mapping[str, Any]) -> str:
-    return f"{finding['title']} ({finding['finding']})" if finding.get("title") else str(finding["finding"])
+def _named(finding: RealFinding) -> str:
+    return f"{finding.title} ({finding.finding})" if finding.title else str(finding.finding)
 
 
 def _brief(text: str) -> str:
     return printable(shorten(" ".join(text.split()), MAX_SUMMARY_CHARS))
 
 
-def _covered(verdict: Mapping[str, Any]) -> list[str]:
-    coverage = verdict["coverage"]
-    if not coverage["workloads"]:
+def _covered(verdict: RealSearch) -> list[str]:
+    coverage = verdict.coverage
+    if not coverage.workloads:
         return []
-    varied = [f"{count} with a different {name}" for name, count in coverage["settings"].items()]
-    varied += [f"{coverage['heavy_load']} under heavy load"] if coverage["heavy_load"] else []
-    *smaller, largest = sorted(coverage["nodes"], key=int)
+    varied = [f"{count} with a different {name}" for name, count in coverage.settings.items()]
+    varied += [f"{coverage.heavy_load} under heavy load"] if coverage.heavy_load else []
+    *smaller, largest = sorted(coverage.nodes, key=int)
     sizes = " or ".join([*smaller, plural(int(largest), "node")])
     workloads = [
-        f"{plural(count, 'run')} of the workload {name}" for name, count in coverage["workloads"].items()
+        f"{plural(count, 'run')} of the workload {name}" for name, count in coverage.workloads.items()
     ]
     sentences = [f"What passed, on {sizes}: {listed(workloads)}."]
     if varied:
         sentences.append(f"Of these runs, the search made {listed(varied)}.")
-    if coverage["fault_seconds"]:
-        shortest, longest = coverage["fault_seconds"]
+    if coverage.fault_seconds:
+        shortest, longest = coverage.fault_seconds
         sentences.append(
-            f"Faults injected: {_counts(coverage['faults'])}. Each lasted {shortest:.1f} to {longest:.1f} s."
+            f"Faults injected: {_counts(coverage.faults)}. Each lasted {shortest:.1f} to {longest:.1f} s."
         )
-    if share := coverage.get("under_faults"):
+    if share := coverage.under_faults:
         sentences.append(f"A fault was active for {100 * share:.0f} % of the time.")
     seen = [
-        f"{plural(coverage['log_line_kinds'], 'kind')} of log line",
-        f"{plural(coverage['error_kinds'], 'kind')} of error",
-        plural(coverage["leader_changes"], "leader change"),
+        f"{plural(coverage.log_line_kinds, 'kind')} of log line",
+        f"{plural(coverage.error_kinds, 'kind')} of error",
+        plural(coverage.leader_changes, "leader change"),
     ]
-    if coverage["crash_points"]:
+    if coverage.crash_points:
         sentences.append(
-            f"The search found {plural(coverage['crash_points'], 'kind')} of disk operation at which a "
-            f"crash might lose data, and has tested a crash at {coverage['crash_points_hit']} of them so far."
+            f"The search found {plural(coverage.crash_points, 'kind')} of disk operation at which a "
+            f"crash might lose data, and has tested a crash at {coverage.crash_points_hit} of them so far."
         )
     sentences += _not_reached(coverage)
-    sentences += filter(None, [not_covered(coverage.get("assertions", {}))])
-    last = coverage["last_new_run"]
-    more = ", so a longer search may find more" if 2 * last > verdict["runs"] else ""
+    sentences += filter(None, [not_covered(coverage.assertions)])
+    last = coverage.last_new_run
+    more = ", so a longer search may find more" if 2 * last > verdict.runs else ""
     return [
         *sentences,
         f"The nodes showed {listed(seen)}. Run {last} was the last to show something new{more}.",
     ]
 
 
-def _not_reached(coverage: Mapping[str, Any]) -> list[str]:
-    missed = [f"No run that passed used the workload {name}." for name in coverage["workloads_not_reached"]]
-    not_tested = coverage.get("not_tested", {})
+def _not_reached(coverage: RealCoverage) -> list[str]:
+    missed = [f"No run that passed used the workload {name}." for name in coverage.workloads_not_reached]
+    not_tested = coverage.not_tested
     unused = [
-        *not_tested.get("faults", ()),
-        *(name for name, count in coverage["faults"].items() if not count),
+        *not_tested.faults,
+        *(name for name, count in coverage.faults.items() if not count),
     ]
-    others = not_tested_in_words({**not_tested, "faults": dict.fromkeys(unused)})
-    if pairs := [" with ".join(pair) for pair in coverage["pairs_not_reached"]]:
+    others = not_tested_in_words(replace(not_tested, faults=tuple(dict.fromkeys(unused))))
+    if pairs := [" with ".join(pair) for pair in coverage.pairs_not_reached]:
         examples = ", ".join(pairs[:MAX_PAIRS_LISTED]) + (", ..." if len(pairs) > MAX_PAIRS_LISTED else "")
         missed.append(
-            f"Some bugs need two faults together. Of {plural(coverage['pairs'], 'such pair')}, the "
+            f"Some bugs need two faults together. Of {plural(coverage.pairs, 'such pair')}, the "
             f"search did not get to {len(pairs)} ({examples})."
         )
     return [others, *missed] if others else missed
@@ -198,41 +213,40 @@ def _counts(counts: Mapping[str, int]) -> str:
     return ", ".join(f"{count} {name}" for name, count in counts.items() if count)
 
 
-def size_in_words(size: Mapping[str, float], faults: Sequence[Mapping[str, Any]] = ()) -> str:
+def size_in_words(size: PlanSize, faults: Sequence[FaultOfPlan] = ()) -> str:
     """Say how large a plan is. A single fault is named, if `faults` has it."""
     if len(faults) == 1:
-        return f"{faults[0]['fault']} for {faults[0]['for']:g} s in a test of {size['seconds']:g} s"
-    count = plural(int(size["faults"]), "fault") if size["faults"] else "no faults"
-    return f"{count} in a test of {size['seconds']:g} s"
+        return f"{faults[0].fault} for {faults[0].lasts:g} s in a test of {size.seconds:g} s"
+    count = plural(int(size.faults), "fault") if size.faults else "no faults"
+    return f"{count} in a test of {size.seconds:g} s"
 
 
-def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time-limit") -> str:
+def render_shrunk(shrunk: Shrunk | Json, option: str = "--time-limit") -> str:
     """Describe the result of shrinking a plan. `option` is the flag that gives it more time."""
-    kind = shrunk["kind"]
-    runs = plural(shrunk["runs"], "run")
-    faults = shrunk["faults"]
-    if not shrunk["repeated"]:
+    shrunk = typed(Shrunk, shrunk)
+    kind = shrunk.kind
+    runs = plural(shrunk.runs, "run")
+    faults = shrunk.faults
+    if not shrunk.repeated:
         return f"{kind} did not recur in {runs}, so the plan is unchanged. Try a longer {option}."
     further = f"a longer {option} may find a smaller plan"
-    effort = f"({runs}; {'no smaller plan failed reliably' if shrunk['complete'] else further})"
-    before = size_in_words(shrunk["before"])
-    after = size_in_words(shrunk["after"], faults)
-    failed, tried = shrunk["original"]
+    effort = f"({runs}; {'no smaller plan failed reliably' if shrunk.complete else further})"
+    before = size_in_words(shrunk.before)
+    after = size_in_words(shrunk.after, faults)
+    failed, tried = shrunk.original
     lines = [
-        f"Shrunk from {before} to {after} {effort}."
-        if shrunk["reduced"]
-        else f"Not reduced: {before} {effort}."
+        f"Shrunk from {before} to {after} {effort}." if shrunk.reduced else f"Not reduced: {before} {effort}."
     ]
-    if tried and shrunk["reduced"]:
+    if tried and shrunk.reduced:
         lines.append(
             f"The original plan of faults caused the violation in {failed} of {plural(tried, 'run')}."
         )
     lines.append(
-        f"This plan causes the violation ({kind}) in {shrunk['failed']} of {shrunk['of']} runs."
-        if shrunk["of"]
+        f"This plan causes the violation ({kind}) in {shrunk.failed} of {shrunk.of} runs."
+        if shrunk.of
         else f"This plan caused the violation ({kind}), but there was no time left to measure how often."
     )
-    has_power_cuts = bool(shrunk.get("on_ext4"))
+    has_power_cuts = bool(shrunk.on_ext4)
     no_file = f"No file's lost data was shown to cause the violation. A longer {option} may find one."
     lines += filter(
         None,
@@ -247,18 +261,18 @@ def render_shrunk(shrunk: Mapping[str, Any], option: str = "--time-limit") -> st
     return "\n".join([*lines, f"  and {more} more"] if more > 0 else lines)
 
 
-def what_is_needed(shrunk: Mapping[str, Any]) -> str:
+def what_is_needed(shrunk: Shrunk) -> str:
     """Say that each fault of a shrunk plan matters, if that was shown."""
-    if not shrunk.get("needs"):
+    if not shrunk.needs:
         return ""
-    if len(shrunk["faults"]) == 1:
+    if len(shrunk.faults) == 1:
         return "Without the fault, the violation did not occur."
     return "Each of the faults matters: with any one left out, the violation did not occur."
 
 
-def which_files(shrunk: Mapping[str, Any]) -> str:
+def which_files(shrunk: Shrunk) -> str:
     """Say whose lost data was shown to bring a failure about."""
-    files = shrunk.get("harmful_files")
+    files = shrunk.harmful_files
     if files is None:
         return ""
     if not files:
@@ -270,28 +284,28 @@ def which_files(shrunk: Mapping[str, Any]) -> str:
     )
 
 
-def on_ext4(shrunk: Mapping[str, Any]) -> str:
+def on_ext4(shrunk: Shrunk) -> str:
     """Say whether a shrunk failure also shows on the milder disk, if that was tried."""
-    if not shrunk.get("on_ext4"):
+    if not shrunk.on_ext4:
         return ""
-    failed, tried = shrunk["on_ext4"]
+    failed, tried = shrunk.on_ext4
     showed = f"It also showed in {failed} of" if failed else "It did not show in"
     return f"{showed} {plural(tried, 'run')} on a disk like ext4 with its default options (--disk ext4)."
 
 
-def _fault(fault: Mapping[str, Any]) -> str:
-    target = fault.get("target")
-    when = fault.get("when")
+def _fault(fault: FaultOfPlan) -> str:
+    target = fault.target
+    when = fault.when
     named = target if isinstance(target, str) else ", ".join(target or ())
-    parameters = (f"{name} {value}" for name, value in fault.get("parameters", {}).items())
+    parameters = (f"{name} {value}" for name, value in fault.parameters.items())
     details = ", ".join(filter(None, [named, *parameters]))
-    moment = f"at {when['effect']}" if when else f"at {fault['at']:g} s"
-    if when and "follows" in when.get("where", ()):
-        moment = describe_point(when["effect"], when["where"])
-    if when and when["effect"] in (SERVED, MOVED):
-        moves = "following the serving node" if when["effect"] == SERVED else "at some of its moves"
-        return f"  from {when['after']:g} s to {when['until']:g} s, {moves}: {fault['fault']}"
-    line = f"  {moment}, for {fault['for']:g} s: {fault['fault']}"
+    moment = f"at {when.effect}" if when else f"at {fault.at:g} s"
+    if when and "follows" in when.where:
+        moment = describe_point(when.effect, when.where)
+    if when and when.effect in (SERVED, MOVED):
+        moves = "following the serving node" if when.effect == SERVED else "at some of its moves"
+        return f"  from {when.after:g} s to {when.until:g} s, {moves}: {fault.fault}"
+    line = f"  {moment}, for {fault.lasts:g} s: {fault.fault}"
     return f"{line} ({details})" if details else line
 
 
@@ -299,7 +313,7 @@ def render_shrink_step(step: ShrinkStep) -> str:
     """Return the line of progress for one run of a shrink."""
     if step.error:
         return f"run {step.number}: {step.error}"
-    size = size_in_words(size_of(step.plan), to_json(step.plan)["faults"])
+    size = size_in_words(typed(PlanSize, size_of(step.plan)), typed(PlannedFaults, to_json(step.plan)).faults)
     disk = f" on {step.settings[DISK]}" if DISK in step.settings else ""
     if SPARE in step.settings:
         disk += f" with --spare {shlex.quote(step.settings[SPARE])}"

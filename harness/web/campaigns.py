@@ -8,12 +8,11 @@ from contextlib import suppress
 from typing import TYPE_CHECKING, Any
 from urllib.parse import quote
 
-from jinja2 import UndefinedError
-
 from ..compat.versions import version_of
 from ..errors import UsageError
-from ..report.campaign import change_of
 from ..report.campaign_page import render_campaign_page
+from ..report.documents.campaign import CampaignSummary
+from ..report.documents.reading import typed
 from ..report.verdict import WORDS
 
 if TYPE_CHECKING:
@@ -40,16 +39,17 @@ def campaigns(store: Path) -> list[dict[str, Any]]:
 def nights_by_plan(store: Path) -> dict[str, list[dict[str, Any]]]:
     """Return the runs and findings of the last campaigns of each plan, the oldest first."""
     plans: dict[str, list[dict[str, Any]]] = {}
-    for name, summary in sorted(_summaries(store).items()):
-        with suppress(LookupError, TypeError, AttributeError):  # its own page says that it is damaged
+    for name, document in sorted(_summaries(store).items()):
+        with suppress(UsageError):  # its own page says that it is damaged
+            summary = typed(CampaignSummary, document)
             night = {
                 "name": name,
                 "link": f"/campaign/{quote(name)}",
-                "when": summary["started"][:16].replace("T", " "),
-                "word": WORDS[summary["valid"]].lower(),
-                "runs": summary["runs"],
-                "failed": sum(test["invalid"] for test in summary["tests"]),
-                "changes": Counter(map(change_of, summary["findings"])),
+                "when": summary.started[:16].replace("T", " "),
+                "word": WORDS[summary.valid].lower(),
+                "runs": summary.runs,
+                "failed": sum(test.invalid for test in summary.tests),
+                "changes": Counter(finding.change for finding in summary.findings),
             }
             plans.setdefault(name.split("-", 5)[-1], []).append(night)
     return {plan: nights[-MAX_NIGHTS:] for plan, nights in plans.items()}
@@ -68,7 +68,7 @@ def campaign_page(store: Path, name: str) -> str:
     version_of(summary, 1, f"The summary.json of {name}")
     try:
         return render_campaign_page(summary, served=True)
-    except (KeyError, TypeError, ValueError, UndefinedError) as error:
+    except (UsageError, ValueError) as error:
         raise UsageError(f"The summary.json of {name} is damaged: open the report.html beside it.") from error
 
 

@@ -160,18 +160,24 @@ class RunCoverage(Document, frozen=True, kw_only=True):
     not_tested: NotTested = NotTested()
 
 
-class StoredVerdict(Conclusion, frozen=True, kw_only=True):
-    """The verdict on a `file` or a `run`. The first of its violations leads in every report."""
+class ReportedVerdict(Conclusion, frozen=True, kw_only=True):
+    """What the verdicts on a file, a run and the search of a `system` have in common."""
 
     file: str | None = None
     run: str | None = None
+    system: str | None = None
+    seconds: float = 0.0
+    violations: tuple[StoredViolation, ...] = ()
+
+
+class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
+    """The verdict on a `file` or a `run`. The first of its violations leads in every report."""
+
     trace: object = None
     model: str | None = ""
     operations: int = 0
-    seconds: float = 0.0
     method: str | None = None
     checks: tuple[StoredCheck, ...] = ()
-    violations: tuple[StoredViolation, ...] = ()
     gates: tuple[StoredGate, ...] = ()
     measurements: dict[str, object] = {}
     sensitivity: Sensitivity | None = None

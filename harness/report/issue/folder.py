@@ -42,6 +42,7 @@ from ...support.server_settings import COMPOSE
 from ...sweep.report.race import race_of
 from ...sweep.report.trial_logs import lines_of_trial
 from ..documents.reading import typed
+from ..documents.searches import Shrunk
 from ..documents.verdict import StoredVerdict
 from ..real_search import on_ext4
 from ..run_page import kept_verdict
@@ -133,7 +134,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             command=_command(record, target),
             story=read_story(run.path),
             struck_nodes=struck,
-            shrunk=shrunk,
+            shrunk=typed(Shrunk, shrunk),
             attached=attached,
         )
         (target / ISSUE).write_text(render_issue(material), encoding="utf-8")

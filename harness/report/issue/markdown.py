@@ -19,6 +19,7 @@ from ...faults.trials import TrialCall
 from ...support.server_settings import COMPOSE, LOAD
 from ...sweep.report.race import call_in_words, race_of, render_race
 from ...verdict import KINDS
+from ..documents.searches import Shrunk
 from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, printable, shorten
 from ..witness.view import WitnessView, witness_of
@@ -69,7 +70,7 @@ class Material:
     struck_nodes: Sequence[str]
     """The nodes whose data folder is attached."""
     attached: Mapping[str, str]
-    shrunk: Mapping[str, Any] = field(default_factory=dict)
+    shrunk: Shrunk = field(default_factory=Shrunk)
     """What `shrink` has shown of this run's plan, if anything."""
     story: Story | None = None
     """That of a shrunk simulated run."""
@@ -152,14 +153,14 @@ def title(material: Material, witness: WitnessView) -> str:
     if needs is not None:
         faults = [fault for fault in faults if fault.rpartition(":")[2] in needs]
     link = "in a test with"
-    if "needs" in material.shrunk or context.trial is not None:
+    if material.shrunk.needs is not None or context.trial is not None:
         link = "after"
     when = (
         f"{link} {listed(faults)}" if 0 < len(faults) <= 2 else "under faults" if faults else "with no fault"
     )
     if material.is_simulated and not faults:  # its network and crash points are faults too
         when = "in a simulated run"
-    if len(files := material.shrunk.get("harmful_files") or []) == 1:
+    if len(files := material.shrunk.harmful_files or ()) == 1:
         when += f", when unsynced data of `{files[0]}` is lost"
     return f"{shorten(f'{material.system}: {symptom}', MAX_TITLE_CHARACTERS)}, {when}"
 
@@ -363,7 +364,7 @@ def _folder_steps(material: Material, node: str) -> Iterator[str]:
         f"{text(node)} exactly as its last crash left it. This starts the server on a copy of it, on "
         f"{start['address']}, port {start['port']}:\n\n" + block([f"sh {node}/start.sh"])
     )
-    if request := material.shrunk["folders"][node].get("request"):
+    if request := material.shrunk.folders[node].request:
         asked = code(call_in_words(TrialCall(*request)))
         yield (
             f"Started on a copy of that data folder, the server kept answering {asked} with the error above."

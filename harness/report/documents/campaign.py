@@ -1,0 +1,192 @@
+"""The summary of a campaign (`campaign/summary.py`), and the outline that `--dry-run` prints."""
+
+from __future__ import annotations
+
+from msgspec import field
+
+from ...findings.nights import FAILING
+from ...findings.titles import capitalized, title_of
+from ..text import printable
+from .reading import Document
+from .searches import Extent
+from .verdict import Conclusion, NotTested
+
+
+class Sighting(Document, frozen=True, kw_only=True):
+    """When a finding was seen, and in which revision of its system."""
+
+    at: str
+    revision: str = ""
+
+
+class InCampaign(Document, frozen=True, kw_only=True):
+    """How many `runs` `of` a campaign showed a finding, whether for the `first` time, and one such `run`."""
+
+    runs: int
+    of: int
+    first: bool
+    run: str | None = None
+
+
+class NightOfFinding(Document, frozen=True, kw_only=True):
+    """What the replay of a finding `showed` in one campaign."""
+
+    showed: object = None
+
+
+class SummarisedFinding(Document, frozen=True, kw_only=True):
+    """A finding as one campaign saw it. It is `wanting` if it needs attention."""
+
+    id: str
+    kind: str
+    title: str = ""
+    sentence: str
+    state: str
+    told: str
+    command: str
+    wanting: bool
+    first: Sighting
+    in_campaign: InCampaign
+    nights: tuple[NightOfFinding, ...] = ()
+    stored_change: str = field(default="", name="change")
+    replayed: str = ""
+    brief: str = ""
+
+    @property
+    def heading(self) -> str:
+        """Its title. The summaries of earlier releases have only its kind."""
+        return printable(capitalized(self.title or title_of({"kind": self.kind})))
+
+    @property
+    def change(self) -> str:
+        """What became of it in the campaign. Earlier releases listed only those that failed."""
+        return self.stored_change or ("new" if self.in_campaign.first else "still failing")
+
+    @property
+    def is_failing(self) -> bool:
+        """Whether it failed in the campaign."""
+        return self.change in FAILING
+
+
+class DescribedTest(Document, frozen=True, kw_only=True):
+    """What a test runs. Without `faults` they are drawn. Only a canary is `convicted`, or is not."""
+
+    system: str
+    on: str
+    workload: str | None = None
+    faults: tuple[str, ...] | None = None
+    bugs: tuple[str, ...] = ()
+    settings: tuple[str, ...] = ()
+    convicted: bool | None = None
+
+
+class CountedTest(DescribedTest, frozen=True, kw_only=True):
+    """A test with the outcomes of its runs. Those that `failed` could not be carried out."""
+
+    runs: int
+    valid: int = 0
+    invalid: int = 0
+    unknown: int = 0
+    failed: int = 0
+    extent: Extent | None = None
+    too_few: str | None = None
+    alarm: str = ""
+    not_tested: NotTested = NotTested()
+
+
+class JudgedBound(Document, frozen=True, kw_only=True):
+    """A bound of a test, which was kept, missed or undecided."""
+
+    test: str
+    bound: str
+    state: str
+    told: str
+    runs: int
+    median: float | None = None
+    baseline: float | None = None
+
+
+class RunsUnderFault(Document, frozen=True, kw_only=True):
+    """How many runs of a system and a workload had a fault."""
+
+    system: str
+    on: str
+    workload: str
+    fault: str
+    runs: int
+    invalid: int = 0
+
+
+class Commits(Document, frozen=True, kw_only=True):
+    """The commits `since` the campaign before. A shallow clone can't count them."""
+
+    since: str
+    count: int | None = None
+    newest: tuple[str, ...] = ()
+
+
+class SystemUnderTest(Document, frozen=True, kw_only=True):
+    """The revision of a system, and its files that have `changed` since the campaign before."""
+
+    system: str
+    revision: str = ""
+    changed: tuple[str, ...] = ()
+    commits: Commits | None = None
+
+
+class ClearedOutage(Document, frozen=True, kw_only=True):
+    """A run with an outage that a repetition did not have."""
+
+    test: str
+    reason: str
+    run: str
+
+
+class BrokenRun(Document, frozen=True, kw_only=True):
+    """A run that could not be carried out."""
+
+    reason: str
+
+
+class CampaignSummary(Conclusion, frozen=True, kw_only=True):
+    """A campaign's `summary.json`."""
+
+    campaign: str
+    plan: str
+    folder: str
+    store: str
+    started: str
+    before: str | bool | None = False
+    """The campaign before. It is empty for the first, and False if an earlier release did not record it."""
+    runs: int
+    seconds: float
+    under_faults: float | None = None
+    systems: tuple[SystemUnderTest, ...] = ()
+    findings: tuple[SummarisedFinding, ...]
+    bounds: tuple[JudgedBound, ...]
+    doubts: tuple[str, ...]
+    settle: tuple[str, ...] = ()
+    longest_outage: str = ""
+    cleared_outages: tuple[ClearedOutage, ...] = ()
+    failed: tuple[BrokenRun, ...]
+    canaries: tuple[CountedTest, ...]
+    tests: tuple[CountedTest, ...]
+    coverage: tuple[RunsUnderFault, ...]
+
+
+class PlannedTest(DescribedTest, frozen=True, kw_only=True):
+    """A test with its `share` of the time, and the most `runs` that it gets."""
+
+    share: float
+    runs: int | None = None
+
+
+class Outline(Document, frozen=True, kw_only=True):
+    """What a campaign would do."""
+
+    plan: str
+    tests: tuple[PlannedTest, ...]
+    canaries: tuple[DescribedTest, ...]
+    replays: tuple[str, ...]
+    resumes: str | None
+    warnings: tuple[str, ...]

@@ -1,0 +1,70 @@
+"""The matrix of seeded bugs (`campaign/matrix/summary.py`)."""
+
+from __future__ import annotations
+
+from .reading import Document
+from .searches import RuleCoverage
+from .verdict import Conclusion
+
+
+class Column(Document, frozen=True, kw_only=True):
+    """A backend, and the faults if they were chosen."""
+
+    on: str
+    faults: tuple[str, ...] | None = None
+
+
+class ControlResult(Document, frozen=True, kw_only=True):
+    """What a system showed without the bug, under the conditions of one cell."""
+
+    runs: int = 0
+    kinds: tuple[str, ...] = ()
+    trouble: str = ""
+
+
+class Cell(Column, frozen=True, kw_only=True):
+    """The searches for one bug in one column. `median` is the time until it was found."""
+
+    result: str
+    tries: int
+    found: int
+    runs: int
+    failures: int
+    per_1000: float | None = None
+    median: float | None = None
+    kinds: dict[str, int] = {}
+    trouble: str = ""
+    control: ControlResult
+
+
+class BugRow(Document, frozen=True, kw_only=True):
+    """A seeded bug, with the kinds of violation that it should cause as `verdicts`."""
+
+    system: str
+    bugs: tuple[str, ...]
+    number: str = ""
+    summary: str = ""
+    source: str = ""
+    verdicts: tuple[str, ...]
+    worst: str = ""
+    cells: tuple[Cell, ...]
+
+
+class Control(Column, frozen=True, kw_only=True):
+    """A search of a system without a seeded bug."""
+
+    system: str
+    plan_of: str | None = None
+    kinds: tuple[str, ...] = ()
+    summary: str = ""
+    trouble: str = ""
+    replay: str | None = None
+
+
+class Matrix(Conclusion, frozen=True, kw_only=True):
+    """The whole matrix, with the coverage of each system's controls."""
+
+    columns: tuple[Column, ...]
+    bugs: tuple[BugRow, ...]
+    controls: tuple[Control, ...]
+    coverage: dict[str, RuleCoverage]

@@ -1,0 +1,230 @@
+"""The verdicts of `explore` (`search/verdict.py`, `search/real/verdict.py`), and the result of `shrink`."""
+
+from __future__ import annotations
+
+from msgspec import field
+
+from .evidence import StoredViolation
+from .reading import Document
+from .verdict import Conclusion, NotTested
+
+
+class Extent(Document, frozen=True, kw_only=True):
+    """How far a simulated search looked: its runs by number of `nodes`, and the states that they reached."""
+
+    nodes: dict[str, int] = {}
+    states: int = 0
+    late_states: int = 0
+    last_new_state: int | None = None
+    unused_faults: tuple[str, ...] = ()
+
+
+class RuleCoverage(Document, frozen=True, kw_only=True):
+    """How often each milestone, rule and note was reached, by workload and fault, in a sample of `runs`."""
+
+    runs: int = 0
+    milestones: dict[str, dict[str, dict[str, int]]] = {}
+    rules: dict[str, dict[str, dict[str, int]]] = {}
+    notes: dict[str, dict[str, dict[str, int]]] = {}
+    unreached: tuple[str, ...] = ()
+
+
+class ViolatedKind(StoredViolation, frozen=True, kw_only=True):
+    """A kind of violation that a simulated search found, and the replay `file` of its first seed."""
+
+    runs: int = 0
+    seeds: tuple[int, ...] = ()
+    file: str | None = None
+
+
+class KnownFinding(Document, frozen=True, kw_only=True):
+    """A known finding that showed in some runs."""
+
+    finding: str
+    runs: int
+
+
+class UndecidedSeed(Document, frozen=True, kw_only=True):
+    """A simulated run without a verdict."""
+
+    seed: int
+    reason: str
+    file: str | None = None
+
+
+class UndecidedGroup(Document, frozen=True, kw_only=True):
+    """The runs that had no verdict for one reason, and the folder of one of them."""
+
+    reason: str
+    runs: int
+    seeds: tuple[int, ...] = ()
+    run: str | None = None
+
+
+class Undecided(Document, frozen=True, kw_only=True):
+    """The runs of a search that had no verdict."""
+
+    runs: int = 0
+    seeds: tuple[UndecidedSeed, ...] = ()
+    reasons: tuple[UndecidedGroup, ...] = ()
+
+
+class SimulatedSearch(Conclusion, frozen=True, kw_only=True):
+    """The verdict of a search in simulation."""
+
+    system: str
+    runs: int
+    first_seed: int
+    seconds: float
+    virtual_hours: float
+    violations: tuple[ViolatedKind, ...] = ()
+    known: tuple[KnownFinding, ...] = ()
+    unrepeated: tuple[int, ...] = ()
+    undecided: Undecided = Undecided()
+    longest_outage: str = ""
+    extent: Extent | None = None
+    milestones: dict[str, int] = {}
+    coverage: RuleCoverage = RuleCoverage()
+
+
+class CrashPoint(Document, frozen=True, kw_only=True):
+    """A node is killed, or loses `power`, right `after` it has done something for the `ordinal`th time."""
+
+    node: str
+    after: str
+    ordinal: int
+    power: bool
+
+
+class HarmfulCrash(StoredViolation, frozen=True, kw_only=True):
+    """A violation that follows from a crash at one point."""
+
+    crash: CrashPoint
+
+
+class CrashSearch(Conclusion, frozen=True, kw_only=True):
+    """The verdict of a crash at each point of a scenario. `files` are replay files, by kind of violation."""
+
+    points: int
+    tried: int
+    seconds: float
+    violations: tuple[HarmfulCrash, ...] = ()
+    files: dict[str, str] = {}
+
+
+class PlanSize(Document, frozen=True, kw_only=True):
+    """How many faults a plan has, and how long it lasts."""
+
+    faults: float = 0
+    seconds: float = 0
+
+
+class Trigger(Document, frozen=True, kw_only=True):
+    """What sets a fault off, if no time does."""
+
+    effect: str = ""
+    where: dict[str, object] = {}
+    after: float | None = None
+    until: float | None = None
+
+
+class FaultOfPlan(Document, frozen=True, kw_only=True):
+    """A fault as a plan's file has it."""
+
+    fault: str
+    at: float | None = None
+    lasts: float | None = field(default=None, name="for")
+    target: str | tuple[str, ...] | None = None
+    when: Trigger | None = None
+    parameters: dict[str, object] = {}
+
+
+class PlannedFaults(Document, frozen=True, kw_only=True):
+    """The faults of a plan's file."""
+
+    faults: tuple[FaultOfPlan, ...] = ()
+
+
+class TellingFolder(Document, frozen=True, kw_only=True):
+    """A saved data folder that shows a failure by itself, with the `request` that it then refuses."""
+
+    request: tuple[str, object, object] | None = None
+
+
+class Shrunk(PlannedFaults, frozen=True, kw_only=True):
+    """What shrinking a real run has shown. The plan `failed` in so many `of` its last runs."""
+
+    kind: str = ""
+    before: PlanSize = PlanSize()
+    after: PlanSize = PlanSize()
+    runs: int = 0
+    failed: int = 0
+    of: int = 0
+    original: tuple[int, int] = (0, 0)
+    complete: bool = False
+    reduced: bool = False
+    repeated: bool = False
+    needs: tuple[str, ...] | None = None
+    on_ext4: tuple[int, int] | None = None
+    harmful_files: tuple[str, ...] | None = None
+    folders: dict[str, TellingFolder] = {}
+    files: tuple[str, ...] = ()
+
+
+class RealFinding(StoredViolation, frozen=True, kw_only=True):
+    """A finding of a search on real processes, and the `run` that shows it best."""
+
+    finding: str
+    run: str
+    known: bool = False
+    found_after: float = 0.0
+    workload: str = ""
+    settings: dict[str, object] = {}
+    shrunk: Shrunk | None = None
+
+
+class Suspicion(Document, frozen=True, kw_only=True):
+    """An outage that one run could not prove, and the command that would `settle` it."""
+
+    seed: int
+    state: str
+    reason: str
+    run: str | None = None
+    settle: str | None = None
+
+
+class RealCoverage(Document, frozen=True, kw_only=True):
+    """What the valid runs of a search on real processes tried, and what all of its runs showed."""
+
+    workloads: dict[str, int] = {}
+    workloads_not_reached: tuple[str, ...] = ()
+    nodes: dict[str, int] = {}
+    settings: dict[str, int] = {}
+    heavy_load: int = 0
+    faults: dict[str, int] = {}
+    fault_seconds: tuple[float, ...] = ()
+    under_faults: float | None = None
+    pairs: int = 0
+    pairs_not_reached: tuple[tuple[str, ...], ...] = ()
+    log_line_kinds: int = 0
+    error_kinds: int = 0
+    leader_changes: int = 0
+    crash_points: int = 0
+    crash_points_hit: int = 0
+    assertions: dict[str, bool] = {}
+    not_tested: NotTested = NotTested()
+    last_new_run: int = 0
+
+
+class RealSearch(Conclusion, frozen=True, kw_only=True):
+    """The verdict of a search on real processes."""
+
+    runs: int = 0
+    cut_off: int = 0
+    next_seed: int | None = None
+    valid_run: str | None = None
+    violations: tuple[RealFinding, ...] = ()
+    suspicions: tuple[Suspicion, ...] = ()
+    remarks: tuple[str, ...] = ()
+    undecided: Undecided = Undecided()
+    coverage: RealCoverage = RealCoverage()
