@@ -17,8 +17,8 @@ if TYPE_CHECKING:
 Key = TypeVar("Key")
 Value = TypeVar("Value")
 
-PAGE_SIZE = 1024
-MAX_OPEN_PAGES = 4
+PAGE_SIZE = 256
+MAX_OPEN_PAGES = 3
 
 
 class Pages(Generic[Key, Value]):
