@@ -29,6 +29,7 @@ BUGS = {
     "primary-backup": "ack-before-backup ignore-successor promote-anyone promote-on-timeout read-backup",
     "quorum-kv": "no-write-back small-quorum wall-clock-wins",
     "raft": "commit-past-new compacted-is-conflict keep-stale-tail no-dedupe skip-log-check truncate-always",
+    "two-phase-commit": "prepare-in-memory",
 }
 MAX_SEEDS = 2000
 MAX_FINDINGS_PER_BUG = 1.25
