@@ -26,4 +26,6 @@ The fields of a line in `STORE/findings/nights.jsonl` (`nights.py`), besides its
     tries, reason  how many runs its replay took, and what they showed
     showed, where  the findings of a replay that failed, and its run within the store
     runs, of       how many of the campaign's own runs showed it
+
+Unproved outages that recur have such lines too, and nothing else (`outages.py`).
 """
