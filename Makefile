@@ -28,7 +28,7 @@ COMMIT ?= $(shell git rev-parse --short=7 HEAD)
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo demo-ssh test test-all test-push lint nightly mutants bench matrix rates release constraints docs site clean help
+.PHONY: always demo demo-ssh test test-all test-push lint nightly mutants bench matrix rates release recorded constraints docs site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
@@ -44,6 +44,7 @@ help:
 	@echo "make site     the documentation as a web site, in build/site"
 	@echo "make matrix   which seeded bugs are found, one try each"
 	@echo "make rates    how often and how soon, twenty tries each: for a night"
+	@echo "make recorded record the failures in histories/recorded anew, on real processes"
 	@echo "make constraints  pin the newest versions of all dependencies in constraints.txt"
 	@echo "make release REV=COMMIT  record a release in tests/releases, which later versions are held to"
 
@@ -130,6 +131,9 @@ rates: $(VENV)/installed
 
 release: $(VENV)/bin/python
 	$(BIN)/python -m tests.releases.add $(REV)
+
+recorded: $(VENV)/installed
+	$(BIN)/python -m tests.histories.record_failures
 
 # One file serves each Python from 3.11 on: where they need different versions, a line has a marker.
 constraints: $(VENV)/bin/python

@@ -95,6 +95,8 @@ GATES = {
 """The condition of each sanity check. All must hold for a run to be valid."""
 
 
+BEFORE_ANY_FAULT = "Another violation came earlier, before any fault:"
+
 REMARK_KINDS: dict[str, type[str]] = {"asides": Aside, "caveats": Caveat, "alarms": Alarm}
 """For each of these, the JSON form has the indices of the remarks of that kind."""
 
@@ -403,7 +405,7 @@ def _before_any_fault(
     earlier = (
         earlier_in_run(violations, context or {}) if history is None else earlier_in_file(violations, history)
     )
-    return "" if earlier is None else f"Another violation came earlier, before any fault: {earlier.summary}"
+    return "" if earlier is None else f"{BEFORE_ANY_FAULT} {earlier.summary}"
 
 
 def _reason(

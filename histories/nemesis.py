@@ -146,7 +146,8 @@ def _is_of_network(step: Step) -> bool:
 def _lasts(name: str, names: Collection[str]) -> bool:
     if any(ends(other, name) for other in names):
         return True
-    return not LASTING.isdisjoint(_words(name)) and not _is_no_fault(name, names)
+    words = _words(name)
+    return (words[0] == "stop" or not LASTING.isdisjoint(words)) and not _is_no_fault(name, names)
 
 
 def _is_no_fault(name: str, names: Collection[str]) -> bool:

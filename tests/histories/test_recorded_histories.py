@@ -9,6 +9,7 @@ import pytest
 
 import splitbrain
 from splitbrain.histories import read_history
+from tests.histories.record_failures import FAILURES
 
 FOLDER = Path(__file__).parents[2] / "histories" / "recorded"
 VERDICTS = json.loads((FOLDER / "verdicts.json").read_text())
@@ -67,6 +68,13 @@ def test_check_gives_the_recorded_verdict(entry):
 def test_every_recorded_history_has_a_verdict_and_both_verdicts_occur():
     assert {entry["file"] for entry in VERDICTS} == {path.name for path in FOLDER.glob("*.jsonl")}
     assert {entry["valid"] for entry in VERDICTS} == {True, False}
+
+
+@pytest.mark.parametrize("name", FAILURES)
+def test_each_recorded_failure_still_fails_in_the_way_for_which_it_was_recorded(name):
+    verdict = splitbrain.check(FOLDER / "failures" / name)
+    assert verdict.valid is False
+    assert FAILURES[name][1] in json.dumps(verdict.violations[0].to_json())
 
 
 def test_the_two_keys_would_be_refuted_as_one_register():

@@ -1,11 +1,19 @@
 """One violation leads in every account of a failure."""
 
+import shutil
+from xml.etree import ElementTree as ET
+
 import pytest
+from markupsafe import Markup
 
 from splitbrain import load_history
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.findings.fingerprint import fingerprint
+from splitbrain.report.issue.folder import ISSUE
+from splitbrain.report.issue.markdown import text
 from splitbrain.verdict import Verdict, conclude
+from tests.histories.record_failures import FOLDER as FAILURES
+from tests.report.test_causes import ISOLATED, done, store, written
 
 ELECTED = Violation("ES", "Two leaders.", {"notes": [{"kind": "elected", "node": "n1", "line": 1}]})
 STALE = Violation("LIN", "A stale read.", {"operations": [{"position": 4, "status": "ok", "complete": 5}]})
@@ -49,3 +57,57 @@ def test_a_file_names_the_violation_that_was_complete_before_its_nemesis_began()
     )
     reason = conclude(failed(later, STALE), history=history).reason
     assert reason == "A lost write. Another violation came earlier, before any fault: A stale read."
+
+
+def flat(text):
+    return " ".join(text.split())
+
+
+def assert_one_violation_leads(splitbrain, source, tmp_path):
+    """Return the leading violation, once the terminal, the page, JUnit and the story are seen to have it."""
+    verdict = splitbrain("explain", source).verdict
+    leading = verdict["violations"][0]
+    assert len(verdict["violations"]) > 1
+    page = tmp_path / "page.html"
+    junit = tmp_path / "junit.xml"
+    checked = splitbrain("check", source, "--html", page, "--junit", junit, json_output=False).out
+    explained = flat(splitbrain("explain", source, json_output=False).out)
+    for account in (flat(checked), explained):
+        assert account.startswith(flat(f"INVALID {leading['summary']}"))
+    opening = page.read_text().partition('<p class="paragraph">')[2].partition("</p>")[0]
+    assert flat(leading["summary"]) in Markup(opening).striptags()
+    assert leading["summary"] in ET.parse(junit).find(".//failure").get("message")
+    story = explained.partition("The story of this failure")[2]
+    evidence = leading["evidence"]
+    for note in evidence.get("notes", ()):
+        assert f"{note['node']} >> {note['kind']}" in story
+    assert "notes" in evidence or f"on key {evidence['key']}" in story
+    return leading
+
+
+@pytest.mark.parametrize("name", ["paxos", "raft", "two-phase-commit", "kv"])
+def test_one_violation_leads_in_each_account_of_a_real_run(name, splitbrain, tmp_path):
+    run = shutil.copytree(FAILURES / name, tmp_path / name / "run")
+    leading = assert_one_violation_leads(splitbrain, run, tmp_path)
+    splitbrain("report", run, "--issue", tmp_path / "issue", json_output=False)
+    assert text(leading["summary"]) == (tmp_path / "issue" / ISSUE).read_text().split("\n\n")[1]
+
+
+def test_one_violation_leads_in_each_account_of_a_simulated_run(splitbrain, tmp_path):
+    ended = splitbrain("run", "paxos", "--bug", "forget-promise", "--on", "sim", "--seed", 12)
+    leading = assert_one_violation_leads(splitbrain, ended.run, tmp_path)
+    assert ended.verdict["reason"].startswith(leading["summary"])
+
+
+def test_one_violation_leads_in_each_account_of_a_jepsen_folder(splitbrain, tmp_path):
+    folder = tmp_path / "jepsen"
+    folder.mkdir()
+    cut_off = [(":nemesis", "info", "start", ISOLATED)] * 2
+    long = [event for value in (1, 2) for event in done(0, "write", f"[0 {2**62 + value}]")]
+    short = [event for value in (1, 2) for event in done(0, "write", f"[1 {value}]")]
+    stale = [
+        [(2, "invoke", "read", f"[{key} nil]"), (2, "ok", "read", f"[{key} {value}]")]
+        for key, value in enumerate((2**62 + 1, 1))
+    ]
+    written(store(folder) / "history.edn", [*long, *stale[0], *cut_off, *short, *stale[1]])
+    assert assert_one_violation_leads(splitbrain, folder, tmp_path)["evidence"]["key"] == 0

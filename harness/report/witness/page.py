@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.history import LAST
 
+from ...verdict import BEFORE_ANY_FAULT
 from ..documents.reading import Json, typed
 from ..documents.verdict import Context, StoredFault, StoredVerdict
 from ..explanation import paragraph, where_the_proof_is
@@ -127,7 +128,7 @@ def common_parts(
         "real_story": story_of(verdict),
         "word": word,
         "source": source,
-        "paragraph": first.summary if first else printable(paragraph(verdict, with_proof=False)),
+        "paragraph": _lead(verdict, first),
         "where": first.where if first else "",
         "marked": bool(spots),
         "violations": sections,
@@ -146,6 +147,14 @@ def common_parts(
         **charts,
         "data": for_script({**data, "spots": spots, **charts, **(more or {})}),
     }
+
+
+def _lead(verdict: StoredVerdict, first: WitnessView | None) -> str:
+    """Return what the page opens with. A reader must not blame the faults if the system fails without."""
+    if first is None:
+        return printable(paragraph(verdict, with_proof=False))
+    _, words, earlier = verdict.reason.partition(f" {BEFORE_ANY_FAULT}")
+    return first.summary + printable(words + earlier)
 
 
 def _charts(data: Mapping[str, Any], history: History, sections: Sequence[Section]) -> dict[str, Any]:

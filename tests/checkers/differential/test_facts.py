@@ -6,11 +6,13 @@ Each kind of statement has a pattern, and a function that looks the fact up in t
 import json
 import re
 from collections import Counter
+from itertools import compress, product
 
 import pytest
 
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.histories import build_history
+from splitbrain.report.witness.view import witness_of
 from tests.checkers.differential.sequential_types import TYPES, text
 from tests.checkers.differential.small_histories import calls_of, drawn, lines_of
 from tests.checkers.differential.whole_checker import MODELS
@@ -25,6 +27,7 @@ NAMES = (
         "counter",
         "counter, one number",
     ),
+    *("bank", "overdraft-bank", "consensus"),
 )
 PUTS, TAKES = ("write", "add", "enqueue", "push", "insert"), ("dequeue", "pop", "poll")
 SHAPES = {
@@ -49,6 +52,7 @@ class File:
 
     def __init__(self, history, evidence):
         self.calls = calls_of(history)
+        self.every = {operation.invoke: operation for operation in history}
         self.at = {call.invoked: call for call in self.calls}
         named = (self.at[each["position"]] for each in evidence["operations"])
         self.end = max(call.returned for call in named if call.known and call.f not in PUTS)
@@ -193,6 +197,71 @@ def comes_back(file, read, value, word):
     return any(text(value) in map(text, call.result) for call in later) is (word == "though a")
 
 
+@fact(r"^The balances add up to VALUE in a readCALL, but to VALUE (?:at the start|in an earlier readCALL)")
+def totals_differ(file, wrong, read, right, earlier):
+    if earlier is not None and file.at[earlier].returned > read:
+        return False
+    return sum(file.at[read].result.values()) == wrong != right == sum(balances_at(file, earlier).values())
+
+
+def balances_at(file, read):
+    return TYPES["bank"].opening if read is None else file.at[read].result
+
+
+def balances_after(file, earlier, read, without=None):
+    """Yield the balances that each choice of whole transfers leaves between two reads."""
+    since = -1 if earlier is None else earlier
+    settled = -1 if earlier is None else file.at[earlier].returned
+    transfers = [call for call in file.calls if call.f == "transfer" and call.invoked != without]
+    possible = [call for call in transfers if since < call.returned and call.invoked < file.at[read].returned]
+    choices = ([1] if settled < call.invoked and call.returned < read else [0, 1] for call in possible)
+    for choice in product(*choices):
+        balances = Counter(balances_at(file, earlier))
+        for call in compress(possible, choice):
+            balances[call.value["from"]] -= call.value["amount"]
+            balances[call.value["to"]] += call.value["amount"]
+        yield balances
+
+
+TWO_READS = r"in a readCALL, but to \S+ (?:at the start|in an earlier readCALL)\. "
+
+
+@fact(TWO_READS + r"The balances show the transfer ofCALL.*, as (debited|credited), but not")
+def one_half_was_applied(file, read, earlier, transfer, half):
+    moved = file.every[transfer].value
+    side = {moved["to"]: moved["amount"]} if half == "credited" else {moved["from"]: -moved["amount"]}
+    return any(
+        {account: balances[account] + side.get(account, 0) for account in "ab"} == file.at[read].result
+        for balances in balances_after(file, earlier, read, without=transfer)
+    )
+
+
+@fact(r"add up to VALUE .*, but to VALUE .* The difference is the amount of the transfer ofCALL")
+def amount_is_the_difference(file, wrong, right, transfer):
+    return file.every[transfer].value["amount"] == abs(wrong - right)
+
+
+@fact(TWO_READS + r'No choice of the transfers explains the balance of "(\w)"')
+def no_transfers_explain(file, read, earlier, account):
+    found = file.at[read].result[account]
+    return all(balances[account] != found for balances in balances_after(file, earlier, read))
+
+
+@fact(r"told that VALUE was chosen as the valueCALL, and (a later one|another) that VALUE wasCALL")
+def two_values_were_told(file, value, first, which, other_value, second):
+    told = (text(file.at[first].result), text(file.at[second].result))
+    is_in_order = which == "another" or file.at[first].returned < second
+    return is_in_order and told == (text(value), text(other_value)) and told[0] != told[1]
+
+
+@fact(r"told that VALUE was chosen as the valueCALL, but by then nobody had proposed it")
+def was_not_proposed(file, value, told):
+    begun = (call for call in file.calls if call.invoked < file.at[told].returned)
+    return text(file.at[told].result) == text(value) and all(
+        text(call.value) != text(value) for call in begun
+    )
+
+
 def parsed(word):
     return json.loads(word) if word and re.fullmatch(SHAPES["VALUE"], word) else word
 
@@ -201,7 +270,8 @@ def facts_about(name, seed):
     """Yield each fact in the explanation of a drawn history: its function, its sentence, and its truth."""
     data_type = TYPES[name]
     history = build_history(lines_of(data_type, drawn(f"{name} {seed}"), reuse=False), keyed="no")
-    for violation in check_linearizable(history, MODELS[data_type.model], keyed="no").violations:
+    opening = data_type.options if "bank" in name else {}
+    for violation in check_linearizable(history, MODELS[data_type.model], keyed="no", **opening).violations:
         file = File(history, violation.evidence)
         for sentence in (violation.summary, *violation.evidence["explanation"]):
             for pattern, holds in FACTS.items():
@@ -218,6 +288,30 @@ def test_a_fact_is_true_where_the_witness_alone_suggests_more(seed, holds):
     facts = {each: is_true for each, _, is_true in facts_about("cas-register", seed)}
     assert holds in facts
     assert all(facts.values())
+
+
+@pytest.mark.parametrize("name", ["bank", "consensus"])
+def test_the_words_of_a_workload_are_true(name):
+    facts = [found for seed in range(300) for found in facts_about(name, seed)]
+    assert [sentence for _, sentence, is_true in facts if not is_true] == []
+    wanted = (
+        {totals_differ, one_half_was_applied} if "bank" in name else {two_values_were_told, was_not_proposed}
+    )
+    assert wanted <= {holds for holds, _, _ in facts}
+
+
+def test_only_an_operation_without_an_outcome_is_drawn_as_one_that_may_still_take_effect():
+    name = "register, unique values"
+    drawn_as = set()
+    for seed in range(300):
+        history = build_history(lines_of(TYPES[name], drawn(f"{name} {seed}"), reuse=False), keyed="no")
+        status = {operation.invoke: operation.status for operation in history}
+        for violation in check_linearizable(history, MODELS[TYPES[name].model], keyed="no").violations:
+            witness = witness_of(violation.to_json())
+            events = (*witness.operations, *witness.cited)
+            drawn_as |= {(status[event.position], event.complete is None, event.failed) for event in events}
+    assert drawn_as <= {("ok", False, False), ("info", True, False), ("fail", False, True)}
+    assert ("fail", False, True) in drawn_as
 
 
 @pytest.mark.slow

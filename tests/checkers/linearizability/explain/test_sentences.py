@@ -4,6 +4,7 @@ import pytest
 
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import (
+    Bank,
     CasRegister,
     Counter,
     FencedLock,
@@ -234,3 +235,15 @@ def test_a_crashed_removal_may_have_taken_what_nobody_saw_later():
     taken = [*enqueued, done(0, "enqueue", 3), lost, read(1, 3, "dequeue")]
     summary, _ = told(FifoQueue, *taken)
     assert "still in" not in summary
+
+
+def test_a_bank_is_told_by_its_total_and_by_the_transfer_of_which_it_applied_one_half():
+    half = {"from": "a", "to": "b", "amount": 3}
+    timed_out = [{"process": 3, "type": kind, "f": "transfer", "value": half} for kind in ("invoke", "info")]
+    whole = done(2, "transfer", {"from": "b", "to": "a", "amount": 1})
+    summary, _ = told(Bank, read(0, {"a": 9, "b": 1}), timed_out, whole, read(1, {"a": 10, "b": 3}))
+    assert summary == (
+        "The balances add up to 13 in a read (process 1, position 6), but to 10 in an earlier read"
+        ' (process 0, position 0). The balances show the transfer of 3 from "a" to "b" (process 3,'
+        " position 2), which got no answer, as credited, but not debited."
+    )

@@ -1,0 +1,65 @@
+"""A fault in Jepsen's log is on until something ends it on that node."""
+
+import pytest
+
+from splitbrain.histories.nemesis import faults_of
+
+ISOLATED = ["isolated", {"n1": ["n2"], "n2": ["n1"]}]
+
+
+def spans(*steps):
+    """Return each fault with its nodes and the numbers of its steps, of which each is logged twice."""
+    lines = [
+        {"position": 2 * number + half, "f": name, "value": value if half else None}
+        for number, (name, value) in enumerate(steps)
+        for half in (0, 1)
+    ]
+    return [
+        (fault.name, list(fault.nodes), fault.begin.position // 2, fault.end and fault.end.position // 2)
+        for fault in faults_of(lines)
+    ]
+
+
+@pytest.mark.parametrize(
+    ("fault", "remedy"),
+    [
+        ("start", "stop"),
+        ("start-partition", "stop-partition"),
+        ("partition-halves", "heal"),
+        ("isolate-leader", "heal-network"),
+        ("kill", "start"),
+        ("kill-node", "start-node"),
+        ("kill-process", "restart-process"),
+        ("stop-node", "start-node"),
+        ("pause-process", "resume-process"),
+        ("pause-leader", "resume"),
+        ("quorum-pause", "quorum-resume"),
+        ("bump-clock", "reset-clock"),
+        ("strobe", "reset"),
+        ("start-packet", "stop-packet"),
+    ],
+)
+def test_a_fault_lasts_until_its_remedy_or_else_to_the_end(fault, remedy):
+    name = fault.removeprefix("start-")
+    assert spans((fault, ["n2"]), (remedy, ["n2"]), (remedy, ["n2"])) == [(name, ["n2"], 0, 1)]
+    assert spans((fault, ["n2"])) == [(name, ["n2"], 0, None)]
+
+
+def test_a_step_ends_a_fault_only_on_the_nodes_that_it_names():
+    steps = [("bump-clock", {"n1": 5, "n2": 9}), ("reset-clock", ["n3"]), ("reset-clock", ["n1"])]
+    assert spans(*steps) == [("bump-clock", ["n1"], 0, 2), ("bump-clock", ["n2"], 0, None)]
+    assert spans(*steps, ("reset-clock", None))[1] == ("bump-clock", ["n2"], 0, 3)
+
+
+def test_a_remedy_leaves_the_faults_of_another_subject_alone():
+    assert spans(("kill-tikv", ["n1"]), ("start-pd", ["n1"]))[0] == ("kill-tikv", ["n1"], 0, None)
+    assert spans(("kill", ["n1"]), ("start-partition", ISOLATED))[0] == ("kill", ["n1"], 0, None)
+    assert spans(("leader-pause", None), ("quorum-resume", None)) == [("leader-pause", [], 0, None)]
+
+
+def test_the_network_is_healed_as_a_whole():
+    assert spans(("start", ISOLATED), ("stop", ["n1"])) == [("start", ["n1", "n2"], 0, 1)]
+
+
+def test_a_step_that_nothing_ends_is_one_fault_and_a_check_is_none():
+    assert spans(("leave", "n3"), ("check-offsets", None)) == [("leave", ["n3"], 0, 0)]

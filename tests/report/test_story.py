@@ -1,0 +1,111 @@
+"""A story has the leaders, the notes that bear on the witness, and what each node did in an outage."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from splitbrain import check
+from splitbrain.report.documents.evidence import StoredViolation
+from splitbrain.report.documents.reading import typed
+from splitbrain.report.story.build import Recorded, story_of, tell
+from splitbrain.report.witness.text import MAX_FAULT_ROWS, render_witness
+from splitbrain.report.witness.view import witness_of
+from splitbrain.support.node_logs import NodeLog, own_logs_of_run
+from tests.histories.record_failures import FOLDER
+
+SECOND = 10**9
+PAUSE = {"fault": "pause", "nodes": ["n1"], "effect": "n1", "began": 10.0, "ended": 12.0}
+OUTAGE = {"kind": "LIVE", "evidence": {"time": 13 * SECOND, "refused": ["write"], "errors": "timed out"}}
+
+
+def rows_of(name):
+    return story_of(check(FOLDER / name).to_json()).rows
+
+
+def test_a_stale_read_of_raft_is_told_with_its_change_of_leader():
+    rows = rows_of("raft")
+    [answer] = [row for row in rows if "no order explains this" in row.text]
+    *_, deposed, elected = (row for row in rows if row.leads and row.time < answer.time)
+    assert deposed.node == answer.node != elected.node
+
+
+def test_a_broken_commit_is_told_with_the_votes_of_its_transaction_alone():
+    rows = [row for row in rows_of("two-phase-commit") if "txn" in row.text]
+    assert len({row.text.split('"')[1] for row in rows}) == 1
+    assert sum(row.text.startswith("voted") for row in rows) >= 2
+
+
+def test_two_decisions_of_paxos_are_told_with_their_ballots():
+    assert sum(row.text.startswith("issued") for row in rows_of("paxos")) >= 2
+
+
+@pytest.fixture
+def recorded(tmp_path):
+    """A history in which n1 takes no write from its pause on, and n2 none from a second later."""
+    attempts = [(0, "read", 14.0, "ok"), (1, "write", 5.0, "info")]
+    attempts += [
+        (node, "write", 9.0 + node + turn, "info" if turn > 0 else "ok")
+        for node in (0, 1)
+        for turn in range(-1, 5)
+    ]
+    lines = [
+        {"process": node, "type": kind, "f": f, "time": int((second + took) * SECOND), "node": f"n{node + 1}"}
+        | ({"error": "timed out"} if kind == "info" else {})
+        for node, f, second, outcome in sorted(attempts, key=lambda attempt: attempt[2])
+        for kind, took in (("invoke", 0), (outcome, 0.5))
+    ]
+    (history := tmp_path / "history.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    return Recorded({}, [], history, 20.0)
+
+
+def test_an_outage_is_told_with_its_fault_and_each_node_s_last_success_and_first_failure(recorded):
+    rows = tell(OUTAGE, {"faults": [PAUSE]}, [], recorded=recorded).rows
+    assert [(row.time, row.node, row.text) for row in rows] == [
+        (9.5, "n1", "last success: write"),
+        (10.0, "", "pause (n1) begins"),
+        (10.5, "n1", "first failure: write, sent at 10.000 s, ends with timed out"),
+        (10.5, "n2", "last success: write"),
+        (11.5, "n2", "first failure: write, sent at 11.000 s, ends with timed out"),
+        (12.0, "", "pause (n1) ends"),
+    ]
+
+
+def test_routine_lines_are_left_out_and_a_repeated_error_takes_two_rows(recorded, tmp_path):
+    lines = [f"0:00:{second:02} checkpoint complete" for second in range(12)]
+    lines += [f"0:00:12.{tick:02} lease expired" for tick in range(20)]
+    (log := tmp_path / "server.log").write_text("\n".join(lines))
+    rows = tell(OUTAGE, {"faults": [PAUSE]}, [NodeLog("n1", log, 0)], recorded=recorded).rows
+    assert [row.text for row in rows if row.source == "log"] == [lines[12], lines[-1]]
+
+
+def test_a_server_s_own_log_is_read_and_its_journal_is_not(tmp_path):
+    (data := tmp_path / "nodes" / "n1" / "data").mkdir(parents=True)
+    (data / "server.log").write_text("10:00:01 serving\n")
+    (data / "000003.log").write_bytes(b"10:00:01 \0\1")
+    (data / "wal.log").write_text("set k 1\n")
+    (data / "outside.log").symlink_to(__file__)
+    assert [log.path.name for log in own_logs_of_run(tmp_path, SimpleNamespace(wall_clock=0))] == [
+        "server.log"
+    ]
+
+
+def test_thousands_of_faults_between_two_operations_get_a_few_rows(invalid):
+    kills = [{**PAUSE, "began": 0.3 + tick / 2000, "ended": 0.3 + tick / 2000} for tick in range(3000)]
+    lines = render_witness(witness_of(invalid["violations"][0], invalid["context"] | {"faults": kills}))
+    assert sum("** pause" in line for line in lines) == MAX_FAULT_ROWS
+
+
+def test_evidence_of_a_user_s_own_shape_is_shown_as_it_is():
+    violation = typed(StoredViolation, {"evidence": {"node": ["n1", "n2"], "circle": 3, "key": "k"}})
+    assert (violation.evidence.node, violation.evidence.key) == (None, "k")
+    assert ("circle", "3") in witness_of(violation).details
+
+
+def test_a_history_whose_writes_all_ended_with_one_error_quotes_it():
+    write = {"process": 0, "f": "write", "value": 1}
+    read = {"process": 1, "f": "read", "value": None}
+    lines = [write | {"type": "invoke"}, write | {"type": "fail", "error": "read-only"}]
+    verdict = check([*lines, read | {"type": "invoke"}, read | {"type": "ok"}])
+    assert verdict.valid == "unknown"
+    assert verdict.reason.endswith('No write succeeded. Each ended with the error "read-only".')
