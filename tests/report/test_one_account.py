@@ -1,5 +1,6 @@
 """One violation leads in every account of a failure."""
 
+import json
 import shutil
 from xml.etree import ElementTree as ET
 
@@ -9,6 +10,7 @@ from markupsafe import Markup
 from splitbrain import load_history
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.findings.fingerprint import fingerprint
+from splitbrain.main import main
 from splitbrain.report.issue.folder import ISSUE
 from splitbrain.report.issue.markdown import text
 from splitbrain.verdict import Verdict, conclude
@@ -59,19 +61,30 @@ def test_a_file_names_the_violation_that_was_complete_before_its_nemesis_began()
     assert reason == "A lost write. Another violation came earlier, before any fault: A stale read."
 
 
+@pytest.fixture
+def say(capsys):
+    """Return what a command prints."""
+
+    def printed(*words):
+        main([*map(str, words)])
+        return capsys.readouterr().out
+
+    return printed
+
+
 def flat(text):
     return " ".join(text.split())
 
 
-def assert_one_violation_leads(splitbrain, source, tmp_path):
+def assert_one_violation_leads(say, source, tmp_path):
     """Return the leading violation, once the terminal, the page, JUnit and the story are seen to have it."""
-    verdict = splitbrain("explain", source).verdict
+    verdict = json.loads(say("explain", source, "--json"))
     leading = verdict["violations"][0]
     assert len(verdict["violations"]) > 1
     page = tmp_path / "page.html"
     junit = tmp_path / "junit.xml"
-    checked = splitbrain("check", source, "--html", page, "--junit", junit, json_output=False).out
-    explained = flat(splitbrain("explain", source, json_output=False).out)
+    checked = say("check", source, "--html", page, "--junit", junit)
+    explained = flat(say("explain", source))
     for account in (flat(checked), explained):
         assert account.startswith(flat(f"INVALID {leading['summary']}"))
     opening = page.read_text().partition('<p class="paragraph">')[2].partition("</p>")[0]
@@ -86,20 +99,21 @@ def assert_one_violation_leads(splitbrain, source, tmp_path):
 
 
 @pytest.mark.parametrize("name", ["paxos", "raft", "two-phase-commit", "kv"])
-def test_one_violation_leads_in_each_account_of_a_real_run(name, splitbrain, tmp_path):
+def test_one_violation_leads_in_each_account_of_a_real_run(name, say, tmp_path):
     run = shutil.copytree(FAILURES / name, tmp_path / name / "run")
-    leading = assert_one_violation_leads(splitbrain, run, tmp_path)
-    splitbrain("report", run, "--issue", tmp_path / "issue", json_output=False)
+    leading = assert_one_violation_leads(say, run, tmp_path)
+    say("report", run, "--issue", tmp_path / "issue")
     assert text(leading["summary"]) == (tmp_path / "issue" / ISSUE).read_text().split("\n\n")[1]
 
 
-def test_one_violation_leads_in_each_account_of_a_simulated_run(splitbrain, tmp_path):
-    ended = splitbrain("run", "paxos", "--bug", "forget-promise", "--on", "sim", "--seed", 12)
-    leading = assert_one_violation_leads(splitbrain, ended.run, tmp_path)
-    assert ended.verdict["reason"].startswith(leading["summary"])
+def test_one_violation_leads_in_each_account_of_a_simulated_run(say, tmp_path):
+    options = ("--bug", "forget-promise", "--on", "sim", "--seed", 12, "--store", tmp_path, "--json")
+    verdict = json.loads(say("run", "paxos", *options))
+    leading = assert_one_violation_leads(say, verdict["run"], tmp_path)
+    assert verdict["reason"].startswith(leading["summary"])
 
 
-def test_one_violation_leads_in_each_account_of_a_jepsen_folder(splitbrain, tmp_path):
+def test_one_violation_leads_in_each_account_of_a_jepsen_folder(say, tmp_path):
     folder = tmp_path / "jepsen"
     folder.mkdir()
     cut_off = [(":nemesis", "info", "start", ISOLATED)] * 2
@@ -110,4 +124,4 @@ def test_one_violation_leads_in_each_account_of_a_jepsen_folder(splitbrain, tmp_
         for key, value in enumerate((2**62 + 1, 1))
     ]
     written(store(folder) / "history.edn", [*long, *stale[0], *cut_off, *short, *stale[1]])
-    assert assert_one_violation_leads(splitbrain, folder, tmp_path)["evidence"]["key"] == 0
+    assert assert_one_violation_leads(say, folder, tmp_path)["evidence"]["key"] == 0

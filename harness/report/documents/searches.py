@@ -148,6 +148,7 @@ class PlannedFaults(Document, frozen=True, kw_only=True):
 class TellingFolder(Document, frozen=True, kw_only=True):
     """A saved data folder that shows a failure by itself, with the `request` that it then refuses."""
 
+    archive: str
     request: tuple[str, object, object] | None = None
 
 

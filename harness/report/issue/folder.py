@@ -42,7 +42,7 @@ from ...support.server_settings import COMPOSE
 from ...sweep.report.race import race_of
 from ...sweep.report.trial_logs import lines_of_trial
 from ..documents.reading import typed
-from ..documents.searches import Shrunk
+from ..documents.searches import Shrunk, TellingFolder
 from ..documents.verdict import StoredVerdict
 from ..real_search import on_ext4
 from ..run_page import kept_verdict
@@ -106,14 +106,14 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
     system = system_name(directory, stored_record(directory))
     record = replace(record, spec=with_copies(record.spec, record.code, ADAPTER))
     starts = _starts(run, record)
-    shrunk = {}
+    shrunk = Shrunk()
     if run.path.resolve().name == f"shrunk-{kind}":  # what `shrink` has shown holds for the plan of that run
-        shrunk = read_shrunk(run).get(kind, {})
+        shrunk = typed(Shrunk, read_shrunk(run).get(kind, {}))
     with writing(target):
         target.mkdir(parents=True, exist_ok=True)
         _copy_run(run.path, target)
         attached = dict(_attach(run, record, target))
-        struck = _attach_struck_folders(run, shrunk.get("folders", {}), starts, target)
+        struck = _attach_struck_folders(run, shrunk.folders, starts, target)
         attached |= {
             f"{node}/": "its data folder after the fault, and a script that starts it" for node in struck
         }
@@ -134,7 +134,7 @@ def write_issue(directory: RunDirectory, target: Path, kind: str | None = None) 
             command=_command(record, target),
             story=read_story(run.path),
             struck_nodes=struck,
-            shrunk=typed(Shrunk, shrunk),
+            shrunk=shrunk,
             attached=attached,
         )
         (target / ISSUE).write_text(render_issue(material), encoding="utf-8")
@@ -256,12 +256,9 @@ def _recurrence(directory: RunDirectory, system: str, kind: str, spec: RunSpec) 
         else:
             yield SEEN_ONCE
         return
-    shrunk = read_shrunk(directory).get(kind, {})
-    if shrunk.get("of"):
-        yield (
-            f"With these steps the failure showed in {shrunk['failed']} of"
-            f" {plural(shrunk['of'], 'fresh run')}."
-        )
+    shrunk = typed(Shrunk, read_shrunk(directory).get(kind, {}))
+    if shrunk.of:
+        yield (f"With these steps the failure showed in {shrunk.failed} of {plural(shrunk.of, 'fresh run')}.")
     if ext4_sentence := on_ext4(shrunk):
         yield ext4_sentence
     if is_simulated(spec.on):
@@ -272,7 +269,7 @@ def _recurrence(directory: RunDirectory, system: str, kind: str, spec: RunSpec) 
             f"This symptom showed in {finding.runs:,} of all {finding.of:,} stored test runs of "
             "this system, whatever their faults and settings."
         )
-    elif not shrunk.get("of") and not is_simulated(spec.on):
+    elif not shrunk.of and not is_simulated(spec.on):
         yield SEEN_ONCE
 
 
@@ -327,12 +324,12 @@ def _replaced(text: str, names: Mapping[str, str]) -> str:
 
 
 def _attach_struck_folders(
-    run: RunDirectory, folders: Mapping[str, Any], starts: Mapping[str, Any], target: Path
+    run: RunDirectory, folders: Mapping[str, TellingFolder], starts: Mapping[str, Any], target: Path
 ) -> list[str]:
     """Attach the data folders that were seen to show the bug, and return their nodes."""
     nodes = []
     for node, folder in folders.items():
-        archive = (run.path / folder["archive"]).resolve()
+        archive = (run.path / folder.archive).resolve()
         if node not in starts or not archive.is_file() or not archive.is_relative_to(run.path.resolve()):
             continue
         (target / node).mkdir()
