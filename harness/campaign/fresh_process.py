@@ -9,6 +9,7 @@ each request with the runs as they end, and then with None, or with the error fo
 
 from __future__ import annotations
 
+import gc
 import io
 import multiprocessing
 import subprocess
@@ -128,6 +129,8 @@ def serve(descriptor: int) -> None:
             if not is_checked and (refusal := _refusal(runs, code)):
                 pipe.send(refusal)
                 return
+            if not is_checked:
+                gc.freeze()  # or each collection would go through all modules
             is_checked = True
             with tempfile.TemporaryDirectory(prefix="splitbrain-") as folder:
                 pipe.send(_carry_out(replace(runs, work=Path(folder)), work, searches, pipe))

@@ -26,6 +26,7 @@ AT_NIGHT = {
     "applications": "cost",
     "compare": "--rounds 1 --only queue",
     "cost_of_tests": "--against HEAD --tests tests/support",
+    "dask_worker": "--seconds 10 --rounds 1",
     "deployment": f"{shlex.quote(sys.executable)} --rounds 1 -- kv",
     "durability": "etcd --seeds 1",
     "install": "--against HEAD",
