@@ -189,12 +189,12 @@ class Run:
         since = start
         free = True
         first, last = (bisect_left(self.disturbances, time, key=attrgetter("time")) for time in (start, end))
-        for each in self.disturbances[max(0, min(first, last) - 1) : last]:
-            if each.time > since:
-                total += each.time - since if free else 0
-                since = each.time
-            free = each.silent.isdisjoint(names) and not any(
-                source in names and destination in names for source, destination in each.impaired
+        for change in self.disturbances[max(0, min(first, last) - 1) : last]:
+            if change.time > since:
+                total += change.time - since if free else 0
+                since = change.time
+            free = change.silent.isdisjoint(names) and not any(
+                source in names and destination in names for source, destination in change.impaired
             )
         return total + (end - since if free else 0)
 

@@ -231,7 +231,7 @@ class System:
     def served_by(cls, members: Sequence[Member]) -> tuple[str, ...]:
         """Return the members that clients talk to: those of roles that serve any request."""
         serving = {name for name, role in cls.roles.items() if serves_clients(role.node)}
-        return tuple(each.name for each in members if each.role in serving)
+        return tuple(member.name for member in members if member.role in serving)
 
 
 def node_classes(system: type[System], bugs: Sequence[str]) -> dict[str, type[BaseNode]]:

@@ -15,7 +15,7 @@ from splitbrain.checkers.isolation.predicates import names as predicates
 from splitbrain.checkers.models import BUILT_IN, WORKLOADS
 from splitbrain.cli.lists import CONSISTENCY_MODELS
 from splitbrain.faults.base import parameters
-from splitbrain.judging import administration, log_growth
+from splitbrain.judging import administration, catching_up, log_growth
 from splitbrain.judging.rules.thresholds import PATIENCE_FACTOR
 from splitbrain.plugins import registry
 from splitbrain.servers.faults.lookup import faults_of_servers
@@ -113,6 +113,8 @@ def _claims(system: Any) -> str:
         properties.append(administration.CHECK)
     if system.bounded_log:
         properties.append(log_growth.CHECK)
+    if system.catches_up:
+        properties.append(catching_up.CHECK)
     exceptions = []
     if "partition" in system.tolerates and not system.tolerates_outsiders:
         exceptions.append("a node is only partly cut off")

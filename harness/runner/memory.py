@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 BYTES_TO_JUDGE = 600
-"""What judging needs for each operation (`benchmarks/judging_memory.py`)."""
+"""What judging needs for each operation, at least: its history, its facts and its check."""
 BYTES_TO_SIMULATE = 2_000
 """The same for a simulated run, which also holds its nodes and their notes until it ends."""
 SURELY_REACHED_RATE = 1_000

@@ -25,7 +25,7 @@ class MultiPaxos(System):
         "heartbeat": (0.02,),
         "attempt_timeout": (0.1,),
         "compact_after": (20, 100),
-        "snapshot_chunk": (16, 256),
+        "snapshot_chunk": (8, 256),
     }
     tolerates_outsiders = True
     redirects_clients = True

@@ -12,7 +12,8 @@
 Promises, accepted proposals and used ballots are durable before they are sent.
 
 Only one value may ever be chosen, it must be one that was proposed, and every client must be told that value.
-The system has to answer while a proposer and a majority of the acceptors are up.
+The system has to answer while a proposer and a majority of the acceptors are up. It claims to recover in
+2 s with up to 50,000 keys. No decision can be forgotten, so a restart takes longer with each further key.
 """
 
 from .system import Paxos

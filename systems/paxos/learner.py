@@ -14,7 +14,8 @@ class Learner(Node):
         """A value is chosen as soon as a majority has accepted it under one ballot."""
         acceptors = self.acceptances.setdefault((key, *ballot), set())
         acceptors.add(src)
-        if is_majority(acceptors, self.of_role("acceptor")) and key not in self.chosen:
+        is_chosen = is_majority(acceptors, self.of_role("acceptor"))
+        if is_chosen and key not in self.chosen:
             self.learn(key, value)
 
     def learn(self, key: str, value: Json) -> None:

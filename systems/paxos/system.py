@@ -46,7 +46,7 @@ class Paxos(System):
         "compact_after": (5, 40),
     }
     promises = ("linearizable", "consensus")
-    recovery = 2.0
+    recovery = 2.0  # with up to 50,000 keys (`benchmarks/acceptor_restart.py`)
     tolerates = (*System.tolerates, "reorder", "slow-disk", "clock-jump", "clock-skew")
     clock_bound = 0.2  # for progress only: decisions depend on no clock
     progress = (NotePattern("chosen"),)

@@ -56,9 +56,9 @@ class Compaction(Quorums):
 
         Otherwise a leader that compacts faster than it sends would send snapshots for ever.
         """
-        return self.is_compaction_overdue() or not self._catching_up()
+        return self.is_compaction_overdue() or not self._followers_catching_up()
 
-    def _catching_up(self) -> list[Progress]:
+    def _followers_catching_up(self) -> list[Progress]:
         """Return the followers that answer, and have not caught up since they were sent a snapshot."""
         followers = self.leadership.followers.values() if self.leadership else ()
         since = self.clock.steady - self.limits.election_maximum
@@ -75,7 +75,9 @@ class Compaction(Quorums):
         One that is catching up will need all entries after its snapshot. They stay only in memory.
         """
         usual = int(TRAILING_SHARE * self.limits.snapshot_after) if self.leadership else 0
-        needed = (self.applied_index - progress.needs_entries_after for progress in self._catching_up())
+        needed = (
+            self.applied_index - progress.needs_entries_after for progress in self._followers_catching_up()
+        )
         return max([usual, *(count for count in needed if count <= MAX_TRAILING_ENTRIES)])
 
     def take_snapshot(self) -> None:

@@ -143,7 +143,8 @@ class Election(Replication):
 
     def on_request_vote(self, candidate: str, term: int, last_index: int, last_term: int) -> None:
         """Grant or deny a vote. Deny it in an older term, or while a leader is active."""
-        if self.heard_from_leader_lately() or self.is_stale(term) or self.abstains():
+        takes_no_part = self.heard_from_leader_lately() or self.is_stale(term) or self.abstains()
+        if takes_no_part:
             self.send(candidate, "vote", term=self.term, granted=False, after=self.hard_state())
             return
         granted = self.may_vote_for(candidate) and self.is_up_to_date(last_index, last_term)
@@ -184,8 +185,9 @@ class Election(Replication):
         """Become leader with a majority of votes. The own vote counts once it is durable (5.2)."""
         if self.role != CANDIDATE:
             return
-        own = self.is_member and self.hard_state() is None
-        if sum(self.votes.get(server, False) for server in self.others) + own >= self.majority:
+        own_vote_counts = self.is_member and self.hard_state() is None
+        granted = sum(self.votes.get(server, False) for server in self.others)
+        if granted + own_vote_counts >= self.majority:
             self.begin_leadership()
 
     def begin_leadership(self) -> None:

@@ -67,7 +67,8 @@ class Joining(Election):
     def begin_joining(self) -> None:
         """Stay out of elections, even after a restart, if the disk is empty and may be a new one."""
         has_records = self.term or self.log.last_index or self.has_joined or self.admission
-        if self.peers and not has_records and not self.has_original_disk:
+        may_be_replacement = not has_records and not self.has_original_disk
+        if self.peers and may_be_replacement:
             self.persist("joining")
 
     def wrote_joining(self) -> None:
@@ -112,19 +113,20 @@ class Joining(Election):
 
     def takes_from(self, leader: str, term: int) -> bool:
         """Until this server is admitted, answer a leader only with a request for that (rule 1)."""
-        if self.admission is not None and not self.is_admitted(self.admission) and not self.is_stale(term):
-            self.send(leader, "request_admission", term=term, nonce=self.admission.nonce, after=None)
-            return False
-        return super().takes_from(leader, term)
+        if self.admission is None or self.is_stale(term) or self.is_admitted(self.admission):
+            return super().takes_from(leader, term)
+        self.send(leader, "request_admission", term=term, nonce=self.admission.nonce, after=None)
+        return False
 
     def is_admitted(self, admission: Admission) -> bool:
         return admission.needed_index is not None
 
     def on_admit(self, leader: str, term: int, nonce: int, commit: int) -> None:
         """Follow leaders from now on. `before_message` has adopted this one's term, if that is newer."""
-        admission = self.admission
-        if admission is not None and admission.nonce == nonce and admission.needed_index is None:
-            admission.needed_index = commit
+        if self.admission is None or self.admission.nonce != nonce:
+            return
+        if not self.is_admitted(self.admission):
+            self.admission.needed_index = commit
 
     def consent(self, leader: str, kind: str, round_number: int, match: int) -> int | None:
         """Join before the acknowledgement, whether that is of entries, a heartbeat or a snapshot (rule 3)."""
@@ -146,8 +148,13 @@ class Joining(Election):
         application = led.followers[server].application
         if application is None or application.nonce != nonce:
             self.forget_progress(led, server, Application(nonce, led.round + 1))
-        elif self.confirmed_round(led) >= application.round and self.commit_index >= led.start:
+        elif self.may_admit(led, application):
             self.admit(led, server, nonce)
+
+    def may_admit(self, led: Leadership, application: Application) -> bool:
+        """Require what a read requires (thesis 6.4), so that the commit index covers the server's removal."""
+        knows_all_commits = self.commit_index >= led.start
+        return knows_all_commits and self.confirmed_round(led) >= application.round
 
     def forget_progress(self, led: Leadership, server: str, application: Application) -> None:
         """Begin anew with a server, since its earlier answers may be from the machine that it replaced."""

@@ -43,8 +43,8 @@ class Coordinator(Node):
 
     def owners(self, actions: list[Json]) -> list[str]:
         """Return the participants that own these actions' cells, by the last letter of each cell's name."""
-        all_of_them = self.of_role("participant")
-        return sorted({all_of_them[ord(cell[-1:] or "0") % len(all_of_them)] for _, cell, _ in actions})
+        participants = self.of_role("participant")
+        return sorted({participants[ord(cell[-1:] or "0") % len(participants)] for _, cell, _ in actions})
 
     def on_vote(self, src: str, txn: str, yes: bool, results: list[Json]) -> None:
         """Count a vote. A vote for a decided transaction is a query for its outcome."""
@@ -60,7 +60,8 @@ class Coordinator(Node):
             voting.actions[position] = [f, cell, result]
         if src not in voting.yes_voters:
             voting.yes_voters.append(src)
-        if sorted(voting.yes_voters) == self.owners(voting.actions):
+        all_voted_yes = sorted(voting.yes_voters) == self.owners(voting.actions)
+        if all_voted_yes:
             self.commit(txn)
 
     def when_votes_overdue(self, txn: str) -> None:

@@ -36,10 +36,12 @@ class Participant(Node):
 
     def on_prepare(self, src: str, txn: str, key: Json, actions: list[Json]) -> None:
         """Run the actions on a copy of the cells, and vote."""
-        if txn in self.outcomes or txn in self.prepared or self.may_have_forgotten(txn):
+        is_known = txn in self.outcomes or txn in self.prepared
+        if is_known or self.may_have_forgotten(txn):
             return
         values = {f"{key}/{cell}": self.cells.get(f"{key}/{cell}") for _, _, cell, _ in actions}
-        if any(values.keys() & other.values.keys() for other in self.prepared.values()):
+        needs_locked_cell = any(values.keys() & other.values.keys() for other in self.prepared.values())
+        if needs_locked_cell:
             self.refuse_to_prepare(src, txn)
             return
         results = []

@@ -35,8 +35,12 @@ def both(splitbrain, judged):
 
 
 def checks(ended):
-    """Leave out the check that only a long log gets, since the two runs differ in their load."""
-    return [check["checker"] for check in ended.verdict["checks"] if check["checker"] != "bounded-log"]
+    """Leave out the checks that only a long log or a long calm gets, since the two runs differ in those."""
+    return [
+        check["checker"]
+        for check in ended.verdict["checks"]
+        if check["checker"] not in ("bounded-log", "members-catch-up")
+    ]
 
 
 def plan(ended):

@@ -36,7 +36,7 @@ def test_a_healthy_raft_under_partitions_crashes_and_pauses_is_valid_and_every_g
     assert ended.failed_gates == set()
     checked = {check["checker"] for check in ended.verdict["checks"]}
     # Whether a log grows long enough to be checked depends on the machine's speed.
-    assert checked - {"bounded-log"} == {"linearizable", "raft", "crash"}
+    assert checked - {"bounded-log", "members-catch-up"} == {"linearizable", "raft", "crash"}
     assert ended.verdict["coverage"]["notes"]["elected"] >= 2
     assert ended.verdict["sensitivity"]["share"] > 0.6
 

@@ -168,3 +168,10 @@ def test_a_server_whose_disk_is_replaced_while_it_is_removed_has_lost_no_entry(t
     removed = {"id": "removed", "fault": "membership", "at": 4, "for": 4, "target": ["n3"]}
     replaced = {"id": "replaced", "fault": "wiped-disk", "at": 6, "for": 0.3, "target": ["n3"]}
     assert simulated(tmp_path, capsys, "raft --nodes 3", removed, replaced)["valid"] is True
+
+
+@pytest.mark.parametrize(("log_bytes", "valid"), [(300_000, True), (300_001, False)])
+def test_a_log_of_many_records_may_have_three_times_the_bytes_of_its_state(log_bytes, valid):
+    fields = {"length": 5_000, "threshold": 1_000, "bytes": log_bytes, "state_bytes": 100_000}
+    run = Run(KvSystem.members(), (), {"n1": [NodeNote("n1", 0, 0, "log-length", fields)]})
+    assert [result.valid for result in check_log_growth(KvSystem, run)] == [valid]

@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.backends.base import Request
+from splitbrain.backends.base import Kill, Request, SpoilDisk
 from splitbrain.errors import UsageError
 from splitbrain.faults.nemesis import EndAll
 from splitbrain.faults.plan import Plan, PlannedFault
@@ -167,3 +167,24 @@ def test_several_servers_at_once_are_refused(faults, target):
 def test_a_system_without_a_leader_is_refused(faults):
     with pytest.raises(UsageError, match="this system has no leader"):
         faults["membership"].check(fault(), Cluster(RaftSystem.members()))
+
+
+def replacement(at=1.0):
+    return PlannedFault("r", "membership", 2.0, at=at, target=("n2",), parameters={"empty_disk": True})
+
+
+def test_the_disk_of_a_removed_server_is_emptied(led):
+    scene = led(replacement()).run(5)
+    assert scene.did(SpoilDisk) == [SpoilDisk("n2", "replace")]
+    assert scene.whole
+
+
+def test_the_disk_is_kept_if_the_removal_was_never_confirmed(led):
+    scene = led(replacement())
+    lead(scene, None)
+    scene.run(4)
+    assert scene.did(Kill) == scene.did(SpoilDisk) == []
+
+
+def test_the_disk_is_kept_if_another_change_may_add_the_server(led):
+    assert led(fault(), replacement(at=1.5)).run(6).did(SpoilDisk) == []

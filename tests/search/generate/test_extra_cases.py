@@ -4,6 +4,7 @@ import pytest
 
 from splitbrain.backends.sim.environment import Environment, Network, SlowLink
 from splitbrain.backends.sim.latency import Schedule
+from splitbrain.search.generate.cases import surveyed
 from splitbrain.search.generate.extra_cases import extra_cases
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.search.task import summarise
@@ -24,10 +25,13 @@ def test_a_slow_link_delays_one_direction_until_the_network_settles():
         ("multipaxos", "deaf-leader-stays", "LIVE"),
         ("raft", "unconfirmed-members", "ADMIN"),
         ("raft", "compaction-waits-forever", "GROWTH"),
+        ("raft", "emptied-follows-anyone", "LIN"),
+        ("raft", "added-before-joining", "LIVE"),
+        ("multipaxos", "compaction-ends-transfer", "LAG"),
     ],
 )
 def test_a_bug_is_found_in_a_case_that_the_correct_system_passes(system, bug, kind):
-    broken = open_space(system, (bug,), Limits())
+    broken = surveyed(system, (bug,), Limits())
     correct = open_space(system, (), Limits())
     cases = (case for seed in range(150) for case in extra_cases(broken, seed))
     case = next(case for case in cases if kind in summarise(broken, case, {})[0].kinds)
@@ -39,3 +43,19 @@ def test_they_use_no_fault_that_the_user_left_out():
     assert {name for seed in range(50) for case in extra_cases(space, seed) for name in case.faults} == {
         "partition"
     }
+
+
+def test_a_third_of_the_seeds_have_a_raft_of_one_node():
+    space = open_space("raft", (), Limits())
+    assert sum(len(case.members) == 1 for seed in range(30) for case in extra_cases(space, seed)) == 10
+
+
+@pytest.mark.parametrize(("system", "stopped"), [("multipaxos", 1), ("paxos", 3)])
+def test_a_bare_majority_has_the_node_that_was_hurt(system, stopped):
+    space = open_space(system, (), Limits())
+    for seed in range(5, 200, 24):
+        case = extra_cases(space, seed)[-1]
+        hurt, *_, last = case.plan.faults
+        assert last.lasts > case.patience
+        assert hurt.target[0] not in last.target
+        assert len(last.target) >= stopped - hurt.target[0].startswith("learner")

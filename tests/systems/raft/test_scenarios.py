@@ -260,3 +260,44 @@ def test_a_batch_of_large_entries_is_limited_in_bytes():
     net.start(late)
     net.kill(other)
     assert writes(net)
+
+
+def test_an_emptied_server_does_not_keep_a_deposed_leader_in_office(seed):
+    net, old, *_ = raft(seed, 3)
+    writes(net, value="old")
+    net.isolate(old)
+    for follower in net[old].leadership.followers.values():
+        follower.heard += 5 * 10**9  # as if its clock stood still meanwhile
+    new = net.leader(net.others(old))
+    (replaced,) = net.others(old, new)
+    assert writes(net, [new], value="new")
+    for server in (old, replaced):
+        assert net.ask(new, "remove_server", server=server)["type"] == "remove_server_ok"
+    net.replace_disk(replaced)
+    net.isolate(old, replaced)
+    assert net[old].leadership is not None
+    assert "value" not in net.ask(old, "read", key="k")
+
+
+def test_a_deposed_leader_does_not_admit_a_server_that_it_wants_to_add(seed):
+    net, old, _, replaced = raft(seed, 3)
+    net.ask(old, "remove_server", server=replaced)
+    net.replace_disk(replaced)
+    net.isolate(old, replaced)
+    net.ask(old, "add_server", server=replaced)
+    assert net[replaced].log.last_index == 0
+
+
+@pytest.mark.parametrize("snapshot_after", [1, 1000])
+def test_a_new_member_votes_although_it_never_heard_of_its_addition(seed, snapshot_after):
+    net, a, b, c = raft(seed, 3, snapshot_after=snapshot_after)
+    net.ask(a, "remove_server", server=c)
+    net.replace_disk(c)
+    addition = net.send(a, "add_server", server=c)
+    assert net.run(2, lambda: c in net[a].configuration.members)
+    net.isolate(c)
+    assert net.run(2, lambda: addition in net.answers)
+    net.restart(c, power=True)
+    net.kill(a)
+    net.isolate()
+    assert writes(net, [b, c])
