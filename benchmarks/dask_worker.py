@@ -54,9 +54,8 @@ def main() -> None:
         ) as cluster,
     ):
         folder = Path(name)
-        (folder / "night.toml").write_text(
-            f'hours = {options.seconds / 3600}\nseed = 0\nshrink = 0\n[[tests]]\nsystem = "{options.system}"\n'
-        )
+        test = f'[[tests]]\nsystem = "{options.system}"\n'
+        (folder / "night.toml").write_text(f"hours = {options.seconds / 3600}\nseed = 0\nshrink = 0\n{test}")
         for _ in range(options.rounds):
             alone = runs_of_campaign(folder, "--jobs=1")
             on_worker = runs_of_campaign(folder, "--cluster", cluster.scheduler_address)
