@@ -232,7 +232,9 @@ def _evidence(witness: WitnessView, moment: float) -> Iterator[Row]:
             continue
         yield Row(event.time, event.node, f"{event.by} sends {event.label.split()[0]}{key}", "witness")
         remark = "no order explains this" if event.blamed else event.says
-        answered = " gets ok" if event.complete is not None and not event.failed else ""
+        answered = (
+            " gets no answer" if event.complete is None else " is refused" if event.failed else " gets ok"
+        )
         outcome = f"{event.by}{answered}: {event.label}" + f" ({remark})" * bool(remark)
         yield Row(event.end_time, event.node, outcome, "witness")
 
