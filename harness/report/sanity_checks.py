@@ -93,7 +93,7 @@ def _fields(value: Any) -> str:
 def availability_limit(gates: Sequence[StoredGate]) -> str:
     """Say during how many faults the system was allowed to be unavailable, if during any."""
     seen = next((each.observed for each in gates if each.gate == "served-during-faults"), None)
-    if not isinstance(seen, dict) or seen.get("claimed") == seen.get("of") or "claimed" not in seen:
+    if not isinstance(seen, dict) or not seen.keys() >= {"claimed", "of"} or seen["claimed"] == seen["of"]:
         return ""
     during = f"{seen['of'] - seen['claimed']} of the {seen['of']} faults" if seen["claimed"] else "the faults"
     return f"Availability was not checked during {during}: the system does not claim to be available then."
