@@ -314,8 +314,7 @@ def _every_crash(limits: Limits, store: Path, options: dict[str, Any], *, json_o
     for crash in search.harmful:
         kind = crash.kinds[0]
         if kind not in files:
-            crashed = replace(case, crash_points=(*case.crash_points, crash.point))
-            files[kind] = _keep(crashed, {kind: crash.summary}, store)
+            files[kind] = _keep(crash.case, {kind: crash.summary}, store)
     verdict = verdict_of_crashes(search, files)
     emit(json.dumps(verdict) if json_output else render_crashes(verdict, _run_verdict(files.values())))
     write_junit_if_asked([verdict])

@@ -8,6 +8,8 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+OLD_CHECKS = {"nodes": "recovery", "keys": "readable"}
+"""The checks that only simulated runs had up to 0.10.0, each with the one that has taken its place."""
 VERSION = 1
 WORDS = {
     "corruptions": "bugs",

@@ -50,7 +50,7 @@ class Tally:
     runs: int = 0
     valid_runs: int = 0
     findings: list[RunResult] = field(default_factory=list)
-    """The runs with a confirmed violation. The kind of the first check is the last of their `kinds`."""
+    """The runs with a confirmed violation. The leading one is the first of their `kinds`."""
     unrepeated: dict[int, str] = field(default_factory=dict)
     """The violations that did not come back, by seed."""
     undecided: dict[int, Undecided] = field(default_factory=dict)

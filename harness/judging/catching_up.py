@@ -32,7 +32,6 @@ if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote, Run
     from splitbrain.systems.system import System
 
-    from ..backends.events import NodeGaveUp
     from ..faults.occurrence import FaultRecord
 
 CHECK, KIND = "members-catch-up", "LAG"
@@ -87,10 +86,10 @@ def check_catching_up(
     return [CheckResult(CHECK, False, "notes", summary, [Violation(KIND, summary, evidence)])]
 
 
-def absent_members(faults: Sequence[FaultRecord], gave_up: Sequence[NodeGaveUp]) -> set[str]:
+def absent_members(faults: Sequence[FaultRecord]) -> set[str]:
     """Return the nodes that a fault may have left stopped, or outside the cluster."""
     unfinished = (fault for fault in faults if fault.error or fault.has_ended is False)
-    return {node for fault in unfinished for node in fault.nodes} | {event.node for event in gave_up}
+    return {node for fault in unfinished for node in fault.nodes}
 
 
 def _calm_spans(run: Run) -> Iterator[tuple[int, int]]:

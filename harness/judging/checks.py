@@ -1,17 +1,11 @@
-"""Runs the checks of a real or simulated run: client history, node notes, crashes and liveness.
-
-The same function checks the files of a run directory and the in-memory results of a simulated run, so
-exploration and real runs use the same criteria.
-"""
+"""Runs the checkers on what a run has recorded: the clients' history and the nodes' notes."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from itertools import cycle, islice
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.decide import check_history
-from splitbrain.checkers.liveness import check_liveness
 from splitbrain.checkers.models import ModelError, ModelMismatch
 from splitbrain.checkers.protocols.assertions import Assertions, has_assertions
 from splitbrain.checkers.protocols.promises import decide
@@ -27,11 +21,6 @@ from .administration import check_administration
 from .catching_up import absent_members, check_catching_up
 from .elections import check_elections
 from .log_growth import check_log_growth
-from .rules.exits import crash
-from .rules.healthy_spans import healthy_spans, membership_changes
-from .rules.thresholds import simulated_patience
-from .simulated_keys import check_keys
-from .simulated_nodes import check_nodes, lost_with_their_node
 from .symptoms import with_symptoms
 
 if TYPE_CHECKING:
@@ -40,13 +29,13 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
     from splitbrain.systems.contract import Member
 
-    from ..backends.events import NodeExited, NodeGaveUp
+    from ..backends.events import NodeExited
     from ..faults.occurrence import FaultRecord
 
 
 @dataclass(frozen=True)
 class RecordedRun:
-    """The results of a run. `reach` is the reachability over time, which is `certain` only in simulation."""
+    """The results of a run. `reach` is the reachability over time, which an exact clock makes `certain`."""
 
     history: History
     members: Sequence[Member]
@@ -56,8 +45,6 @@ class RecordedRun:
     ended: int
     reach: Sequence[Reach]
     certain: bool = False
-    waits: Sequence[str] = ()
-    """Descriptions of what each node and client was waiting for at the end."""
     epoch: int | None = None
     """True time when the run began, if that is known."""
     margins: Mapping[str, int] = field(default_factory=dict)
@@ -66,9 +53,6 @@ class RecordedRun:
     """Whether only faults can have slowed the nodes."""
     settled: int | None = None
     """If not `quick`, the time from which only faults could slow them, if any."""
-    excused: Sequence[NodeGaveUp] = ()
-    concurrency: int = 0
-    """The number of client threads, if each node's service is to be checked."""
 
     @property
     def errors(self) -> Sequence[Reach]:
@@ -102,10 +86,9 @@ def check_run(
     results += check_elections(resolved.system, recorded.members, recorded.notes)
     results += check_administration(run, recorded.records)
     results += check_log_growth(resolved.system, run)
-    absent = absent_members(recorded.records, recorded.excused)
+    absent = absent_members(recorded.records)
     results += check_catching_up(resolved.system, run, absent, certain=recorded.certain)
-    results.append(_crashes(recorded.exits, recorded.excused))
-    return [*results, *_liveness(resolved, recorded)]
+    return results
 
 
 def as_run(recorded: RecordedRun) -> Run:
@@ -169,39 +152,3 @@ def _guarded(owner: type, name: str, check: Callable[[], CheckResult]) -> CheckR
             return check()
     except (UsageError, ModelError, ModelMismatch) as error:
         return CheckResult(name, "unknown", "none", str(error), cause=Cause.SET_UP)
-
-
-def _crashes(exits: Sequence[NodeExited], excused: Sequence[NodeGaveUp]) -> CheckResult:
-    """Report each node that exited without a fault causing it as a violation."""
-    violations = [crash(each.node, each.status, each.log, each.time) for each in exits]
-    otherwise = f"No node exited unexpectedly{', except on a faulty disk' if excused else ''}."
-    reason = violations[0].summary if violations else otherwise
-    return CheckResult("crash", not violations, "exit status", reason, violations)
-
-
-def _liveness(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
-    """Ask whether a simulated system served while it was healthy, if the run was long enough."""
-    bound = simulated_patience(resolved.system.recovery)
-    if not recorded.certain or recorded.ended < bound:
-        return []
-    changes = membership_changes(recorded.records, recorded.ended)
-    ended = recorded.ended
-    spans = healthy_spans(
-        recorded.errors, recorded.members, resolved.system, ended, least=bound, membership=changes
-    )
-    if not spans:
-        return []
-    result = check_liveness(spans, recorded.history, bound, recorded.waits)
-    homes = list(islice(cycle(resolved.system.served_by(recorded.members)), recorded.concurrency))
-    if result.valid is False and (lost := lost_with_their_node(recorded.history, homes, recorded.reach)):
-        result = check_liveness(spans, recorded.history, bound, recorded.waits, lost=lost)
-    if result.valid is True and resolved.workload.model:
-        first_fault = next((each.time for each in recorded.errors if each.silent or each.impaired), ended)
-        # A span names only those nodes that were healthy throughout, so one that came back needs its own.
-        healed = recorded.errors[-1:]
-        last_spans = healthy_spans(
-            healed, recorded.members, resolved.system, ended, least=bound, membership=changes
-        )
-        stuck = check_nodes(last_spans, recorded.history, bound, homes=homes, first_fault=first_fault)
-        return [result, *(stuck or check_keys(spans, recorded.history, bound))]
-    return [replace(result, cause=Cause.TESTED_TOO_LITTLE) if result.valid == "unknown" else result]

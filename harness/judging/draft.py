@@ -8,31 +8,22 @@ from typing import TYPE_CHECKING, Any
 from .. import parts
 from ..backends.capabilities import is_adapter
 from ..verdict import ordered_violations
+from .finished_run import FinishedRun
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Iterator
 
     from splitbrain.checkers.result import CheckResult, Violation
-    from splitbrain.histories import History
-    from splitbrain.systems.promise import NodeNote
 
-    from ..spec.record import Outcome
-    from ..spec.resolve import Resolved
-    from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from ..verdict import Gate
 
 
-@dataclass(frozen=True)
-class StoredRun:
+@dataclass(frozen=True, kw_only=True)
+class StoredRun(FinishedRun):
     """What was read from a run's directory."""
 
     directory: RunDirectory
-    spec: RunSpec
-    resolved: Resolved
-    outcome: Outcome
-    history: History
-    notes: Mapping[str, Sequence[NodeNote]]
 
 
 @dataclass

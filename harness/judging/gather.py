@@ -1,4 +1,4 @@
-"""Gathers the facts by which a run is judged from its files.
+"""Gathers the facts by which a run is judged from what it has recorded.
 
 `Facts` consist of the *claims*, which follow from what was run, and of what happened: faults, the lives of
 nodes, and an *attempt* for each operation. An attempt is an operation with its *home*, the node through which
@@ -9,7 +9,6 @@ from __future__ import annotations
 
 import json
 from bisect import bisect_right
-from collections import defaultdict
 from contextlib import suppress
 from itertools import filterfalse
 from pathlib import Path
@@ -25,24 +24,30 @@ from splitbrain.histories.history import NO_TIME, STATUSES
 from splitbrain.systems.contract import SECOND
 
 from ..agent.disk.crash_points import ANY_POINT
-from ..backends.capabilities import CONVERGES, OWN_CLIENT, can
+from ..backends.capabilities import CONVERGES, OWN_CLIENT, can, is_simulated
+from ..compat.outcomes import ASKED_BY_THE_CLOCK, asked_by_the_clock, with_nodes_and_ending
 from ..compat.verdicts import was_adapters_mistake
+from ..faults.occurrence import FaultRecord
+from ..spec.run_spec import is_quick, settled_at
 from ..support.server_records import ADAPTERS_MISTAKE
 from .context import injection_times
 from .rules.attempts import FOREVER, Attempt, Attempts
-from .rules.facts import Facts
+from .rules.facts import EXACT, MEASURED, Facts
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from splitbrain.histories import History
     from splitbrain.histories.history import Operation
     from splitbrain.systems.promise import NodeNote
 
-    from ..spec.record import Outcome
+    from ..backends.sim.overrides import CrashPoint
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
+    from .finished_run import FinishedRun
+
+SLOW_WORLD = "a slow or lossy network or disk"
 
 READING_STEPS = ("r", "rp", "count")
 """How a transaction names the read of a key, the read by a predicate, and a count."""
@@ -58,7 +63,9 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     claims["strikes_messages"] = bool(spec.plan.trials)
     claims["reads_keys_back"] = bool(spec.mix)
     claims["has_dense_faults"] = bool(spec.plan.dense)
-    claims["is_safety_only"] = bool(spec.plan.safety_only)
+    claims["is_brief"] = bool(spec.brief)
+    claims["timing"] = EXACT if is_simulated(spec.on) else MEASURED
+    claims["is_safety_only"] = bool(spec.plan.safety_only) or _stays_slow(spec)
     claims["aimed_series"] = [
         fault.id
         for fault in spec.plan.faults
@@ -70,6 +77,28 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     if can(workload, CONVERGES):
         claims["must_converge"] = resolved.system.served_by(members)
     return claims
+
+
+def _stays_slow(spec: RunSpec) -> bool:
+    return is_simulated(spec.on) and not is_quick(spec) and settled_at(spec) is None
+
+
+def unplanned_faults(spec: RunSpec, crashes: Iterable[tuple[CrashPoint, int]]) -> list[FaultRecord]:
+    """Return what a simulation does beside its plan, as faults. `crashes` are the points that were hit."""
+    records = []
+    if is_simulated(spec.on) and not is_quick(spec):
+        settled = settled_at(spec)
+        everyone = spec.names
+        records.append(
+            FaultRecord(SLOW_WORLD, SLOW_WORLD, everyone, everyone, began=0, ended=settled, cleared=settled)
+        )
+    for point, time in crashes:
+        back = time + max(1, point.lasts)
+        name = f"the crash of {point.node} after `{point.label}`"
+        fault = "power-cut" if point.power else "kill"
+        nodes = (point.node,)
+        records.append(FaultRecord(name, fault, nodes, nodes, began=time, ended=back, cleared=back))
+    return records
 
 
 class Homes:
@@ -116,36 +145,44 @@ def history_of_workload(history: History, workload: type[Workload]) -> History:
     return history
 
 
-def stored_facts(
-    spec: RunSpec,
-    resolved: Resolved,
-    outcome: Outcome,
-    history: History,
-    notes: Mapping[str, Sequence[NodeNote]],
-) -> Facts:
+def facts_of(run: FinishedRun) -> Facts:
     """Return the facts of a run that is over."""
-    jobs: dict[str, list[int]] = defaultdict(list)
-    if outcome.nodes and END in resolved.workload.awaited_notes:
-        for node, node_notes in notes.items():
-            for time in sorted(note.time for note in node_notes if is_end_of_job(note.kind, note.fields)):
-                jobs[node].append(time)
-    homes = Homes(spec, resolved, outcome.ending.moves if outcome.ending else ())
+    spec = run.spec
+    resolved = run.resolved
+    outcome = with_nodes_and_ending(run.outcome, spec, resolved.system)
+    assert outcome.ending is not None
+    claims = claims_of(spec, resolved)
+    if asked_by_the_clock(run.outcome):
+        claims["timing"] = ASKED_BY_THE_CLOCK
+    homes = Homes(spec, resolved, outcome.ending.moves)
+    origins = _origins(run) if homes.are_named else []
     return Facts(
-        **claims_of(spec, resolved),
-        attempts=Attempts(_stored_attempts(history, homes, is_old=not outcome.nodes)),
+        **claims,
+        attempts=Attempts(_attempts(run.history, homes, origins, is_old=not run.outcome.nodes)),
         now=outcome.ended,
         faults=outcome.faults,
-        injected=injection_times(outcome.faults, history),
+        injected=injection_times(outcome.faults, run.history),
+        unplanned=unplanned_faults(spec, outcome.crashes),
         nodes={node.name: node for node in outcome.nodes},
         ending=outcome.ending,
-        jobs=dict(jobs),
-        errors=[*outcome.remarks, *history.notes],
+        jobs=_ends_of_jobs(run.notes) if run.outcome.nodes and END in resolved.workload.awaited_notes else {},
+        has_served_beside=run.second_run.served_beside,
+        errors=[*outcome.remarks, *run.history.notes],
     )
 
 
-def _stored_attempts(history: History, homes: Homes, *, is_old: bool) -> Iterator[Attempt]:
+def _ends_of_jobs(notes: Mapping[str, Sequence[NodeNote]]) -> dict[str, list[int]]:
+    ends = {
+        node: sorted(note.time for note in node_notes if is_end_of_job(note.kind, note.fields))
+        for node, node_notes in notes.items()
+    }
+    return {node: times for node, times in ends.items() if times}
+
+
+def _attempts(
+    history: History, homes: Homes, origins: Sequence[_Origin], *, is_old: bool
+) -> Iterator[Attempt]:
     """Yield the same as `attempt_of`, but from the columns: to build each `Operation` takes much longer."""
-    origins = _origins(history) if homes.are_named else []
     unknown = _Origin()
     functions = history.functions
     keys = history.keys
@@ -180,12 +217,14 @@ class _Origin(Struct, frozen=True, gc=False, rename={"is_mistake": ADAPTERS_MIST
     is_mistake: bool = False
 
 
-def _origins(history: History) -> list[_Origin]:
-    """Read the file of a run's history again, and return the origin of the entry at each position."""
+def _origins(run: FinishedRun) -> list[_Origin]:
+    """Return the origin of the entry at each position. A stored run's file is read again for that."""
+    if run.lines is not None:
+        return [_Origin(str(line.get("node", "")), ADAPTERS_MISTAKE in line) for line in run.lines]
     decode = Decoder(_Origin).decode
     origins = []
     shared = dict[_Origin, _Origin]()
-    with suppress(OSError), Path(history.source).open("rb") as file:
+    with suppress(OSError), Path(run.history.source).open("rb") as file:
         for line in filterfalse(bytes.isspace, file):
             try:
                 origin = decode(line)

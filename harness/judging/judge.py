@@ -1,7 +1,7 @@
 """Computes the verdict of a run directory: checks, sanity checks and measurements.
 
-It reads only files, so the same function judges a run that just ended, one that was interrupted, and an old
-one from another machine. The package's heading lists its steps.
+It reads only files, so it serves a run that just ended, one that was interrupted, and an old one from another
+machine. `judge_run.py` decides whether the run is valid, and this module adds what only its files tell.
 """
 
 from __future__ import annotations
@@ -11,8 +11,6 @@ from contextlib import suppress
 from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING, Any
-
-from msgspec import UNSET
 
 from splitbrain.checkers.models import ModelError, ModelMismatch
 from splitbrain.checkers.protocols.assertions import coverage_of
@@ -34,28 +32,24 @@ from ..plugins import registry
 from ..plugins.allowed_code import allowing
 from ..spec.record import Outcome, RunRecord, altered, damage, read_record
 from ..spec.resolve import LINEARIZABLE, Resolved, needs_a_library, resolve
-from ..spec.run_spec import RunSpec, is_quick, settled_at
 from ..support.internal_errors import OptionalSteps
 from ..support.node_logs import logs_of_run
 from ..support.slow_steps import SlowStep, slow_step
 from ..support.typed_json import to_json
 from ..verdict import Cause, Requirement, Verdict, conclude
-from .checks import RecordedRun, as_run, check_run
+from .checks import RecordedRun, as_run
 from .context import context_of
 from .draft import Draft, StoredRun, amendments
-from .gather import history_of_workload, stored_facts
+from .gather import history_of_workload
+from .judge_run import for_checkers, judge_run
 from .measurements import measure, parse_requirements
 from .outage_context import outage_context
 from .remarks.disk_faults import last_strike
 from .remarks.excused_outages import excused_outage
-from .remarks.final_reads import unless_one_node_was_read
 from .remarks.hints import other_size
 from .remarks.not_tested import coverage_of_faults, exposure, leader_changes, unsent_values
 from .remarks.ranking import ranked_remarks
-from .rules.exits import crashes
-from .rules.judgement import Judgement, judge_facts
-from .rules.timeline import disturbances
-from .second_runs import second_run_of, without_slow_answers
+from .second_runs import second_run_of
 from .signatures import SHRUNK, first_in_time, read_shrunk, signed, with_shrunk
 from .soundness import gates_of_run, why_cut_short
 
@@ -65,8 +59,10 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult, Violation
     from splitbrain.systems.promise import NodeNote
 
+    from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
     from .rules.facts import Facts
+    from .rules.judgement import Judgement
 
 DEFAULT_TIMEOUT = 120.0
 """Seconds that deciding one run's history may take."""
@@ -89,7 +85,7 @@ def judge(
 
 
 def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, step: SlowStep) -> Verdict:
-    step.progress = "reading its files (step 1 of 4)"
+    step.progress = "reading its files (step 1 of 3)"
     record = read_record(directory, as_it_was=True)
     spec = record.spec
     try:
@@ -105,8 +101,10 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
     outcome = run.outcome
     history = run.history
     notes = run.notes
-    recorded, judgement = _check(run, timeout, max_memory_mb, step)
-    step.progress = "measuring what was tested (step 4 of 4)"
+    step.progress = f"checking {len(history):,} operations (step 2 of 3)"
+    judgement = judge_run(run, timeout=timeout, max_memory_mb=max_memory_mb)
+    recorded = for_checkers(run, judgement.facts)
+    step.progress = "measuring what was tested (step 3 of 3)"
     draft = _draft(run, judgement, edited)
     optional = OptionalSteps()
     for amend in amendments(run):
@@ -155,7 +153,11 @@ def judge_and_keep(directory: RunDirectory) -> Verdict:
     Raises:
         UsageError: the directory is not of a run, or its files can't be read.
     """
-    verdict = judge(directory)
+    return keep_verdict(directory, judge(directory))
+
+
+def keep_verdict(directory: RunDirectory, verdict: Verdict) -> Verdict:
+    """Write a verdict and its certificates into the directory of its run, and return it."""
     for check in verdict.checks:
         if check.certificate is not None:
             directory.write(verdict.certificates[check.checker], versioned(check.certificate))
@@ -222,44 +224,14 @@ def _read(
     outcome = record.outcome or Outcome(ended=max([0, *history.time, *history.end_time]), interrupted=True)
     notes = load_notes(directory.path, outcome.clock, outcome.origins)
     notes = current_notes(directory.path, record.spec.system, notes)
-    return StoredRun(directory, record.spec, resolved, outcome, history, notes)
-
-
-def _check(
-    run: StoredRun, timeout: float, max_memory_mb: int | None, step: SlowStep
-) -> tuple[RecordedRun, Judgement]:
-    """Gather the facts, run the checkers, and apply the rules."""
-    second_run = second_run_of(run.directory)
-    facts = stored_facts(run.spec, run.resolved, run.outcome, run.history, run.notes)
-    facts = replace(facts, has_served_beside=second_run.served_beside)
-    recorded = _for_checkers(run, facts)
-    step.progress = f"checking {len(run.history):,} operations (step 2 of 4)"
-    checked = check_run(run.resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
-    checked = without_slow_answers(checked, second_run.only_slow)
-    step.progress = "checking the recovery from each fault (step 3 of 4)"
-    return recorded, judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
-
-
-def _for_checkers(run: StoredRun, facts: Facts) -> RecordedRun:
-    spec = run.spec
-    outcome = run.outcome
-    members = run.resolved.members(run.spec)
-    return RecordedRun(
-        history=run.history,
-        members=members,
-        notes={member.name: run.notes.get(member.name, []) for member in members},
-        records=outcome.faults,
-        exits=outcome.exits or crashes(facts),
-        excused=outcome.excused,
-        ended=outcome.ended,
-        reach=disturbances(outcome.faults) if outcome.reach is None else outcome.reach,
-        certain=outcome.reach is not None and not outcome.interrupted,
-        waits=outcome.waits,
-        epoch=outcome.epoch,
-        margins=outcome.margins,
-        quick=is_quick(spec),
-        settled=settled_at(spec),
-        concurrency=spec.concurrency,
+    return StoredRun(
+        directory=directory,
+        spec=record.spec,
+        resolved=resolved,
+        outcome=outcome,
+        history=history,
+        notes=notes,
+        second_run=second_run_of(directory),
     )
 
 
@@ -301,9 +273,7 @@ def _in_context(judgement: Judgement, run: StoredRun) -> list[CheckResult]:
     history = run.history
     directory = run.directory
     results = [_with_logs(result, directory, outcome) for result in judgement.checks]
-    if run.spec.mix is not UNSET:  # older runs keep their findings' IDs
-        results = [unless_one_node_was_read(facts, result) for result in results]
-    if outcome.ending is not None and can(facts.system, FOREIGN):  # as above
+    if outcome.ending is not None and can(facts.system, FOREIGN):  # older runs keep their findings' IDs
         results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
     return results
 

@@ -1,14 +1,20 @@
-"""What a search has to know in order to repeat a real run in which the system did not serve."""
+"""What a search has to know in order to repeat a run in which the system did not serve."""
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
 from ..verdict import GATE_CAUSES, Cause
+from .rules.counted_attempts import back_at, counted_in
+from .rules.facts import Facts, Span
 from .rules.judgement import RESTING_ON_SILENCE
 from .rules.rates import spans_with_a_rise
+from .rules.timeline import owed_spans
 
 if TYPE_CHECKING:
+    from splitbrain.checkers.result import CheckResult
+
+    from .rules.attempts import Attempt
     from .rules.judgement import Judgement
 
 CHECKS_OF_SERVICE = ("recovery", "readable")
@@ -18,30 +24,61 @@ GATES_OF_SERVICE = ("served-during-faults", "served-after-faults", "served-while
 def outage_context(judgement: Judgement, *, interrupted: bool) -> dict[str, Any]:
     """Return the fields `outage` and `busy` of a verdict's context (`context.py`), where they apply."""
     facts = judgement.facts
-    ending = judgement.facts.ending
-    if ending is None:
-        return {}
+    ending = facts.ending
     context: dict[str, Any] = {"busy": busy} if (busy := ending.starved or ending.busy) else {}
-    if _has_outage(judgement, interrupted=interrupted):
-        during = [list(span.faults) for span in spans_with_a_rise(facts) if span.faults]
-        for gate in judgement.gates:
-            if gate.gate == "served-during-faults":
-                named = {fault for faults in during for fault in faults}
-                during += [[fault] for fault in gate.observed.get("missing", ()) if fault not in named]
-        context["outage"] = {"during": during}
+    if has_outage(judgement, interrupted=interrupted):
+        context["outage"] = {"during": faults_with_an_outage(judgement)}
+        if _were_refused_at_once(facts):
+            context["outage"]["prompt"] = True
     return context
 
 
-def _has_outage(judgement: Judgement, *, interrupted: bool) -> bool:
+def faults_with_an_outage(judgement: Judgement) -> list[list[str]]:
+    """Return the ids of each set of faults under which the system served less than it claims."""
+    during = [list(span.faults) for span in spans_with_a_rise(judgement.facts) if span.faults]
+    for gate in judgement.gates:
+        if gate.gate == "served-during-faults":
+            named = {fault for faults in during for fault in faults}
+            during += [[fault] for fault in gate.observed.get("missing", ()) if fault not in named]
+    return during
+
+
+def _were_refused_at_once(facts: Facts) -> bool:
+    """Return whether most failures that count were prompt refusals, which no busy machine explains.
+
+    Those of a node that has not served since its restart don't count: it may still be reading its files.
+    """
+    owed = [(Span(span.start, span.end), span.nodes) for span in owed_spans(facts)]
+    failures = [
+        attempt
+        for span, nodes in [(facts.before_faults, facts.nodes.keys()), *owed]
+        for attempt in counted_in(facts, span, nodes)
+        if not attempt.served
+    ]
+    if facts.ending.final is not None:
+        final = facts.attempts.all.invoked_during(facts.ending.final, facts.now)
+        failures += [attempt for attempt in final if not attempt.served and _is_back(facts, attempt)]
+    return 2 * sum(attempt.is_prompt for attempt in failures) > len(failures)
+
+
+def _is_back(facts: Facts, attempt: Attempt) -> bool:
+    return back_at(facts, attempt.node, Span(attempt.invoked, attempt.ended)) < attempt.invoked
+
+
+def has_outage(judgement: Judgement, *, interrupted: bool) -> bool:
     """Return whether something did not serve, whatever has excused it, and that was not proved."""
     undecided = [check for check in judgement.checks if check.valid == "unknown"]
     failed = [gate.gate for gate in judgement.gates if not gate.held and gate.gate not in GATE_CAUSES]
     if interrupted:  # then the final operations are missing for no fault of the system
         undecided = [check for check in undecided if check.checker in (*CHECKS_OF_SERVICE, "crash")]
         failed = [gate for gate in failed if gate in GATES_OF_SERVICE]
-    return bool(failed) or any(
+    return bool(failed) or any(map(is_about_service, undecided))
+
+
+def is_about_service(check: CheckResult) -> bool:
+    """Return whether a check is undecided because something did not serve."""
+    return check.valid == "unknown" and (
         check.checker in CHECKS_OF_SERVICE
         or check.cause in (Cause.DID_NOT_SERVE, Cause.BUSY_MACHINE)
-        or (check.checker in RESTING_ON_SILENCE and check.cause)
-        for check in undecided
+        or (check.checker in RESTING_ON_SILENCE and bool(check.cause))
     )

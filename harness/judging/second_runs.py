@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Literal
 
 from msgspec import Struct
 
+from ..compat.verdicts import OLD_CHECKS
 from ..support.typed_json import from_json, to_json
 
 if TYPE_CHECKING:
@@ -17,6 +18,8 @@ if TYPE_CHECKING:
     from ..store.directory import RunDirectory
 
 FILE = "second-run.json"
+SAME_OUTAGE = {"liveness": "recovery", **OLD_CHECKS}
+"""By the name of a check, the other one that objects to its outages."""
 ONLY_SLOW = "Some operations timed out, but clients that waited for longer were served."
 
 
@@ -42,9 +45,10 @@ def second_run_of(directory: RunDirectory) -> SecondRun:
 
 def without_slow_answers(checks: Sequence[CheckResult], only_slow: Collection[str]) -> list[CheckResult]:
     """Let the checks pass that failed only because clients gave up too soon."""
+    names = {*only_slow, *map(SAME_OUTAGE.get, only_slow)}
     return [
         replace(check, valid=True, reason=ONLY_SLOW, violations=(), certificate=None)
-        if check.checker in only_slow
+        if check.checker in names
         else check
         for check in checks
     ]

@@ -29,9 +29,11 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from msgspec import structs
 
+from ..compat.verdicts import OLD_CHECKS
 from ..conclusion.summary import conclude_runs
 from ..conclusion.tally import Tally
 from ..faults.plan import Plan
+from ..judging.outage_context import CHECKS_OF_SERVICE
 from ..judging.rules.objections import Doubt
 from ..simulation.check_case import Assessment, assess
 from ..simulation.run_result import functions_of
@@ -199,9 +201,12 @@ def retest(
 
 def _holds(replayed: Replay, assessment: Assessment) -> bool:
     """Return whether the checks that once failed now pass. Others may be undecided in a shrunk run."""
-    passed = {each.checker for each in assessment.checks if each.valid is True}
+    passed = {check.checker for check in assessment.checks if check.valid is True}
     if replayed.expect.checks:
-        return passed.issuperset(replayed.expect.checks)
+        # The checks of service are listed only if they object.
+        silent = {*CHECKS_OF_SERVICE} - {check.checker for check in assessment.checks}
+        silent |= {old for old, new in OLD_CHECKS.items() if new in silent}
+        return (passed | silent).issuperset(replayed.expect.checks)
     return assessment.valid is True or (
         replayed.case.operations == () and len(passed) >= len(assessment.checks) - 1
     )

@@ -1,6 +1,6 @@
-"""Keeps the facts of a real run while it goes on, so that the runner can ask the judge whether to wait.
+"""Keeps the facts of a run while it goes on, so that the runner can ask the judge whether to wait.
 
-`Facts` are what the rules of the judge look at. After a run, `judging/gather.py` reads them from its files.
+`Facts` are what the rules of the judge look at. After a run, `judging/gather.py` takes them from its record.
 Meanwhile they are collected here, from each line of the history as it is written.
 """
 
@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from ..judging.gather import Homes, attempt_of_lines, claims_of, is_end_of_job
+from ..judging.gather import Homes, attempt_of_lines, claims_of, is_end_of_job, unplanned_faults
 from ..judging.rules.attempts import Attempts
 from ..judging.rules.facts import Facts
 from .interpreter import NEMESIS, Recorder
@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from ..backends.lives import NodeRecord
+    from ..backends.sim.overrides import CrashPoint
     from ..faults.occurrence import FaultRecord
     from ..spec.ending import Ending
     from ..spec.resolve import Resolved
@@ -24,9 +25,11 @@ if TYPE_CHECKING:
 
 
 class FactRecorder:
-    """Stands between the interpreter and the journal of a real run, and keeps what the judge will need."""
+    """Stands between the interpreter and the journal of a run, and keeps what the judge will need."""
 
     def __init__(self, journal: Recorder, spec: RunSpec, resolved: Resolved) -> None:
+        self.crashes: Mapping[CrashPoint, int] = {}
+        """When each crash point of a simulation was hit. The simulator keeps this up to date."""
         self.attempts = Attempts()
         self.keys: dict[str, Any] = {}
         """The keys of all operations by their `repr`, in the order of their first use."""
@@ -35,6 +38,7 @@ class FactRecorder:
         self.last_news = 0
         """When an operation last had a result that none had before, since `watch_for_news`."""
         self._journal = journal
+        self._spec = spec
         self._claims = claims_of(spec, resolved)
         self._homes = Homes(spec, resolved, self.moves)
         self._open: dict[int, Mapping[str, Any]] = {}
@@ -94,6 +98,7 @@ class FactRecorder:
             now=now,
             faults=faults,
             injected=self._injected,
+            unplanned=unplanned_faults(self._spec, self.crashes.items()),
             nodes=nodes,
             ending=ending,
             jobs=self._jobs,

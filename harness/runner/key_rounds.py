@@ -1,6 +1,8 @@
-"""The last phase of a real run: a round that reads every key, and one for each way to change it.
+"""The last phase of a run: a round that reads every key, and one for each way to change it.
 
-The round of writes also creates keys, which are then read.
+The round of writes also creates keys, which are then read. A brief run changes only the keys that have failed
+since its faults, and its clients stay with their nodes.
+
 `read_back.py` has what a client does in one round, and `judging/rules/keys.py` judges the result.
 """
 
@@ -49,7 +51,9 @@ class KeyRounds:
         A key that was only read, and in vain, is left out: an adapter may raise for what is absent.
         """
         attempts = self._recorder.attempts.all
-        owed = {repr(each.key) for each in attempts if each.kind not in READS or each.status == "ok"}
+        owed = {
+            repr(attempt.key) for attempt in attempts if attempt.kind not in READS or attempt.status == "ok"
+        }
         keys = (key for name, key in self._recorder.keys.items() if name in owed)
         return [key for key in keys if self._workload.read_back(key, self._options)]
 
@@ -76,9 +80,9 @@ class KeyRounds:
 
         if not waiting.wants_keys_written(self._facts()):
             return 0
-        facts = self._facts()
-        created = unused_keys(keys, len(facts.system.served_by(facts.members)))
-        keys = keys_to_change(keys, attempts.all, MAX_KEYS_CHANGED)
+        keys, created = self._keys_to_write(keys)
+        if not keys:
+            return 0
         self._visit(keys, write, reads=False, new_keys=created)
         if not waiting.wants_keys_written(self._facts()):
             return 0
@@ -92,6 +96,18 @@ class KeyRounds:
             if self._is_answered(partial(change, f, last.key)):
                 self._visit(keys, partial(change, f), reads=False)
         return len(created)
+
+    def _keys_to_write(self, keys: list[Any]) -> tuple[list[Any], list[Any]]:
+        """Return which of the run's keys are to be written, and which new ones."""
+        facts = self._facts()
+        if facts.is_brief:
+            suspects = suspect_keys(facts.attempts.all.invoked_during(facts.ending.healed or 0, facts.now))
+            failed = [key for key in keys if repr(key) in suspects]
+            working = [key for key in keys if repr(key) not in suspects]
+            # A key that works tells a broken key from a node that takes no write.
+            return [*failed, *working[-1:]] if failed else [], []
+        created = unused_keys(keys, len(facts.system.served_by(facts.members)))
+        return keys_to_change(keys, facts.attempts.all, MAX_KEYS_CHANGED), created
 
     def _is_answered(self, operation: Callable[[], Any]) -> bool:
         """Try an operation through one node after another, until one answers it."""
@@ -123,7 +139,7 @@ class KeyRounds:
             needs_ok=kind != "cas",  # its comparison is meant to fail
         )
         nodes = len(facts.system.served_by(facts.members))
-        for first in range(0, nodes, interpreter.concurrency):
+        for first in range(0, 1 if facts.is_brief else nodes, interpreter.concurrency):
             if first and interpreter.done and not self._phases.cut_short:
                 self._recorder.clients_moved(self._phases.backend.now())
                 self._phases.act(interpreter.move_clients())
@@ -139,17 +155,18 @@ class KeyRounds:
 
 
 def keys_to_change(keys: list[Any], attempts: Iterable[Attempt], most: int) -> list[Any]:
-    """Return an evenly spread sample of at `most` so many keys, and all that may be broken.
-
-    Those are the keys on which the last attempt of some kind, through some node, was not served.
-    """
-    refused: dict[tuple[str, str, str], bool] = {}
-    if len(keys) > most:
-        for attempt in attempts:
-            refused[repr(attempt.key), attempt.kind, attempt.node] = not attempt.served
-    suspects = {key for (key, _, _), was_refused in refused.items() if was_refused}
+    """Return an evenly spread sample of at `most` so many keys, and all that may be broken."""
+    if len(keys) <= most:
+        return keys
+    suspects = suspect_keys(attempts)
     step = ceil(len(keys) / most)
     return [key for place, key in enumerate(keys) if place % step == 0 or repr(key) in suspects]
+
+
+def suspect_keys(attempts: Iterable[Attempt]) -> set[str]:
+    """Return the `repr` of each key on which the last attempt of some kind, through some node, failed."""
+    last = {(repr(attempt.key), attempt.kind, attempt.node): attempt for attempt in attempts}
+    return {key for (key, _, _), attempt in last.items() if not attempt.served}
 
 
 def unused_keys(keys: Sequence[Any], how_many: int) -> list[Any]:

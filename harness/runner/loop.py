@@ -46,9 +46,6 @@ PROGRESS_INTERVAL = SECOND // 5
 HEAL_TIMEOUT_NS = 20 * SECOND
 """How long the faults may take to end, all at once; one that takes longer is reported."""
 
-FINAL_PHASE_TIMEOUT_NS = 30 * SECOND
-"""How long the final operations of a simulated run may go on. A real run's go on while they make progress."""
-
 MAX_SLEEP_NS = SECOND // 20
 """The longest wait in one poll, which bounds the delay in noticing an interrupt.
 
@@ -125,45 +122,8 @@ def nemesis_for(
     return nemesis
 
 
-def drive(
-    backend: Backend,
-    interpreter: Interpreter,
-    nemesis: Nemesis,
-    *,
-    duration: int,
-    recovery: int,
-    final: Liftable,
-    interrupted: Callable[[], bool],
-    watch: Watcher,
-    patience: int = 0,
-    served: Callable[[int], bool] | None = None,
-    fail_fast: bool = False,
-    final_timeout: int = FINAL_PHASE_TIMEOUT_NS,
-) -> Course:
-    """Run all phases by the clock (durations in nanoseconds) and return the result. The backend stays open.
-
-    With `served`, the recovery phase continues until that callback reports that the system serves again, for
-    at most `patience`. With `fail_fast`, a node that exits by itself ends the run as an interrupt does.
-    """
-    run = Phases(backend, interpreter, nemesis, interrupted, watch, fail_fast=fail_fast)
-    run.phase("main", lambda now: now >= duration, by=(duration,))
-    run.heal(HEAL_TIMEOUT_NS)
-    whole = backend.now()
-    give_up = whole + max(recovery, patience)
-    run.phase(
-        "recovery",
-        lambda now: now >= whole + recovery and (served is None or served(now) or now >= give_up),
-        by=(whole + recovery, give_up),
-    )
-    run.drain()
-    stop_at = backend.now() + final_timeout
-    if final is not None and not run.final(final, lambda: stop_at):
-        run.remarks.append(f"The final operations were cut short after {final_timeout // SECOND} s.")
-    return run.course()
-
-
 class Phases:
-    """The loop's state: what it polls, and what it saw. `real_phases.py` drives it by events."""
+    """The loop's state: what it polls, and what it saw. `driver.py` says when each phase ends."""
 
     def __init__(
         self,

@@ -1,4 +1,4 @@
-"""Hands the faults of a plan to the nemesis when a real run is ready for them.
+"""Hands the faults of a plan to the nemesis when a run is ready for them.
 
 A system's `recovery` is the longest wait after a fault; the run goes on as soon as the system serves.
 The faults of a *paced* plan come in *slots*, of faults that

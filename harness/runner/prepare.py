@@ -64,6 +64,8 @@ if TYPE_CHECKING:
 DEFAULT_TIME_LIMIT = 30.0
 """The default duration of the fault phase, in seconds."""
 
+DEFAULT_OPERATION_TIMEOUT = 1.0
+
 SECONDS_WITH_EVERY_NOTE = 60.0
 """A longer run leaves out the notes that restarts repeat again and again (`systems/repeated_notes.py`)."""
 
@@ -145,7 +147,9 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         },
         concurrency=_first(options.concurrency, defaults.get("concurrency"), 2 * len(members)),
         rate=_first(options.rate, defaults.get("rate"), DEFAULT_RATE),
-        operation_timeout=_first(options.operation_timeout, defaults.get("operation_timeout"), 1.0),
+        operation_timeout=_first(
+            options.operation_timeout, defaults.get("operation_timeout"), DEFAULT_OPERATION_TIMEOUT
+        ),
         patience=0.0,
         seed=seed,
         promises=find_promises(options.promises),

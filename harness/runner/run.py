@@ -10,7 +10,7 @@ run's files, and has *checkers* compare the history with a *model* of correct be
 
 1. Make the run's folder, and write down what is about to be run (`begin_record`).
 2. Start an agent on each host, which starts that host's nodes, and wait until all are up (`start_nodes`).
-3. Send operations, and inject the plan's faults (`drive`, whose `RealRun` takes the next two steps too).
+3. Send operations, and inject the plan's faults (`drive`, whose `Driver` takes the next two steps too).
 4. End every fault, and wait until the system serves again.
 5. Send the workload's final operations, and read each key back.
 6. Stop the nodes, fetch their logs, and undo whatever a fault has left (`stop_nodes`).
@@ -18,7 +18,7 @@ run's files, and has *checkers* compare the history with a *model* of correct be
 8. Check the history, and store the verdict (`judge_and_keep`).
 
 Step 6 is taken whatever goes wrong before it. An interrupt ends step 3 early, and the run is still judged.
-A simulated run has the same parts, on a backend with virtual time (`simulation/simulate.py`).
+A simulated run has the same parts and phases, on a backend with virtual time (`simulation/simulate.py`).
 """
 
 from __future__ import annotations
@@ -52,14 +52,15 @@ from ..spec.run_code import copy_code
 from ..store.directory import RunDirectory, create_run, withdraw
 from ..verdict import Cause
 from .deployment import cluster_for, source_of_launches
+from .driver import Driver
 from .every_kind import with_every_kind
 from .fact_recorder import FactRecorder
 from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .open_files import make_room_for
-from .real_phases import RealRun
 from .saved_folders import drop_fetched_data, keep_what_matters, write_starts
 from .stalled_clients import StalledClients
+from .starvation import RealMachine
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -190,7 +191,7 @@ class _Session:
         self._history = Journal(directory.history)
         self._faults = Journal(directory.faults)
         self._helpers = contextlib.ExitStack()
-        self._run: RealRun | None = None
+        self._run: Driver | None = None
 
     def start_nodes(self) -> None:
         """Start the cluster. Raises UsageError if its nodes run other code than the user means to test."""
@@ -205,7 +206,16 @@ class _Session:
         workload = self._resolved.workload_for(self._spec)
         recorder = self._recorder(workload)
         phases = self._phases(workload, recorder, watch)
-        self._run = RealRun(phases, recorder, self.backend, self._spec, workload, violation=self._violation)
+        self._run = Driver(
+            phases,
+            recorder,
+            self.backend.records,
+            self._spec,
+            workload,
+            machine=RealMachine(phases),
+            idle=parts.IdleTime(phases, self.backend) if self.backend.skipper else None,
+            violation=self._violation,
+        )
         if self._trials:
             self._trials.drive(phases, workload)
         ending = self._run.drive()

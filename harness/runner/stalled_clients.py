@@ -33,7 +33,7 @@ LEAST_PATIENCE_FACTOR = 3
 
 
 class StalledClients:
-    """Watches the `attempts` of a real run."""
+    """Watches the `attempts` of a run."""
 
     def __init__(self, spec: RunSpec, resolved: Resolved, attempts: Attempts) -> None:
         self._attempts = attempts

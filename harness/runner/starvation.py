@@ -21,6 +21,8 @@ from ..judging.rules.thresholds import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from .loop import Phases
+
 INTERVAL = SECOND
 
 
@@ -29,6 +31,49 @@ class HasHosts(Protocol):
     """A backend whose nodes may be on other machines."""
 
     def measure_hosts(self, measured: Callable[[str, Load, int], None]) -> None: ...
+
+
+class Machine:
+    """Tells how the machines held a run up. This one, a simulator's, never does."""
+
+    def forget(self) -> None:
+        """Let a busy moment excuse nothing that comes after the system has served again."""
+
+    def measure(self, now: int) -> None:
+        """Take a sample, if one is due."""
+
+    def starvation(self) -> str:
+        """Return how a machine was starved since `forget`, or ""."""
+        return ""
+
+    def load(self) -> str:
+        """Return how this machine was too busy over the whole run, or ""."""
+        return ""
+
+
+class RealMachine(Machine):
+    """This machine and the hosts of a run. `phases` knows for how long the controller did not run."""
+
+    def __init__(self, phases: Phases) -> None:
+        self._phases = phases
+        self._holdups = Holdups()
+        self.forget()
+
+    def forget(self) -> None:
+        self._starvation = Starvation()
+        self._starvation.include_hosts(self._phases.backend)
+        self._holdups.add_stall(self._phases.longest_stall)
+        self._phases.longest_stall = 0
+
+    def measure(self, now: int) -> None:
+        self._starvation.measure(now - self._phases.interpreter.skipped)
+
+    def starvation(self) -> str:
+        return self._starvation.reason(self._phases.longest_stall)
+
+    def load(self) -> str:
+        self._holdups.add_stall(self._phases.longest_stall)
+        return self._holdups.reason()
 
 
 class Starvation:

@@ -256,7 +256,7 @@ def _hung(facts: Facts, fault: FaultRecord, track: Track) -> bool:
 
 def _may_be_ours(facts: Facts, node: str, wait: Span) -> bool:
     """Return whether this machine was starved, and other endpoints don't show that it ran during a wait."""
-    if facts.ending is None or not facts.ending.starved:
+    if not facts.ending.starved:
         return False
     meanwhile = facts.attempts.all.within(wait.start, wait.end - MIN_WINDOW)  # not those that woke with it
     return sum(other.node != node for other in meanwhile) < ANSWERS_BESIDE_A_HANG

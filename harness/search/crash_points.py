@@ -20,8 +20,8 @@ from ..backends.sim.environment import Disk, Environment, Network
 from ..backends.sim.overrides import CrashPoint
 from ..conclusion.tally import Tally
 from ..faults.plan import Plan
-from ..simulation.check_case import assess
 from ..simulation.determinism import HASH_SEEDS, compare_traces
+from ..simulation.follow_up import settle
 from ..simulation.run_result import result_of
 from ..simulation.simulate import simulate
 from ..spec.resolve import Resolved, resolve
@@ -53,6 +53,8 @@ class Crash(NamedTuple):
     kinds: tuple[str, ...]
     summary: str
     run: RunResult
+    case: RunSpec
+    """What was run: the case with that point, or its follow-up."""
 
 
 @dataclass(frozen=True)
@@ -128,9 +130,11 @@ def crash_points(
 def crash_at(case: RunSpec, resolved: Resolved, point: CrashPoint) -> Crash:
     """Run a case with one more crash."""
     outcome = simulate(replace(case, crash_points=(*case.crash_points, point)), resolved)
-    assessment = assess(resolved, outcome)
+    outcome, assessment, _ = settle(resolved, outcome)
     summary = assessment.violations[0].summary if assessment.kinds else ""
-    return Crash(point, assessment.kinds, summary, result_of(resolved, outcome, assessment, case.seed))
+    return Crash(
+        point, assessment.kinds, summary, result_of(resolved, outcome, assessment, case.seed), outcome.case
+    )
 
 
 def crash_everywhere(

@@ -82,7 +82,7 @@ def real_case(directory: RunDirectory) -> RunSpec:
         raise UsageError(f"{directory.path} is already a simulated run; `{command}` makes it smaller.")
     system = resolve(spec).system
     check_simulable(system, "To make its run smaller, use `splitbrain shrink`.")
-    return replace(spec, on="sim", patience=3 * system.recovery, environment=USUAL)
+    return replace(spec, on="sim", real_phases=True, patience=3 * system.recovery, environment=USUAL)
 
 
 def violated(directory: RunDirectory, kind: str | None = None) -> str:

@@ -5,7 +5,6 @@
 
 from __future__ import annotations
 
-import dataclasses
 from dataclasses import dataclass, field
 from itertools import chain
 from typing import TYPE_CHECKING, Any
@@ -18,13 +17,15 @@ from splitbrain.systems.external import OWN_PROCESS
 
 from ..backends.capabilities import any_can
 from ..backends.sim.watchdog import StuckError
+from ..conclusion.suspicions import has_outage
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..findings.known import NO_MARKS, Marks
-from ..judging.remarks.excused_outages import excused_in_search
+from ..judging.remarks.excused_outages import excused_outage
 from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
 from ..simulation.edits import without_faults
+from ..simulation.follow_up import JudgedRun, nth_follow_up, settle
 from ..simulation.run_result import result_of
 from ..simulation.simulate import SimulatedOutcome, simulate
 from ..store.run_journals import RunResult
@@ -85,7 +86,8 @@ class Task:
     ) -> RunResult:
         """Run a case as the run with this number, and then the chase and the extra cases of that seed.
 
-        Those only add a chance to find a violation. Without one, the result is that of the first case.
+        Those only add a chance to find a violation or an outage. Without one,
+        the result is that of the first case.
 
         A run in which a step hung has the verdict `FAILED`.
         """
@@ -136,11 +138,12 @@ class Task:
 
 
 def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
-    """Return the first result with a new violation, or else with a known one, or else `first`.
+    """Return the first result with a new violation, or else with an open outage, or with a known violation.
 
-    That then stands for all, so it gets the longest of their excused outages.
+    Otherwise `first` stands for all, so it gets the longest of their excused outages.
     """
     known = None
+    suspicious = None
     outages = []
     for run in chain([first], further):
         if run.excused_outage:
@@ -150,7 +153,9 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
             if not all(map(marks.is_known, run.findings)):
                 return run
             known = known or run
-    return known or replace(first, excused_outage=max(outages, default=None))
+        if has_outage(run):
+            suspicious = suspicious or run
+    return suspicious or known or replace(first, excused_outage=max(outages, default=None))
 
 
 def case_of(space: Space, run: RunResult) -> RunSpec:
@@ -159,7 +164,9 @@ def case_of(space: Space, run: RunResult) -> RunSpec:
         case = (draw_chase if run.chased else draw)(space, run.seed)
     else:
         case = extra_cases(space, run.seed)[run.extra_case]
-    return without_faults(case, run.without) if run.without else case
+    if run.without:
+        case = without_faults(case, run.without)
+    return nth_follow_up(case, space.resolve(case), run.follow_ups)
 
 
 @collection_rare()
@@ -171,7 +178,7 @@ def summarise(
     covered: bool = False,
     marks: Marks = NO_MARKS,
 ) -> tuple[RunResult, SimulatedOutcome]:
-    """Run and check a case. If it has a violation, run it again to confirm that.
+    """Run and judge a case, and follow its outage up. If it has a violation, run it again to confirm that.
 
     The result follows from the case alone, so it has no time in `started`.
 
@@ -183,23 +190,31 @@ def summarise(
     try:
         if covered:
             outcome, coverage = measure(case, resolved)
-            outcome = dataclasses.replace(outcome, case=case)  # measuring changes nothing in the run
         else:
             outcome = simulate(case, resolved)
     except HarnessError as error:
         raise type(error)(f"seed {case.seed}: {error}") from error
-    assessment = assess(resolved, outcome)
-    run = result_of(resolved, outcome, assessment, case.seed)
-    if run.kinds and not {*run.kinds} <= {*assess(resolved, simulate(case, resolved, trace=True)).kinds}:
+
+    def findings_in(judged: JudgedRun) -> tuple[str, ...]:
+        violations = [violation.to_json() for violation in judged.assessment.violations]
+        findings = marks.findings_in(resolved.system.name, violations, judged.outcome.case.faults)
+        return tuple(finding.id for finding in findings)
+
+    decisive = settle(
+        resolved, outcome, is_known=lambda judged: all(map(marks.is_known, findings_in(judged)))
+    )
+    assessment = decisive.assessment
+    decisive_case = decisive.outcome.case
+    run = result_of(resolved, decisive.outcome, assessment, case.seed)
+    if run.kinds and not {*run.kinds} <= {
+        *assess(resolved, simulate(decisive_case, resolved, trace=True)).kinds
+    }:
         run = replace(run, verdict="unknown", repeated=False)
     if run.verdict == "invalid":
-        violations = [violation.to_json() for violation in assessment.violations]
-        findings = marks.findings_in(resolved.system.name, violations, case.faults)
-        run = replace(run, findings=tuple(finding.id for finding in findings), bugs=case.bugs)
-        undecided = (check for check in assessment.checks if check.valid == "unknown")
-        run = run.with_doubts({str(check.cause or Cause.NOT_CHECKED): check.reason for check in undecided})
-    elif run.verdict == "valid" and assessment.recorded is not None:
-        run = replace(run, excused_outage=excused_in_search(resolved.system, assessment.recorded))
+        run = replace(run, findings=findings_in(decisive), bugs=case.bugs).with_doubts(assessment.doubts)
+    elif run.verdict == "valid" and assessment.judgement is not None:
+        excused = excused_outage(assessment.judgement.facts)
+        run = replace(run, excused_outage=(excused["seconds"], excused["sentence"]) if excused else None)
     states = states_of(outcome) if has_telling_states(outcome) else ()
     run = replace(
         run,
@@ -211,7 +226,8 @@ def summarise(
         coverage=coverage,
         nodes=len(case.members),
         states=tuple(sorted(crc32(repr(state).encode()) for state in states)),
-        faults=tuple(sorted(case.faults)),
+        faults=tuple(sorted(decisive_case.faults)),
+        follow_ups=decisive.number,
     )
     return run, outcome
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
@@ -20,6 +21,16 @@ def keeps_names(case: RunSpec, resolved: Resolved) -> bool:
     """Return whether a Maelstrom program's nodes are n0, n1 and so on, which it may rely on."""
     expected = tuple(f"n{number}" for number in range(len(case.names)))
     return case.names == expected or not can(resolved.system, UNDESCRIBED)
+
+
+def has_enough_members(case: RunSpec, resolved: Resolved) -> bool:
+    """Return whether each group of a role has as many members as the system says that it needs."""
+    roles = resolved.system.roles
+    sizes = Counter((member.role, member.group) for member in case.members)
+    return all(
+        size >= (roles[role].count if roles[role].fixed else roles[role].least)
+        for (role, _), size in sizes.items()
+    )
 
 
 def had_time_to_converge(case: RunSpec, resolved: Resolved, outcome: SimulatedOutcome) -> bool:

@@ -24,6 +24,7 @@ from ..simulation.edits import (
     with_operations,
     without_nodes,
 )
+from ..store.run_journals import OUTAGE_KINDS
 from .delta_debugging import Steps, first_failing, reseeded, thin, thinning, under_seeds, with_other_seeds
 
 if TYPE_CHECKING:
@@ -31,8 +32,6 @@ if TYPE_CHECKING:
     from ..simulation.simulate import SimulatedOutcome
     from ..spec.run_spec import RunSpec
 
-LIVE = "LIVE"
-"""The kind of liveness violations. Their runs must stay long enough for progress to be expected."""
 SEEDS = 4
 """Number of other seeds tried when a large simplification loses the failure."""
 MANY_SEEDS = 12
@@ -49,8 +48,8 @@ class Facts:
 
     @property
     def patient(self) -> bool:
-        """Whether the run has to go on after its last fault."""
-        return self.kind == LIVE
+        """Whether the run has to go on after its last fault, for long enough that service is due."""
+        return self.kind in OUTAGE_KINDS
 
     def evidence(self) -> tuple[set[int], int]:
         """Return the positions of the operations that prove the violation, and when it was complete."""

@@ -17,8 +17,8 @@ from splitbrain.systems.external import External
 
 from ..backends.sim import steps
 from ..backends.sim.steps import MessageStep, TimerStep, steps_of, stopped_by_faults
+from ..store.run_journals import OUTAGE_KINDS
 from .delta_debugging import thin
-from .remove import LIVE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -36,7 +36,9 @@ MAX_STEPS = 1_000
 
 def applies(resolved: Resolved, kind: str) -> bool:
     """Losses would excuse a stall, and the connections of a whole program send again what is lost."""
-    return kind != LIVE and not any(issubclass(each, External) for each in resolved.classes.values())
+    return kind not in OUTAGE_KINDS and not any(
+        issubclass(each, External) for each in resolved.classes.values()
+    )
 
 
 def single_steps(case: RunSpec, facts: Facts, group: Callable[[Step], object] = lambda step: step) -> Steps:

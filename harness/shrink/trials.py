@@ -17,7 +17,7 @@ from ..simulation.check_case import assess
 from ..simulation.simulate import simulate
 from ..spec.resolve import Resolved, resolve
 from ..support.workers import Pool, WorkerDiedError
-from .fairness import had_time_to_converge, keeps_names
+from .fairness import had_time_to_converge, has_enough_members, keeps_names
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator
@@ -33,7 +33,7 @@ def fails(case: RunSpec, resolved: Resolved, kind: str, finding: str = "") -> bo
     """Return whether a case shows that kind of violation (and finding). False if it can't be run."""
     try:
         check_case(case, resolved)
-        if not keeps_names(case, resolved):
+        if not (keeps_names(case, resolved) and has_enough_members(case, resolved)):
             return False
         outcome = simulate(case, resolved)
         if not had_time_to_converge(case, resolved, outcome):

@@ -1,50 +1,85 @@
-"""Checks a simulated run in memory, with the same checkers as a real run."""
+"""Hands a simulated run to the judge while it is in memory, as searches and the shrinker need it."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
+from functools import cached_property
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import CheckResult, Valid, Violation, worst
-from splitbrain.histories import build_history
 
-from ..backends.sim.environment import EPOCH
 from ..findings.fingerprint import NOTHING, Fingerprint, fingerprint
-from ..judging.checks import RecordedRun, check_run
-from ..judging.second_runs import without_slow_answers
+from ..judging.judge_run import judge_run
+from ..judging.outage_context import has_outage, is_about_service
+from ..judging.second_runs import SecondRun
+from ..store.run_journals import OUTAGE_KINDS
+from ..verdict import GATE_CAUSES, Cause, conclude, ordered_violations
 from .patient_clients import only_slow
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from ..judging.rules.judgement import Judgement
     from ..spec.resolve import Resolved
     from .simulate import SimulatedOutcome
 
 CHECK_TIMEOUT = 5.0
 """Time limit in seconds for checking a simulated run. Most take milliseconds, and runs are cheap."""
+POOLED_GATES = ("operations-completed",)
+"""A tiny case may have no write at all, so this is asked of all runs together."""
 
 
 @dataclass(frozen=True)
 class Assessment:
-    """The checkers' results for a simulated run."""
+    """The checks of a simulated run.
+
+    One short run can't meet the sanity checks, so those on how much was tested are pooled over all runs of a
+    search (`conclusion/doubts.py`). Those on service raise a suspicion (`follow_up.py`).
+    """
 
     checks: Sequence[CheckResult]
-    recorded: RecordedRun | None = field(default=None, compare=False, repr=False)
-    """What they were given."""
+    judgement: Judgement | None = field(default=None, compare=False, repr=False)
+    is_cleared: bool = False
 
     @property
     def valid(self) -> Valid:
         """The worst of the verdicts."""
         return worst([check.valid for check in self.checks])
 
+    @cached_property
+    def outage(self) -> str:
+        """A sentence on what did not serve, or "". A crash or a proved outage explains any silence."""
+        judgement = self.judgement
+        if judgement is None or self.is_cleared or not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds):
+            return ""
+        gates = [gate for gate in judgement.gates if gate.gate not in (*GATE_CAUSES, *POOLED_GATES)]
+        checks = [check for check in judgement.checks if check.valid is not False]
+        if not has_outage(replace(judgement, gates=gates), interrupted=False):
+            return ""
+        return conclude(checks, gates=gates).reason
+
+    @property
+    def doubts(self) -> dict[str, str]:
+        """By cause, a sentence on why the run can't pass, apart from its violations."""
+        doubts = {str(Cause.DID_NOT_SERVE): self.outage} if self.outage else {}
+        for check in self.checks:
+            if check.valid == "unknown":
+                doubts.setdefault(str(check.cause or Cause.NOT_CHECKED), check.reason)
+        return doubts
+
+    def without_outage(self) -> Assessment:
+        """Return what is left when a follow-up has cleared the outage."""
+        checks = [check for check in self.checks if not is_about_service(check)]
+        return replace(self, checks=checks, is_cleared=True)
+
     @property
     def violations(self) -> list[Violation]:
-        """Every violation, in the order of the checks."""
-        return [violation for check in self.checks for violation in check.violations]
+        """Every violation, the leading one first."""
+        return ordered_violations(self.checks)
 
     @property
     def kinds(self) -> tuple[str, ...]:
-        """The kinds of the violations, each once, in the order of the checks."""
+        """The kinds of the violations, each once, the leading one first."""
         return tuple(dict.fromkeys(violation.kind for violation in self.violations))
 
     def finding(self, system: str) -> str:
@@ -58,23 +93,10 @@ class Assessment:
 
 
 def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
-    """Check a run as a real one is checked, in memory."""
-    recorded = RecordedRun(
-        history=build_history(outcome.lines),
-        members=outcome.members,
-        notes=outcome.notes,
-        records=outcome.records,
-        exits=outcome.exits,
-        ended=outcome.ended,
-        reach=outcome.reach,
-        certain=True,
-        waits=outcome.waits,
-        epoch=EPOCH,
-        quick=outcome.quick,
-        settled=outcome.settled,
-        concurrency=outcome.concurrency,
-    )
+    """Judge a run. If it stalled, repeat it to see whether patient clients are served."""
+    run = outcome.as_finished(resolved)
+    judgement = judge_run(run, timeout=CHECK_TIMEOUT)
+    if slow := only_slow(outcome, resolved, judgement.checks):
+        judgement = judge_run(replace(run, second_run=SecondRun(only_slow=slow)), timeout=CHECK_TIMEOUT)
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
-    checks = check_run(resolved, recorded, timeout=CHECK_TIMEOUT)
-    checks = without_slow_answers(checks, only_slow(outcome.case, resolved, checks))
-    return Assessment([*aborted, *checks], recorded)
+    return Assessment([*aborted, *judgement.checks], judgement)

@@ -6,65 +6,76 @@ repeated exactly until the stall is under way, and only then do the clients begi
 
 from __future__ import annotations
 
-from itertools import cycle, islice
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.liveness import CHECKER as LIVENESS
-from splitbrain.histories import build_history
 from splitbrain.systems.contract import SECOND
 
-from ..judging.rules.attempts import FOREVER, READS
+from ..judging.gather import facts_of
+from ..judging.outage_context import CHECKS_OF_SERVICE
+from ..judging.rules.attempts import FOREVER
 from ..judging.rules.thresholds import PATIENCE_FACTOR, simulated_patience
-from ..judging.simulated_nodes import CHECKER as NODES
-from ..judging.simulated_nodes import attempts_by_home
+from ..runner.loop import PROGRESS_INTERVAL
 from .simulate import simulate
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from splitbrain.checkers.result import CheckResult, Violation
 
     from ..faults.nemesis import Nemesis
+    from ..judging.rules.attempts import Attempt
     from ..runner.interpreter import Interpreter
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
+    from .simulate import SimulatedOutcome
 
 
-def only_slow(case: RunSpec | None, resolved: Resolved, checks: Sequence[CheckResult]) -> tuple[str, ...]:
+def only_slow(
+    outcome: SimulatedOutcome, resolved: Resolved, checks: Sequence[CheckResult]
+) -> tuple[str, ...]:
     """Return the names of the checks that failed only because clients gave up too soon."""
-    if case is None:
+    if not outcome.is_repeatable:
         return ()
     return tuple(
         check.checker
         for check in checks
-        if check.checker in (LIVENESS, NODES, "keys") and check.violations
-        if all(_is_answered_late(case, resolved, stall) for stall in check.violations)
+        if check.checker in (LIVENESS, *CHECKS_OF_SERVICE) and check.violations
+        if all(_is_answered_late(outcome.case, resolved, stall) for stall in check.violations)
     )
 
 
 def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bool:
-    """Return whether patient clients get the answer whose lack is the violation."""
+    """Return whether patient clients get the answers whose lack is the violation."""
     evidence = stall.evidence
     bound = simulated_patience(resolved.system.recovery)
-    if case.operation_timeout * SECOND >= bound:
+    if case.operation_timeout * SECOND >= bound or stall.kind == "IDLE":
         return False
     began: int = evidence.get("from", evidence.get("time"))
-    patient_from = began + bound // PATIENCE_FACTOR
+    recovery = bound // PATIENCE_FACTOR
+    patient_from = began + recovery
 
     def watch(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
         del phase, nemesis
         if now >= patient_from:
             interpreter.timeout = bound
 
-    homes = list(islice(cycle(resolved.served(case)), case.concurrency))
-    attempts = attempts_by_home(build_history(simulate(case, resolved, watch=watch).lines), homes)
-    answers = [
-        attempt for attempt in attempts.all.invoked_during(patient_from, FOREVER) if attempt.status == "ok"
-    ]
+    def is_answered(attempt: Attempt) -> bool:
+        return attempt.status == "ok" and attempt.ended <= began + bound
+
+    attempts = facts_of(simulate(case, resolved, watch=watch).as_finished(resolved)).attempts.all
+    if "from" in evidence:  # nothing at all was served, so one answer refutes that
+        return any(map(is_answered, attempts.invoked_during(patient_from, FOREVER)))
+    # The watcher is called a few times a second, so the first of these clients may not be patient yet.
+    tried = attempts.invoked_during(
+        patient_from + PROGRESS_INTERVAL, patient_from + PROGRESS_INTERVAL + recovery
+    )
+    concerned = [attempt for attempt in tried if _is_concerned(attempt, evidence)]
+    return bool(concerned) and all(map(is_answered, concerned))
+
+
+def _is_concerned(attempt: Attempt, evidence: Mapping[str, Any]) -> bool:
+    """Return whether an attempt is like those that failed in an outage."""
     if "key" in evidence:
-        return any(answer.key == evidence["key"] and answer.kind in READS for answer in answers)
-    if "refused" in evidence:
-        return any(
-            answer.node in evidence["nodes"] and answer.kind in evidence["refused"] for answer in answers
-        )
-    return any(answer.ended <= began + bound for answer in answers)
+        return bool(attempt.key == evidence["key"])
+    return attempt.node in evidence["nodes"] and attempt.kind in (evidence["refused"] or [attempt.kind])

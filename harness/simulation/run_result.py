@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from ..judging.gather import only_reads
 from ..store.run_journals import RunResult
-from ..verdict import causes_of
 
 if TYPE_CHECKING:
     from ..spec.resolve import Resolved
@@ -17,16 +16,18 @@ if TYPE_CHECKING:
 
 def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessment, seed: int) -> RunResult:
     """Return the verdict of a run, and how its operations ended. `seed` tells the run from others."""
-    broken = {violation.kind: violation.summary for violation in reversed(assessment.violations)}
-    undecided = [check.reason for check in assessment.checks if check.valid == "unknown"]
-    verdict = "invalid" if broken else "unknown" if undecided else "valid"
+    broken: dict[str, str] = {}
+    for violation in assessment.violations:
+        broken.setdefault(violation.kind, violation.summary)
+    doubts = assessment.doubts
+    verdict = "invalid" if broken else "unknown" if doubts else "valid"
     return RunResult(
         system=resolved.system.name,
         started="",
         seed=seed,
         verdict=verdict,
-        reason=" ".join(broken.values() or undecided[:1]),
-        causes=tuple(map(str, causes_of(assessment.checks))) if verdict == "unknown" else (),
+        reason=" ".join(broken.values()) or next(iter(doubts.values()), ""),
+        causes=tuple(sorted(doubts)) if verdict == "unknown" else (),
         broken=broken,
         kinds=tuple(broken),
         outcomes=Counter(line["type"] for line in outcome.lines if line["type"] != "invoke" and "f" in line),

@@ -1,13 +1,15 @@
-"""Runs a case on a simulated cluster, with the same interpreter, nemesis and loop as a real run."""
+"""Runs a case on a simulated cluster, with the same interpreter, nemesis and phases as a real run."""
 
 from __future__ import annotations
 
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeAlias
 
+from msgspec.structs import replace
+
+from splitbrain.histories import build_history
 from splitbrain.histories.gc_pause import collection_rare
-from splitbrain.systems.contract import SECOND, BaseNode, Member
 from splitbrain.systems.external import External
 
 from ..backends.capabilities import check_simulable
@@ -16,28 +18,37 @@ from ..backends.sim.cluster import SimulatedCluster
 from ..backends.sim.trace import Keep, Trace
 from ..backends.sim.waits import waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
-from ..generators import Answer, Context, Generator, Invocation, Liftable, Pending
+from ..compat.simulated_phases import OldPhases, has_old_phases
+from ..judging.finished_run import FinishedRun
+from ..judging.gather import history_of_workload
+from ..runner.driver import Driver
 from ..runner.every_kind import with_every_kind
-from ..runner.loop import Watcher, drive, interpreter_for, nemesis_for
+from ..runner.fact_recorder import FactRecorder
+from ..runner.loop import Phases, Watcher, interpreter_for, nemesis_for
+from ..runner.stalled_clients import StalledClients
+from ..runner.starvation import Machine
 from ..spec.reach import Reach
-from ..spec.run_spec import RunSpec, ScriptedOperation, is_quick, settled_at
+from ..spec.record import Outcome as RunOutcome
+from ..spec.run_spec import RunSpec, settled_at
+from .load import Load, excuse_for_silence
 from .mishaps import mishaps_of
-from .phases import Load, excuse_for_silence, final_timeout
 from .programs import refusals_as_usage_errors, simulated_classes
-from .stuck_nodes import StuckNodes
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
+    from splitbrain.systems.contract import BaseNode, Member
     from splitbrain.systems.promise import NodeNote
     from splitbrain.systems.system import System
 
     from ..backends.events import NodeExited
+    from ..backends.lives import NodeRecord
     from ..backends.sim.overrides import CrashPoint, Override
     from ..faults.nemesis import Nemesis
     from ..faults.occurrence import FaultRecord
     from ..faults.plan import PlannedFault
     from ..runner.interpreter import Interpreter
+    from ..spec.ending import Ending
     from ..spec.mishaps import Mishaps
     from ..spec.resolve import Resolved
 
@@ -46,6 +57,7 @@ if TYPE_CHECKING:
 class SimulatedOutcome:
     """The record of a simulated run. Lines and notes have the format of a run directory's files."""
 
+    case: RunSpec
     system: type[System]
     members: Sequence[Member]
     lines: Sequence[Mapping[str, Any]]
@@ -56,7 +68,8 @@ class SimulatedOutcome:
     remarks: Sequence[str]
     reach: Sequence[Reach]
     ended: int
-    healed: int
+    nodes: Sequence[NodeRecord]
+    ending: Ending
     steps: int
     cut_short: bool = False
     aborted: str = ""
@@ -67,22 +80,48 @@ class SimulatedOutcome:
     struck: Mapping[CrashPoint, int] = field(default_factory=dict)
     """When each crash point was hit, for those that were."""
     waits: Sequence[str] = ()
-    quick: bool = True
-    """Whether network and disks, apart from faults, were too fast and reliable to explain unavailability."""
-    settled: int | None = None
-    """If not `quick`, the time from which they were, if ever."""
     logs: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """What each Python program printed and logged."""
     strikes: Sequence[PlannedFault] = ()
     """What the plan's chases did, as timed faults."""
-    concurrency: int = 0
-    case: RunSpec | None = None
-    """The case, if simulating it gives this very run again."""
+    is_repeatable: bool = True
+    """Whether simulating the case gives this very run again."""
+
+    @property
+    def settled(self) -> int | None:
+        """From when on the network and the disks were quick, if they were slow at first."""
+        return settled_at(self.case)
 
     @property
     def mishaps(self) -> Mishaps | None:
         """What the network did by itself. Only a whole trace tells."""
         return mishaps_of(self.trace.entries) if self.trace and self.trace.is_whole else None
+
+    def as_recorded(self) -> RunOutcome:
+        """Return what `run.json` says of the run, as far as it bears on the verdict."""
+        return RunOutcome(
+            ended=self.ended,
+            interrupted=self.cut_short,
+            lost=self.aborted,
+            faults=tuple(self.records),
+            nodes=tuple(self.nodes),
+            ending=self.ending,
+            crashes=tuple(self.struck.items()),
+            remarks=tuple(self.remarks),
+            reach=tuple(self.reach),
+            waits=tuple(self.waits),
+        )
+
+    def as_finished(self, resolved: Resolved) -> FinishedRun:
+        """Return the run as the judge takes it."""
+        return FinishedRun(
+            spec=self.case,
+            resolved=resolved,
+            outcome=self.as_recorded(),
+            history=history_of_workload(build_history(self.lines), resolved.workload),
+            notes=self.notes,
+            lines=self.lines,
+        )
 
 
 class Lines:
@@ -95,6 +134,9 @@ class Lines:
         """Keep a line; return its position."""
         self.lines.append(line)
         return len(self.lines) - 1
+
+
+Enough: TypeAlias = "Callable[[Lines, Mapping[str, Sequence[NodeNote]]], bool]"
 
 
 @collection_rare()
@@ -110,7 +152,7 @@ def simulate(
     interrupted: Callable[[], bool] = lambda: False,
     watch: Watcher = lambda *_, **__: None,
     said: Callable[[Mapping[str, Any]], object] = lambda _line: None,
-    enough: Callable[[Lines, Mapping[str, Sequence[NodeNote]]], bool] | None = None,
+    enough: Enough | None = None,
 ) -> SimulatedOutcome:
     """Run a case.
 
@@ -126,10 +168,8 @@ def simulate(
     """
     classes = simulated_classes(case, resolved)
     check_simulable(resolved.system)
-    system = resolved.system
-    members = resolved.members(case)
     world = SimulatedCluster(
-        members,
+        resolved.members(case),
         classes,
         seed=case.seed,
         environment=case.environment,
@@ -142,166 +182,125 @@ def simulate(
         record=record,
         census=census,
     )
-    history = Lines()
-    faults: list[Mapping[str, Any]] = []
-    is_enough = False
-    load = Load(case, resolved) if case.operations is None else None
-
-    def journal(line: Mapping[str, Any]) -> None:
-        faults.append(line)
-        said(line)
-
-    def seen(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-        nonlocal is_enough
-        watch(phase, now, interpreter, nemesis)
-        if load is not None:
-            load.pass_on(world.notes)
-        is_enough = is_enough or (enough is not None and enough(history, world.notes))
-
     with _supervised(world, classes.values()):
         if prepare is not None:
             prepare(world)
         world.open()
+        session = _Session(case, resolved, world, said)
+        session.drive(watch, interrupted, enough)
+    return session.outcome(is_untouched=prepare is None)
 
-        operations = (
-            with_every_kind(load.main(), case, resolved, lambda: nemesis.status.last_change)
-            if load
-            else script(case.operations or (), case.concurrency)
+
+class _Session:
+    """The clients and the nemesis of one run, connected to its cluster."""
+
+    def __init__(
+        self,
+        case: RunSpec,
+        resolved: Resolved,
+        world: SimulatedCluster,
+        said: Callable[[Mapping[str, Any]], object],
+    ) -> None:
+        self._case = case
+        self._resolved = resolved
+        self._world = world
+        self._said = said
+        self._history = Lines()
+        self._faults: list[Mapping[str, Any]] = []
+        self._recorder = FactRecorder(self._history, case, resolved)
+        self._recorder.crashes = world.processes.struck
+        self._load = Load(case, resolved, self._recorder)
+        self._is_enough = False
+
+    def drive(self, watch: Watcher, interrupted: Callable[[], bool], enough: Enough | None) -> None:
+        """Take the run through its phases."""
+        case = self._case
+        world = self._world
+        workload = self._load.workload
+
+        def look(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
+            watch(phase, now, interpreter, nemesis)
+            self._load.pass_on(world.notes)
+            if enough is not None and not self._is_enough:
+                self._is_enough = enough(self._history, world.notes)
+
+        self._phases = phases = self._connect(
+            look, lambda: self._is_enough or interrupted(), fail_fast=enough is not None
         )
-        interpreter = interpreter_for(case, resolved, operations, history)
+        if has_old_phases(case):
+            lines = self._history.lines
+            self._ending = OldPhases(phases, case, self._resolved, workload, lines, world.reach).drive()
+        else:
+            nodes = world.processes.records
+            self._ending = Driver(phases, self._recorder, nodes, case, workload, machine=Machine()).drive()
+        self._course = phases.course()
+
+    def _connect(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:
+        case = self._case
+        resolved = self._resolved
+        world = self._world
+        operations = self._load.operations()
+        planned = case
+        if not has_old_phases(case):
+            stalled = StalledClients(case, resolved, self._recorder.attempts)
+            operations = stalled.with_writes(operations)
+            watch = stalled.watching(watch)
+            planned = replace(case, plan=replace(case.plan, faults=()))  # the driver hands them over
+        if case.operations is None:
+            operations = with_every_kind(operations, case, resolved, lambda: nemesis.status.last_change)
+        interpreter = interpreter_for(case, resolved, operations, self._recorder)
         if excuse := excuse_for_silence(case, resolved):
             interpreter.record_nemesis("environment", excuse, world.now())
-        nemesis = nemesis_for(case, resolved, world, interpreter, journal, probes=case.probes is not False)
-        seen_served = Served(history.lines)
-        stuck = StuckNodes(case, resolved, history.lines)
-        recovery = round(case.plan.recovery * SECOND)
-        patience = round(case.patience * SECOND)
-        has_served = False
-
-        def is_recovery_over(now: int) -> bool:
-            nonlocal has_served
-            has_served = has_served or seen_served(now)
-            is_late = now >= seen_served.since - recovery + patience
-            return (has_served or is_late) and not stuck.is_undecided(now, world.reach)
-
-        course = drive(
-            world,
-            interpreter,
-            nemesis,
-            duration=round(case.plan.duration * SECOND),
-            recovery=recovery,
-            final=load.final(history.lines) if load else _rest_of(case),
-            final_timeout=final_timeout(case, resolved),
-            interrupted=lambda: is_enough or interrupted(),
-            watch=seen,
-            patience=max(patience, recovery) + stuck.longest_wait,
-            served=is_recovery_over,
-            fail_fast=enough is not None,
+        nemesis = nemesis_for(
+            planned, resolved, world, interpreter, self._journal, probes=case.probes is not False
         )
-    entries = world.trace.entries if world.trace else []
-    hosts = world.processes.hosts
-    logs = world.processes.logs
-    return SimulatedOutcome(
-        system=system,
-        members=members,
-        lines=history.lines,
-        faults=faults,
-        notes=world.notes,
-        records=nemesis.status.records,
-        strikes=[each.entry for each in nemesis.status.strikes],
-        exits=course.exits,
-        remarks=[
-            *course.remarks,
-            *interpreter.remarks,
-            *{remark: None for log in logs.values() for remark in log.remarks},
-        ],
-        logs={node: log.entries for node, log in logs.items() if log.entries},
-        reach=[Reach(*each) for each in world.reach],
-        ended=course.ended,
-        cut_short=course.interrupted,
-        aborted=course.lost,
-        healed=seen_served.since,
-        steps=world.processes.steps,
-        trace=world.trace,
-        recorded=world.schedule.recorded,
-        census=world.census,
-        struck=world.processes.struck,
-        concurrency=case.concurrency,
-        case=case if prepare is None and not course.interrupted else None,
-        quick=is_quick(case),
-        settled=settled_at(case),
-        waits=waits(entries, hosts, resolved.leader_notes) if entries else (),
-    )
+        return Phases(world, interpreter, nemesis, interrupted, watch, fail_fast=fail_fast)
+
+    def _journal(self, line: Mapping[str, Any]) -> None:
+        self._faults.append(line)
+        self._said(line)
+
+    def outcome(self, *, is_untouched: bool) -> SimulatedOutcome:
+        """Return the record of the run. It `is_untouched` if nobody has changed its cluster."""
+        world = self._world
+        processes = world.processes
+        course = self._course
+        status = self._phases.nemesis.status
+        entries = world.trace.entries if world.trace else []
+        of_programs = {remark: None for log in processes.logs.values() for remark in log.remarks}
+        return SimulatedOutcome(
+            case=self._case,
+            system=self._resolved.system,
+            members=self._resolved.members(self._case),
+            lines=self._history.lines,
+            faults=self._faults,
+            notes=world.notes,
+            records=status.records,
+            strikes=[strike.entry for strike in status.strikes],
+            exits=course.exits,
+            remarks=[*course.remarks, *self._phases.interpreter.remarks, *of_programs],
+            logs={node: log.entries for node, log in processes.logs.items() if log.entries},
+            reach=[Reach(*change) for change in world.reach],
+            ended=course.ended,
+            nodes=tuple(processes.records.values()),
+            ending=self._ending,
+            cut_short=course.interrupted,
+            aborted=course.lost,
+            steps=processes.steps,
+            trace=world.trace,
+            recorded=world.schedule.recorded,
+            census=world.census,
+            struck=processes.struck,
+            is_repeatable=is_untouched and not course.interrupted,
+            waits=waits(entries, processes.hosts, self._resolved.leader_notes) if entries else (),
+        )
 
 
 @contextmanager
 def _supervised(world: SimulatedCluster, classes: Collection[type[BaseNode]]) -> Iterator[None]:
     """Stop a step that does not end, and clean up after the nodes however the run ends."""
     prepare_nodes(classes)
-    external = any(issubclass(each, External) for each in classes)
+    external = any(issubclass(node, External) for node in classes)
     unwinding = unwinding_on_termination() if external else nullcontext()
     with refusals_as_usage_errors(), unwinding, closing(world), watching_steps():
         yield
-
-
-class Served:
-    """Detects whether an operation that began after the heal has succeeded."""
-
-    def __init__(self, lines: Sequence[Mapping[str, Any]]) -> None:
-        self._lines = lines
-        self._position = -1
-        self._open: set[int] = set()
-        self.since = 0
-
-    def __call__(self, now: int) -> bool:
-        """Scan the lines since the previous call. The first call marks the heal."""
-        if self._position < 0:
-            self._position = len(self._lines)
-            self.since = now
-        for line in self._lines[self._position :]:
-            if line["type"] == "invoke":
-                self._open.add(line["process"])
-            elif line["type"] == "ok" and line["process"] in self._open:
-                return True
-        self._position = len(self._lines)
-        return False
-
-
-def _rest_of(case: RunSpec) -> Liftable:
-    """Return the scripted operations that run in the final phase, after the faults."""
-    if all(each.at <= case.plan.duration * SECOND for each in case.operations or ()):
-        return None  # there are none, so skip the final phase
-
-    def rest(context: Context) -> Liftable:
-        later = [each for each in case.operations or () if each.at > context.time]
-        return script(later, case.concurrency) if later else None
-
-    return rest
-
-
-@dataclass(frozen=True, slots=True)
-class Script(Generator):
-    """A generator of fixed operations by thread. Each begins at its time, or when its thread is free."""
-
-    threads: tuple[tuple[ScriptedOperation, ...], ...]
-
-    def op(self, context: Context) -> Answer:
-        """Return the first operation that is due on a free thread."""
-        soonest: int | None = None
-        for thread, operations in enumerate(self.threads):
-            if not operations or not context.free >> thread & 1:
-                continue
-            first = operations[0]
-            if first.at <= context.time:
-                threads = (*self.threads[:thread], operations[1:], *self.threads[thread + 1 :])
-                process = context.processes[thread]
-                return Invocation(first.f, first.key, first.value, process, context.time), Script(threads)
-            soonest = first.at if soonest is None else min(soonest, first.at)
-        return (Pending(soonest), self) if any(self.threads) else (None, self)
-
-
-def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
-    ordered = sorted(operations, key=lambda each: each.at)
-    return Script(
-        tuple(tuple(each for each in ordered if each.thread == thread) for thread in range(concurrency))
-    )

@@ -14,7 +14,7 @@ from splitbrain.histories import Journal
 from splitbrain.histories.gc_pause import collection_rare
 
 from ..backends.sim.environment import EVEN, USUAL
-from ..judging.judge import judge_and_keep
+from ..judging.judge import judge, keep_verdict
 from ..judging.live_check import LiveChecker
 from ..judging.second_runs import SecondRun
 from ..replay.file import write_replay
@@ -22,7 +22,6 @@ from ..replay.replay import recorded
 from ..runner.prepare import Prepared, prepare_again
 from ..runner.run import begin_record, first_crash, interrupts
 from ..spec.reach import Reach
-from ..spec.record import Outcome as RunOutcome
 from ..spec.record import RunRecord, finish
 from ..spec.resolve import resolve
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
@@ -160,29 +159,21 @@ def _keep(
     """Write the files of a simulated run and complete its record, and then judge it from those."""
     with slow_step("storing the run"):
         write_files(directory, outcome)
-    recorded = RunOutcome(
-        ended=outcome.ended,
-        interrupted=outcome.cut_short,
+    reach = tuple(
+        Reach(change.time, sorted(change.silent), sorted(change.impaired), sorted(change.strained))
+        for change in outcome.reach
+    )
+    recorded = replace(
+        outcome.as_recorded(),
         stopped=stopped,
-        lost=outcome.aborted,
-        faults=tuple(outcome.records),
-        exits=tuple(outcome.exits),
-        crashes=tuple(outcome.struck.items()),
-        remarks=tuple(outcome.remarks),
-        reach=tuple(
-            Reach(each.time, sorted(each.silent), sorted(each.impaired), sorted(each.strained))
-            for each in outcome.reach
-        ),
-        waits=tuple(outcome.waits),
+        reach=reach,
         mishaps=outcome.mishaps,
         trace=None if outcome.trace is None else outcome.trace.digest(),
         divergence=None if divergence is None else divergence.sentence(),
     )
     finish(directory, record, recorded)
-    verdict = judge_and_keep(directory)
-    if verdict.valid is False and (slow := only_slow(outcome.case, resolve(record.spec), verdict.checks)):
-        for checker in verdict.certificates.keys() & slow:
-            (directory.path / verdict.certificates[checker]).unlink()
+    verdict = judge(directory)
+    if verdict.valid is False and (slow := only_slow(outcome, resolve(record.spec), verdict.checks)):
         SecondRun(only_slow=slow).keep(directory)
-        return judge_and_keep(directory)
-    return verdict
+        verdict = judge(directory)
+    return keep_verdict(directory, verdict)

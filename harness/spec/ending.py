@@ -1,4 +1,4 @@
-"""`Ending`: when the phases of a real run began, and how the last ones went."""
+"""`Ending`: when the phases of a run began, and how the last ones went."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from ..support.typed_json import Count
 
 
 class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """When the phases of a real run began, and how the last ones went."""
+    """When the phases of a run began, and how the last ones went."""
 
     warm: int | None = None
     """When the run stopped waiting for its nodes to get to work, so that faults could begin."""

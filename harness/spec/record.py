@@ -63,9 +63,9 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     lost_hosts: tuple[str, ...] = ()
     faults: tuple[FaultRecord, ...] = ()
     nodes: tuple[NodeRecord, ...] = ()
-    """Each start and end of a real process."""
+    """Each start and end of a node. `compat/outcomes.py` supplies them, and `ending`, for older runs."""
     exits: tuple[NodeExited, ...] = ()
-    """The crashes of a run without `nodes`: one that was simulated, or made before 0.5.0."""
+    """The crashes of a run without `nodes`: a real one before 0.5.0, or a simulated one before 0.11.0."""
     excused: tuple[NodeGaveUp, ...] = ()
     """Before 0.5.0, the exits by which a node stopped deliberately on a bad disk."""
     skips: tuple[Skip, ...] = ()

@@ -103,6 +103,13 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     plan: Plan
     probes: bool | UnsetType = UNSET
     """If false, a simulated run does not confirm its network faults by probes. Left out of files if unset."""
+    real_phases: bool | UnsetType = UNSET
+    """Whether a simulation goes through the phases of a real run. Up to 0.10.0 it had others, which a stored
+    case keeps (`compat/simulated_phases.py`)."""
+    brief: bool | UnsetType = UNSET
+    """Whether the run looks only into what has failed, as most cases of a search do. Another run also waits
+    for each kind of operation through each node, and writes every key at its end. Left out of files if unset.
+    """
     omits_repeats: bool | UnsetType = UNSET
     """Whether nodes leave out the notes that an earlier restart has repeated. Left out of files if unset."""
     crash_points: tuple[CrashPoint, ...] = ()

@@ -66,7 +66,7 @@ def _parsed(text: str) -> Any:
 
 
 def with_mix(spec: RunSpec, system: type[System], workload: type[Workload]) -> RunSpec:
-    """Return a new run with its mix.
+    """Return a new run with its mix, and with the phases that new runs have.
 
     A user's subclass of a workload may rely on the shape of the operations that it inherits, so it gets the
     first mix unless it asks for another.
@@ -80,7 +80,8 @@ def with_mix(spec: RunSpec, system: type[System], workload: type[Workload]) -> R
     if type(version) is not int or not 1 <= version <= NEWEST:
         raise UsageError(f"The workload option {MIX} must be a number from 1 to {NEWEST}, not {version!r}.")
     takes = kinds_in(asked[TAKES], f"The workload option {TAKES}") if TAKES in asked else declared_by(system)
-    return replace(spec, workload_options=options, mix=Mix(version, takes if version > 1 else ()))
+    mix = Mix(version, takes if version > 1 else ())
+    return replace(spec, workload_options=options, mix=mix, real_phases=True)
 
 
 def declared_by(system: type[System]) -> tuple[str, ...]:

@@ -108,6 +108,8 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """The groups of faults that were taken out of its seed's case, to see past a known finding."""
     extra_case: int | None = None
     """Which of its seed's extra cases gave this result, if one did (`search/generate/extra_cases.py`)."""
+    follow_ups: int = 0
+    """Which follow-up of a simulated case gave this result, if one did (`simulation/follow_up.py`)."""
     nodes: int = 0
     states: tuple[int, ...] = ()
     """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""

@@ -171,7 +171,7 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
         raise KeyboardInterrupt
     if search.findings:
         seed = search.findings[0].seed
-        kind = search.findings[0].kinds[-1]
+        kind = search.findings[0].kinds[0]
         case = search.case(seed)
         if shrink_seconds > 0:
             case = shrink(case, kind, seconds=shrink_seconds, clock=process_time).case

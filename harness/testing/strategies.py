@@ -33,8 +33,8 @@ from ..plugins import registry
 from ..search.generate.cases import draw as draw_case
 from ..search.generate.cases import survey
 from ..search.generate.space import Limits
-from ..simulation.check_case import assess
 from ..simulation.edits import incidents, with_incidents
+from ..simulation.follow_up import settle
 from ..simulation.simulate import simulate
 from ..spec.members import as_typed, read_members, read_settings
 from ..spec.run_spec import RunSpec, ScriptedOperation
@@ -242,10 +242,9 @@ def simulate_case(case: Case, *, directory: Path | str | None = None) -> Simulat
     __tracebackhide__ = True
     with registry.lending(case._lent):  # noqa: SLF001  this module's own
         resolved = case._space.resolve(case.spec)  # noqa: SLF001  as above
-        outcome = simulate(case.spec, resolved)
-        assessment = assess(resolved, outcome)
+        outcome, assessment, _ = settle(resolved, simulate(case.spec, resolved))
         if assessment.kinds:
-            raise _failure(case.spec, assessment.kinds, directory)
+            raise _failure(outcome.case, assessment.kinds, directory)
     outcomes = {kind: sum(line["type"] == kind for line in outcome.lines) for kind in ("ok", "fail", "info")}
     if assessment.valid is not True or not outcomes["ok"]:
         if currently_in_test_context():
@@ -260,4 +259,4 @@ def _failure(spec: RunSpec, kinds: tuple[str, ...], directory: Path | str | None
     if currently_in_test_context() and not current_build_context().is_final:
         return ViolationFound(", ".join(kinds), kinds=kinds, seed=spec.seed, narrative="", path=Path())
     folder = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
-    return found(spec, seed=spec.seed, kind=kinds[-1], directory=folder)
+    return found(spec, seed=spec.seed, kind=kinds[0], directory=folder)

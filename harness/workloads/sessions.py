@@ -65,3 +65,6 @@ class SessionsWorkload(Workload):
         """Give the replicas time to agree, then read all keys on every thread."""
         reads = [{"f": "get", "key": f"k{number}"} for number in range(options["keys"])]
         return [sleep(CONVERGENCE_NS / SECOND), each_thread(reads)]
+
+    def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> None:
+        """Write nothing at the end: the replicas would have to agree anew."""

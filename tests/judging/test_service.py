@@ -2,6 +2,7 @@
 
 import pytest
 
+from splitbrain.compat.outcomes import ASKED_BY_THE_CLOCK
 from splitbrain.judging.rules.service import judge_service
 from tests.judging.stories import (
     CONFLICT,
@@ -92,7 +93,7 @@ def aborting(f="txn", step=1, until=36, **more):
 
 def test_an_abort_is_an_answer_but_a_node_also_has_to_commit_again():
     assert (aborting(until=35), aborting()) == ("", "LIVE")
-    assert aborting("lock") == aborting(ending=ending(insisted=False)) == aborting(nodes={}) == ""
+    assert aborting("lock") == aborting(ending=ending(insisted=False)) == ""
 
 
 def test_conflicts_before_the_faults_make_no_standby_of_a_node_that_also_committed():
@@ -196,7 +197,8 @@ def test_a_run_that_did_not_insist_doubts_only_what_outlasted_the_claim():
 
 
 def test_a_run_of_an_earlier_release_keeps_its_violation():
-    assert (judged(all_dead(17), nodes={}), judged(all_dead(17.5), nodes={})) == ("did-not-serve?", "LIVE")
+    assert judged(all_dead(17), timing=ASKED_BY_THE_CLOCK) == "did-not-serve?"
+    assert judged(all_dead(17.5), timing=ASKED_BY_THE_CLOCK) == "LIVE"
 
 
 def test_a_health_check_gets_its_startup_even_if_it_is_the_only_one():

@@ -1,14 +1,12 @@
 """How long the loop waits: until something is due, the phase is over, or as long as the backend likes."""
 
-import pytest
-
 from splitbrain.faults.nemesis import Nemesis
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.faults.targets import Cluster
 from splitbrain.generators import delay
 from splitbrain.plugins.registry import find
 from splitbrain.runner.interpreter import Interpreter
-from splitbrain.runner.loop import MAX_SLEEP_NS, drive
+from splitbrain.runner.loop import MAX_SLEEP_NS, Phases
 from splitbrain.systems.raft import RaftSystem
 
 SECOND = 1_000_000_000
@@ -75,17 +73,10 @@ def run(backend, operations=None, faults=()):
         journal=journal.append,
         record=interpreter.record_nemesis,
     )
-    course = drive(
-        backend,
-        interpreter,
-        nemesis,
-        duration=10 * SECOND,
-        recovery=2 * SECOND,
-        final=None,
-        interrupted=lambda: False,
-        watch=lambda *_: None,
-    )
-    return course, journal
+    phases = Phases(backend, interpreter, nemesis, lambda: False, lambda *_: None, fail_fast=False)
+    phases.phase("main", lambda now: now >= 10 * SECOND, by=(10 * SECOND,))
+    phases.phase("recovery", lambda now: now >= 12 * SECOND, by=(12 * SECOND,))
+    return phases.course(), journal
 
 
 def test_a_backend_in_real_time_is_never_waited_for_longer_than_an_interrupt_may_take():
@@ -116,29 +107,3 @@ def test_a_wait_ends_when_an_operation_or_a_fault_is_due():
     run(backend, once, faults)
     assert backend.sent
     assert all(since < until for since, until in backend.waits)
-
-
-@pytest.mark.parametrize(
-    ("served", "patience", "lasts"), [(False, 0, 2), (False, 7, 7), (True, 7, 2), (True, 0, 2)]
-)
-def test_a_recovery_lasts_as_planned_and_until_patience_ends_while_nothing_is_served(served, patience, lasts):
-    backend = Virtual()
-    interpreter = Interpreter(
-        None, concurrency=1, nodes=backend.nodes, client=lambda *_: None, journal=Lines(), timeout=SECOND
-    )
-    nemesis = Nemesis(
-        Plan(1, 1.0, 2.0), {}, backend, cluster=CLUSTER, leaders={}, journal=print, record=print
-    )
-    course = drive(
-        backend,
-        interpreter,
-        nemesis,
-        duration=SECOND,
-        recovery=2 * SECOND,
-        final=None,
-        interrupted=lambda: False,
-        watch=lambda *_: None,
-        patience=patience * SECOND,
-        served=lambda _now: served,
-    )
-    assert course.ended == (1 + lasts) * SECOND

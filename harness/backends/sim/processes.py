@@ -37,6 +37,7 @@ from splitbrain.systems.repeated_notes import without_known_repeats
 
 from ...support.random_streams import below
 from ..events import ClientDisconnected, NodeExited, NodeNoted, NodeUp, Triggered
+from ..lives import KILL, STEPS_PROTOCOL, Life, NodeRecord
 from .json_copy import json_copy, read_record
 from .overrides import CrashPoint, is_coarse
 
@@ -97,6 +98,8 @@ class Processes:
         omits_repeats: bool = False,
     ) -> None:
         self.hosts = hosts
+        self.records = {name: NodeRecord(name=name, protocol=STEPS_PROTOCOL, startup=0.0) for name in hosts}
+        """The starts and ends of each node, as an agent reports those of real processes."""
         self.steps = 0
         self.logs: dict[str, ProgramLog] = {}
         """Of the nodes that are Python programs."""
@@ -130,7 +133,11 @@ class Processes:
         recovered = host.disk.recover()
         host.incarnation += 1
         host.pid = next(self._pids)
+        now = self._queue.time
+        self.records[host.name].lives.append(Life(started=now, up=None if recovered is None else now))
         if recovered is None:
+            error = f"{host.name} did not come up: its log is corrupt."
+            self.records[host.name].update({"ended": now, "status": "its log is corrupt", "error": error})
             # The runtime refuses to start. This is not a crash: nodes need not survive bit rot.
             self._queue.tell("refused", host.name, fields="a record before the last is corrupt")
             return False
@@ -158,8 +165,10 @@ class Processes:
                 self._queue.events.append(NodeUp(host.name, host.pid))
 
     def end(self, host: Host, kind: str, status: str | None = None) -> None:
-        """End an incarnation. The caller updates the disk."""
+        """End an incarnation. Without a `status`, a fault has killed it. The caller updates the disk."""
         self._queue.tell(kind, host.name, fields=status)
+        if status is None:
+            self.records[host.name].update({"ended": self._queue.time, "asked": KILL})
         self._queue.events += [ClientDisconnected(client, host.name) for client in host.connections]
         host.die()
         self._network.update()
@@ -177,7 +186,9 @@ class Processes:
             log = program_traceback(error)
         else:
             log = "".join(traceback.format_exception(type(error), error, _beyond_us(error))[-6:])
-        self._queue.events.append(NodeExited(host.name, status, f"During {during}:\n{log}"))
+        log = f"During {during}:\n{log}"
+        self.records[host.name].update({"ended": self._queue.time, "status": status, "log": log})
+        self._queue.events.append(NodeExited(host.name, status, log))
 
     # Steps.
 

@@ -21,7 +21,7 @@ from ...replay.neighbours import near
 from ...replay.replay import check_case, record
 from ...search.generate.cases import draw, surveyed
 from ...search.generate.space import Limits, Space
-from ...simulation.check_case import assess
+from ...simulation.follow_up import settle
 from ...simulation.run_result import result_of
 from ...simulation.simulate import simulate
 from ...spec.resolve import resolve
@@ -82,8 +82,9 @@ class RevisionRuns:
                 return Shown()
             except HarnessError as error:
                 return Shown(reason=str(error))
-            assessment = assess(needed, outcome)
-            objection = next((check.reason for check in assessment.checks if check.valid is not True), "")
+            outcome, assessment, _ = settle(needed, outcome)
+            objections = [check.reason for check in assessment.checks if check.valid is not True]
+            objection = next(iter(objections), "")
             finding = assessment.finding(resolved.system.name)
             run = result_of(needed, outcome, assessment, number)
             return Shown(finding, assessment.kinds, objection=objection, run=run)

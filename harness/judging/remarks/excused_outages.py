@@ -3,17 +3,16 @@
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import Counter
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
-from splitbrain.histories.history import NO_TIME, OK
 from splitbrain.systems.contract import SECOND
 
 from ...backends.base import CLIENTS
+from ..gather import SLOW_WORLD
 from ..rules.facts import Span
-from ..rules.healthy_spans import Serving, membership_changes
+from ..rules.healthy_spans import Serving
 from ..rules.objections import seconds
 from ..rules.thresholds import MIN_REFUSALS
 from ..rules.timeline import absences, disturbed_by, stretches
@@ -25,7 +24,6 @@ if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
     from ...spec.reach import Reach
-    from ..checks import RecordedRun
     from ..rules.facts import Facts
 
 
@@ -37,17 +35,6 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
         return None
     length, sentence = _described(outage, _reason(facts, outage))
     return {"seconds": length, "sentence": sentence}
-
-
-def excused_in_search(system: type[System], run: RecordedRun) -> tuple[float, str] | None:
-    """Return the same pair for a run of a simulated search, for which nobody gathers the judge's facts."""
-    history = run.history
-    attempts = (
-        (invoked, run.ended if ended == NO_TIME else min(ended, run.ended), status == OK)
-        for invoked, ended, status in zip(history.time, history.end_time, history.status, strict=True)
-    )
-    outage = _longest_outage(attempts, run.ended, round(system.recovery * SECOND))
-    return None if outage is None else _described(outage, _simulated_reason(system, run, outage))
 
 
 def _described(outage: Span, reason: str) -> tuple[float, str]:
@@ -80,7 +67,7 @@ def _reason(facts: Facts, outage: Span) -> str:
     if facts.is_safety_only:
         return "the run tested only safety, under a load or settings that the system need not keep up with"
     system = facts.system
-    faults = [*facts.faults, *absences(facts)]
+    faults = [*facts.disturbances, *absences(facts)]
     during = [
         part for part in stretches(faults, outage.end, facts.members, system) if part.end > outage.start
     ]
@@ -91,28 +78,10 @@ def _reason(facts: Facts, outage: Span) -> str:
         return "it ended by itself, too soon to be a violation"
     longest = max(unclaimed, key=lambda part: part.end - max(part.start, outage.start))
     active = [fault for fault in faults if fault.id in longest.active]
+    if any(fault.fault == SLOW_WORLD for fault in active):
+        return f"{system.name} need not serve while the simulated network or disks are slow or lossy"
     under = f"under {listed([fault.id for fault in active])}"
     return _why_unclaimed(system, facts.members, disturbed_by(active, longest.start), under)
-
-
-def _simulated_reason(system: type[System], run: RecordedRun, outage: Span) -> str:
-    """Say the same from what the simulator knows of each node and link, which includes aimed crashes."""
-    middle = (outage.start + outage.end) // 2
-    if not run.quick and (run.settled is None or middle < run.settled):
-        return f"{system.name} need not serve while the simulated network or disks are slow or lossy"
-    serving = Serving(run.members, system)
-    lengths = Counter[str]()
-    ends = [*(reach.time for reach in run.reach[1:]), run.ended]
-    for reach, end in zip(run.reach, ends, strict=False):
-        overlap = min(end, outage.end) - max(reach.time, outage.start)
-        if overlap > 0 and not serving.sets(reach):
-            lengths[_why_unclaimed(system, run.members, reach, "in that time")] += overlap
-    # The system may need its `recovery` after those parts. Even so, they must be most of the outage.
-    if lengths and 2 * (lengths.total() + system.recovery * SECOND) >= outage.end - outage.start:
-        return max(lengths, key=lambda reason: lengths[reason])
-    if any(middle < end for _, end in membership_changes(run.records, run.ended)):
-        return "a simulated run that changes members demands service only after the last change"
-    return f"no nodes that {system.name} can serve with were undisturbed for long enough to prove a stall"
 
 
 def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach, when: str) -> str:

@@ -70,9 +70,9 @@ def unsent_values(spec: RunSpec) -> list[str]:
 
 
 def remarks_on_sampled_keys(facts: Facts) -> list[str]:
-    """Say so if a real run had too many keys to write each at its end."""
+    """Say so if a run had too many keys to write each at its end."""
     ending = facts.ending
-    if ending is None or ending.read_back is None or ending.keys <= MAX_KEYS_CHANGED:
+    if ending.read_back is None or ending.keys <= MAX_KEYS_CHANGED:
         return []
     final = facts.attempts.all.invoked_during(ending.read_back, FOREVER)
     written = len({repr(attempt.key) for attempt in final if attempt.kind in WRITES})

@@ -52,12 +52,12 @@ class Availability:
         self._functions = {f: facts.attempts.by_function[f] for f in facts.functions}
         # Final reads come after a quiet period, in which the system is asked nothing.
         end = max((attempt.invoked for track in self._functions.values() for attempt in track), default=0)
-        if facts.ending is not None and facts.ending.final is not None:
+        if facts.ending.final is not None:
             end = min(end, facts.ending.final)
         # A server is already down while the request for its removal waits for an answer.
         faults = [
-            replace(fault, began=facts.injection_of(fault)) if facts.nodes and fault.silent else fault
-            for fault in facts.faults
+            replace(fault, began=facts.injection_of(fault)) if fault.silent else fault
+            for fault in facts.disturbances
         ]
         self._stretches = stretches([*faults, *absences(facts)], end, facts.members, facts.system)
         self._successes = {
@@ -181,8 +181,7 @@ class Availability:
         for tracks in self._facts.tracks.values():
             by_node = [track.invoked_during(*span) for track in tracks.values()]
             serving = [attempts for attempts in by_node if any(attempt.served for attempt in attempts)]
-            # Whether such a node is a standby or broken is judged only where each node's service is.
-            for attempts in serving if serving and self._facts.nodes else by_node:
+            for attempts in serving or by_node:
                 yield from attempts
 
     def _stretches_by_fault(self) -> dict[str, list[Stretch]]:

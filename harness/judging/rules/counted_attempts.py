@@ -64,7 +64,7 @@ def _hits(fault: FaultRecord, node: str) -> bool:
 
 @once_for_facts
 def _was_ever_hit(facts: Facts, node: str) -> bool:
-    return any(_hits(fault, node) for fault in facts.faults)
+    return any(_hits(fault, node) for fault in facts.disturbances)
 
 
 @once_for_facts

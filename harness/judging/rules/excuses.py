@@ -155,7 +155,7 @@ def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
 
 def starvation(facts: Facts) -> Excuse | None:
     """Return the excuse that everything which is late has on a starved machine."""
-    if facts.ending is not None and facts.ending.starved:
+    if facts.ending.starved:
         return Excuse(Cause.BUSY_MACHINE, f"the test machine was overloaded ({facts.ending.starved})")
     return None
 

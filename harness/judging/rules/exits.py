@@ -204,7 +204,7 @@ def _overdue(facts: Facts, node: NodeRecord, life: Life) -> Objection:
 
 def _never_worked(facts: Facts, node: NodeRecord, life: Life) -> bool:
     """Return whether a process ended while the run was still waiting for its node to get to work."""
-    is_warm = facts.ending is None or (facts.ending.warm is not None and facts.ending.warm < life.end)
+    is_warm = facts.ending.warm is not None and facts.ending.warm < life.end
     return not is_warm and node.up_when == "running" and node.name not in facts.jobs
 
 
@@ -258,7 +258,7 @@ def _staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> O
     if len(failures) >= MIN_EXITS_OF_A_LOOP:
         lasted = failures[0].end - max(failures[-1].started, quiet.start)
         # It may be waiting for a lock to expire. But no time is skipped until the nodes have got to work.
-        is_warming_up = facts.ending is not None and facts.ending.warm is None
+        is_warming_up = facts.ending.warm is None
         has_had_its_time = is_warming_up or failures[0].end - facts.horizon >= patience
         if lasted >= patience and has_had_its_time:
             return _crash_loop(facts, node, failures[0], f"exited {len(failures)} times in {seconds(lasted)}")

@@ -10,8 +10,9 @@ from typing import TYPE_CHECKING, Any, NamedTuple, TypeVar, TypeVarTuple
 
 from splitbrain.systems.contract import SECOND
 
+from ...spec.ending import Ending
 from .attempts import FOREVER, READ_ONLY_TXN, Attempts, Track
-from .thresholds import ASKED_SHARE_OF_OLD_RUNS, real_patience
+from .thresholds import real_patience, simulated_patience
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -21,7 +22,6 @@ if TYPE_CHECKING:
 
     from ...backends.lives import NodeRecord
     from ...faults.occurrence import FaultRecord
-    from ...spec.ending import Ending
 
 Arguments = TypeVarTuple("Arguments")
 Result = TypeVar("Result")
@@ -39,6 +39,19 @@ class Span(NamedTuple):
     end: int
 
 
+class Timing(NamedTuple):
+    """How far a run's clock can be trusted. It is all that the rules know of the backend."""
+
+    is_exact: bool
+    """Whether nothing but the run itself can have delayed a node, a message or a client."""
+    patience: Callable[[float], int]
+    """From the seconds in which a system claims to recover, the nanoseconds for which it may not serve."""
+
+
+EXACT = Timing(is_exact=True, patience=simulated_patience)
+MEASURED = Timing(is_exact=False, patience=real_patience)
+
+
 @dataclass(frozen=True, kw_only=True)
 class Facts:
     """A run up to `now`, with what its system claims."""
@@ -52,10 +65,12 @@ class Facts:
     faults: Sequence[FaultRecord] = ()
     injected: Mapping[str, int] = field(default_factory=dict)
     """When the injection of each fault began, by id. Its record says when that was complete."""
+    unplanned: Sequence[FaultRecord] = ()
+    """What disturbed the nodes beside the plan: a simulation's crash points, or its slow network."""
     nodes: Mapping[str, NodeRecord] = field(default_factory=dict)
-    """The processes of each node. Simulated runs and those before 0.5.0 have none."""
-    ending: Ending | None = None
-    """None for a simulated run, and for one whose controller died."""
+    """The processes of each node."""
+    ending: Ending = field(default_factory=Ending)
+    timing: Timing = MEASURED
     jobs: Mapping[str, Sequence[int]] = field(default_factory=dict)
     """When each worker ended its jobs, in order."""
     job_patience: int = 0
@@ -71,7 +86,9 @@ class Facts:
     has_dense_faults: bool = False
     """Whether the plan is `dense`, so that not each of its faults has to show its effect."""
     is_safety_only: bool = False
-    """Whether the plan says that the system need not serve."""
+    """Whether the system need not serve: the plan says so, or a simulated network stays slow or lossy."""
+    is_brief: bool = False
+    """Whether it goes on only while something fails (`RunSpec.brief`). That changes no verdict."""
     aimed_series: Collection[str] = ()
     """The ids of the plan's series of strikes that name their crash point."""
     has_hosts: bool = False
@@ -108,10 +125,7 @@ class Facts:
     @property
     def patience(self) -> int:
         """How long the whole system may fail to serve without a fault, before that is a violation."""
-        patience = real_patience(self.system.recovery)
-        if not self.nodes:
-            return round(ASKED_SHARE_OF_OLD_RUNS * patience)
-        return patience
+        return self.timing.patience(self.system.recovery)
 
     def patience_with(self, node: str) -> int:
         """Return the same for one node. `recovery` doesn't cover it, so it gets as long as at its start."""
@@ -131,11 +145,16 @@ class Facts:
         return self.injected.get(fault.id, fault.began)
 
     @cached_property
+    def disturbances(self) -> Sequence[FaultRecord]:
+        """The faults, whether they were planned or not. Service depends on these."""
+        return [*self.faults, *self.unplanned] if self.unplanned else self.faults
+
+    @cached_property
     def quiet(self) -> list[Span]:
         """The spans without a fault. The first is that before all faults, even if it is empty."""
         faulty = sorted(
             (start, FOREVER if fault.cleared is None else fault.cleared)
-            for fault in self.faults
+            for fault in self.disturbances
             if (start := self.injection_of(fault)) is not None
         )
         spans = []
@@ -149,17 +168,23 @@ class Facts:
     @cached_property
     def ended_faults(self) -> list[FaultRecord]:
         """The faults that have ended, in that order."""
-        return sorted((fault for fault in self.faults if fault.ended is not None), key=attrgetter("ended"))
+        ended = (fault for fault in self.disturbances if fault.ended is not None)
+        return sorted(ended, key=attrgetter("ended"))
 
     @property
     def had_faults(self) -> bool:
         """Whether any fault has touched the cluster."""
-        return any(self.injection_of(fault) is not None for fault in self.faults)
+        return any(self.injection_of(fault) is not None for fault in self.disturbances)
+
+    @property
+    def is_healing(self) -> bool:
+        """Whether an unplanned fault is on that will end by itself. A crash point may strike at any time."""
+        return any(fault.cleared is not None and fault.cleared > self.now for fault in self.unplanned)
 
     @property
     def before_faults(self) -> Span:
         """The span that shows how the system behaves when it is left alone."""
-        if self.ending is not None and self.ending.final is not None:
+        if self.ending.final is not None:
             return Span(0, min(self.quiet[0].end, self.ending.final))
         return self.quiet[0]
 
@@ -184,7 +209,7 @@ class Facts:
     @property
     def with_and_without_aborts(self) -> list[Facts]:
         """These facts, and then the same with aborts as refusals: a node has to answer, and also commit."""
-        if self.attempts.needing_commits is None or not self.nodes:
+        if self.attempts.needing_commits is None:
             return [self]
         return [self, replace(self, attempts=self.attempts.needing_commits)]
 

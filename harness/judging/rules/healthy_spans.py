@@ -18,9 +18,7 @@ leader in that position is not deposed, since it is still heard, and serves as s
 example, with a sixth of a second each way and one entry at a time, it stays leader while all requests time
 out.
 
-Only simulation knows reachability for certain, so only there is a missing answer a violation. On real nodes
-the spans are derived from the faults, and a missing answer makes the run inconclusive, unless it lasts
-for as long as `service.py` allows.
+A simulation knows reachability for certain. On real nodes it is derived from the faults.
 """
 
 from __future__ import annotations

@@ -56,12 +56,8 @@ def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) 
 
 def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
     """Name unseen processes, and the nodes that were not seen to serve."""
-    if not facts.nodes:
-        return
     if facts.is_safety_only:
-        yield Caveat(
-            "Not tested: whether the system stays available. This fault plan looks only for wrong answers."
-        )
+        yield Caveat("Not tested: whether the system stays available. This run looks only for wrong answers.")
     if hidden := [name for name, node in facts.nodes.items() if node.has_hidden_children]:
         yield Caveat(
             f"Not tested: whether a child process of {listed(hidden)} crashed. Linux reports that only to "

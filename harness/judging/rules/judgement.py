@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
-from itertools import chain, islice
+from itertools import chain
 from typing import TYPE_CHECKING
 
+from splitbrain.checkers.liveness import CHECKER as LIVENESS
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ... import parts
@@ -31,6 +32,8 @@ if TYPE_CHECKING:
     from .facts import Facts
 
 CRASH_CHECK = "crash"
+EXPLAINING_SILENCE = (CRASH_CHECK, LIVENESS)
+"""If one of these checks fails, the silence of the nodes would be a second finding for the same bug."""
 RESTING_ON_SILENCE = ("jobs-end", "workers-recover", "healthy-again")
 """The properties that are broken by something that did not happen in time."""
 VIOLATIONS_SHOWN = 10
@@ -60,25 +63,16 @@ def judge_facts(
     if facts.is_running_system:
         checks = [parts.running_rules.unless_a_replica_lags(facts, check) for check in checks]
     exits = judge_exits(facts)
-    has_crashed = any(isinstance(objection, Violation) for objection in exits.objections)
-    if facts.nodes:
-        objections = exits.objections
-        if not interrupted and not has_crashed:
-            objections = [*objections, *judge_staying_up(facts, stay_up_time(facts))]
-        checks = [check for check in checks if check.checker != CRASH_CHECK]
-        is_blind = facts.is_running_system or any(node.has_hidden_children for node in facts.nodes.values())
-        if objections or not is_blind:
-            checks.append(_check(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."))
-    has_crashed = any(check.checker == CRASH_CHECK and check.valid is False for check in checks)
+    checks = _with_crashes(facts, checks, exits.objections, interrupted=interrupted)
 
     gates = sanity_checks(facts, notes or {})
-    if facts.ending is not None and not interrupted:
+    if interrupted:
+        checks += _cut_off(facts, checks)
+    else:
         cut = facts.ending.cut
         gates.append(Gate("final-phase-completed", held=not cut, observed=cut or "to its end"))
-        if not has_crashed:  # or the silence of the dead would be a second finding
+        if not any(check.checker in EXPLAINING_SILENCE and check.valid is False for check in checks):
             checks += _recovery(facts, checks)
-    else:
-        checks += _cut_off(facts, checks)
     gates += final_reads_answered(facts)
     gates = [gate for gate in gates if gate.gate not in facts.system.skipped_gates]
 
@@ -96,8 +90,25 @@ def judge_facts(
     return Judgement(checks, gates, remarks, facts)
 
 
+def _with_crashes(
+    facts: Facts, checks: Sequence[CheckResult], exits: Sequence[Objection], *, interrupted: bool
+) -> list[CheckResult]:
+    """Add the check of the exits. Liveness comes after it, since a crash explains a stall."""
+    objections = list(exits)
+    if not interrupted and not any(isinstance(objection, Violation) for objection in exits):
+        objections += judge_staying_up(facts, stay_up_time(facts))
+    is_blind = facts.is_running_system or any(node.has_hidden_children for node in facts.nodes.values())
+    if is_blind and not objections:
+        return list(checks)
+    return [
+        *(check for check in checks if check.checker != LIVENESS),
+        _check(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."),
+        *(check for check in checks if check.checker == LIVENESS),
+    ]
+
+
 def _remarks_on_the_machine(facts: Facts, gates: Sequence[Gate]) -> list[str]:
-    if facts.ending is None or not facts.ending.busy or all(gate.held for gate in gates):
+    if not facts.ending.busy or all(gate.held for gate in gates):
         return []
     return [f"This may be due to the machine, and not to the system: {facts.ending.busy}."]
 
@@ -126,11 +137,10 @@ def _cut_off(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
 
 def _check(name: str, method: str, objections: Iterable[Objection], otherwise: str = "") -> CheckResult:
     objections = list(objections)
-    if violations := list(
-        islice((each for each in objections if isinstance(each, Violation)), VIOLATIONS_SHOWN)
-    ):
-        return CheckResult(name, False, method, violations[0].summary, violations)
-    doubts = [each for each in objections if isinstance(each, Doubt)]
+    violations = [objection for objection in objections if isinstance(objection, Violation)]
+    if violations:
+        return CheckResult(name, False, method, violations[0].summary, violations[:VIOLATIONS_SHOWN])
+    doubts = [objection for objection in objections if isinstance(objection, Doubt)]
     if not doubts:
         return CheckResult(name, True, method, otherwise)
     # An open doubt is often just the trace of a run that ended early for another.
@@ -140,7 +150,7 @@ def _check(name: str, method: str, objections: Iterable[Objection], otherwise: s
 
 def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
     """Give a late job or health check the excuses that a silent node has."""
-    if check.checker not in RESTING_ON_SILENCE or not check.violations or not facts.nodes:
+    if check.checker not in RESTING_ON_SILENCE or not check.violations:
         return check
     last_job = max((ends[-1] for ends in facts.jobs.values()), default=0)
     excuse = excuse_for_silence(facts, last_job)

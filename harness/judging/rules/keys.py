@@ -1,16 +1,21 @@
 """What worked before the faults works after them: each key.
 
 Linearizability allows any operation to fail. So a store that answers a damaged key with an error, for ever,
-would pass unless somebody insisted. A real run therefore ends by reading and writing its keys, and some new
+would pass unless somebody insisted. A run therefore ends by reading and writing its keys, and some new
 ones, through each node (`runner/read_back.py`), and this module judges those attempts.
 
 A node that serves other keys owes this one too, unless the cluster divides its keys among its nodes. Then any
 one node will do.
+
+A shrunk run only lists its operations, and has no such phase. Then the failures with which the attempts on a
+key end are judged. Nobody has insisted, so they count only if they prove a violation.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
+from itertools import chain
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Violation
@@ -39,9 +44,30 @@ def judge_keys(facts: Facts) -> Iterator[Objection]:
 
 
 def _judge_keys(facts: Facts) -> Iterator[Objection]:
-    if facts.ending is None or facts.ending.read_back is None or facts.ending.healed is None:
+    ending = facts.ending
+    if ending.healed is None:
         return
-    final = facts.attempts.all.invoked_during(facts.ending.read_back, FOREVER)
+    if ending.read_back is not None:
+        yield from _judge_last_attempts(facts, facts.attempts.all.invoked_during(ending.read_back, FOREVER))
+    elif not ending.insisted and facts.after_faults is not None and owes_service(facts):
+        last_attempts = _last_attempts_on_keys(facts.attempts.all.within(*facts.after_faults))
+        objections = _judge_last_attempts(facts, last_attempts)
+        yield from (objection for objection in objections if isinstance(objection, Violation))
+
+
+def _last_attempts_on_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
+    """Return the last success or the last failures of each node, for each key and kind of operation."""
+    last: dict[tuple[str, str, str], list[Attempt]] = defaultdict(list)
+    for attempt in attempts:
+        if attempt.key is not None and attempt.kind in READS | CHANGES:
+            series = last[attempt.node, attempt.kind, repr(attempt.key)]
+            if attempt.served or (series and series[-1].served):
+                series.clear()
+            series.append(attempt)
+    return sorted(chain(*last.values()), key=attrgetter("invoked"))
+
+
+def _judge_last_attempts(facts: Facts, final: Sequence[Attempt]) -> Iterator[Objection]:
     if all(attempt.served for attempt in final):
         return
     histories = _by_key(facts.attempts.all)
@@ -172,7 +198,7 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
     held = True
     owing = set(facts.must_converge)
     finals = [attempt for f in FINAL_READS for attempt in facts.attempts.by_function[f]]
-    if ending is not None and ending.healed is not None and owes_service(facts):
+    if ending.healed is not None and owes_service(facts):
         owing |= _owing_a_final_read(facts, finals, ending.healed)
         if ending.read_back is not None:
             reads = facts.attempts.all.invoked_during(ending.read_back, FOREVER)

@@ -267,11 +267,7 @@ def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
 
     Its other spans show the system's habits far better than the second or two before the faults do.
     """
-    if (
-        facts.ending is None
-        or facts.ending.final is None
-        or (spans := len(_judged_spans(facts))) <= FEW_SPANS
-    ):
+    if facts.ending.final is None or (spans := len(_judged_spans(facts))) <= FEW_SPANS:
         return False
     shares = _shares_while_owed(facts)
     own = rise.share

@@ -148,8 +148,7 @@ def _took_effect(facts: Facts) -> Gate:
     counts: dict[str, Any] = {"took effect": len(expected) - len(missing | excused), "of": len(expected)}
     if excused:
         counts["without effect"] = excused
-    if facts.ending is not None:
-        missing |= dict.fromkeys(facts.ending.left_out, "the run ended before its turn")
+    missing |= dict.fromkeys(facts.ending.left_out, "the run ended before its turn")
     return gate_with("faults-took-effect", counts, missing)
 
 

@@ -44,8 +44,6 @@ class Outage:
 
 def judge_service(facts: Facts) -> list[Objection]:
     """Return the first outage that was proved, or else that at the end of the run."""
-    if facts.ending is None:
-        return []
     if not facts.ending.insisted:  # then nobody has waited for a commit
         return _judge_service(facts, facts.ending)
     found = (_judge_service(view, facts.ending) for view in facts.with_and_without_aborts)

@@ -7,71 +7,116 @@ outage still tells of it, so that a search can take it up (`conclusion/suspicion
 from __future__ import annotations
 
 from dataclasses import replace
-from itertools import pairwise
+from itertools import pairwise, starmap
+from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
 from ...faults.claims import WEATHER
 from ...verdict import Cause
-from .attempts import READS, WRITES
+from .attempts import READS, WRITES, Attempt, Track
 from .exits import judge_staying_up
 from .facts import Facts, Span
-from .keys import judge_keys
+from .keys import CHANGES, FINAL_READS, judge_keys
 from .objections import Doubt, seconds
 from .rates import judge_rates
-from .service import able_to_serve, outages, owes_service
+from .service import able_to_serve, has_lasted, outages, owes_service
 from .thresholds import MIN_REFUSALS, SETTLE
 from .timeline import owed_spans
 from .workers import idle_workers
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 
 def judge_stalls(facts: Facts) -> Iterator[Doubt]:
     """Yield each time for which no node served reads, or none served writes, although service was owed.
 
-    It counts if it lasted as long as a recovery may, and clients were asking for most of it.
+    It counts if it lasted as long as a recovery may, and clients were asking for most of it. The system
+    must serve until the last final read.
     """
-    if not facts.nodes or not owes_service(facts) or facts.strikes_messages or facts.skip_idle:
+    if not owes_service(facts) or facts.strikes_messages or facts.skip_idle:
         return
     owed = [(Span(span.start, span.end), span.nodes) for span in owed_spans(facts)]
     for span, nodes in [(facts.before_faults, frozenset(facts.nodes)), *owed]:
         for kind in sorted(facts.tracks.keys() & (READS | WRITES)):
             yield from _stalls(facts, kind, span, nodes)
+    yield from _final_stalls(facts)
 
 
 def _stalls(facts: Facts, kind: str, span: Span, nodes: Collection[str]) -> Iterator[Doubt]:
     tracks = facts.tracks[kind]
-    least = max(facts.recovery, SETTLE)
-    answers = sorted(each.ended for track in tracks.values() for each in track.within(*span) if each.served)
-    for start, end in pairwise([*answers, span.end]):
-        if end - start < least:
-            continue
-        witnesses = sorted(tracks.keys() & able_to_serve(tracks, nodes, start))
-        failures = [each for node in witnesses for each in tracks[node].within(start, end) if not each.served]
-        if len(failures) < MIN_REFUSALS or not _has_asked_a_server(facts, kind, Span(start, end)):
-            continue
-        if 2 * (max(each.ended for each in failures) - min(each.invoked for each in failures)) > end - start:
-            yield Doubt(
-                Cause.DID_NOT_SERVE,
-                f"No {kind} succeeded from {seconds(start)} to {seconds(end)}, when the system should have "
-                f"been available: {len(failures):,} failed at {listed(witnesses)}. That is too little "
-                "evidence to call it a violation.",
-            )
+    for gap in _long_gaps(facts, _answers(tracks, span), span):
+        witnesses = sorted(tracks.keys() & able_to_serve(tracks, nodes, gap.start))
+        failures = _failures(tracks, witnesses, gap)
+        if _has_asked_a_server(facts, kind, gap) and _were_asking(failures, gap):
+            yield _doubt(kind, gap, failures, witnesses)
+
+
+def _final_stalls(facts: Facts) -> Iterator[Doubt]:
+    """Yield the stalls of the final operations. They come in rounds, so a gap begins with a failure."""
+    if facts.ending.final is None or facts.ending.healed is None or facts.after_faults is None:
+        return
+    recovered = facts.after_faults.start + facts.recovery if facts.had_faults else 0
+    span = Span(max(facts.ending.final, recovered), facts.now)
+    for kind in sorted(facts.attempts.by_kind.keys() & (READS | CHANGES | {*FINAL_READS})):
+        tracks = facts.attempts.by_kind[kind]
+        for gap in _long_gaps(facts, [span.start, *_answers(tracks, span)], span):
+            server = _last_server(tracks, gap.start) or _last_server(facts.attempts.by_node, gap.start)
+            failures = _failures(tracks, tracks.keys() & {server}, gap)
+            if has_lasted(failures, max(facts.recovery, SETTLE)):
+                failing = Span(failures[0].invoked, failures[-1].ended)
+                everywhere = _failures(tracks, tracks, failing)
+                yield _doubt(kind, failing, everywhere, sorted({attempt.node for attempt in everywhere}))
+
+
+def _answers(tracks: Mapping[str, Track], span: Span) -> list[int]:
+    attempts = (attempt for track in tracks.values() for attempt in track.within(*span))
+    return sorted(attempt.ended for attempt in attempts if attempt.served)
+
+
+def _long_gaps(facts: Facts, times: Sequence[int], span: Span) -> list[Span]:
+    """Return the gaps after some times that are as long as a recovery may be."""
+    gaps = starmap(Span, pairwise([*times, span.end]))
+    return [gap for gap in gaps if gap.end - gap.start >= max(facts.recovery, SETTLE)]
+
+
+def _failures(tracks: Mapping[str, Track], nodes: Iterable[str], gap: Span) -> list[Attempt]:
+    return [attempt for node in nodes for attempt in tracks[node].within(*gap) if not attempt.served]
+
+
+def _were_asking(failures: Sequence[Attempt], gap: Span) -> bool:
+    """Return whether some failures are spread over most of a gap."""
+    if len(failures) < MIN_REFUSALS:
+        return False
+    asked_for = max(attempt.ended for attempt in failures) - min(attempt.invoked for attempt in failures)
+    return 2 * asked_for > gap.end - gap.start
+
+
+def _doubt(kind: str, gap: Span, failures: Sequence[Attempt], nodes: Sequence[str]) -> Doubt:
+    return Doubt(
+        Cause.DID_NOT_SERVE,
+        f"No {kind} succeeded from {seconds(gap.start)} to {seconds(gap.end)}, when the system should have "
+        f"been available: {len(failures):,} failed at {listed(nodes)}. That is too little evidence to call "
+        "it a violation.",
+    )
+
+
+def _last_server(tracks: Mapping[str, Track], time: int) -> str | None:
+    served = [attempt for track in tracks.values() if (attempt := track.last_served(time))]
+    return max(served, key=attrgetter("ended")).node if served else None
 
 
 def _has_asked_a_server(facts: Facts, kind: str, gap: Span) -> bool:
     """Return whether the node that served last went on to fail. A rare kind may have missed the leader."""
-    served = (track.last_served(gap.start) for track in facts.tracks[kind].values())
-    last = max(filter(None, served), key=lambda attempt: attempt.ended)
-    return sum(not attempt.served for attempt in facts.tracks[kind][last.node].within(*gap)) >= MIN_REFUSALS
+    tracks = facts.tracks[kind]
+    return len(_failures(tracks, tracks.keys() & {_last_server(tracks, gap.start)}, gap)) >= MIN_REFUSALS
 
 
 def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
     """Yield the outages of a run that was interrupted. Nobody waited for their end, so none is proved."""
-    if not facts.nodes or not owes_service(facts):
+    if not owes_service(facts):
         return
     # Under loss or delay a system need not serve, but nobody will see whether this one would have come back.
     calm = replace(facts, faults=[fault for fault in facts.faults if fault.fault not in WEATHER]).quiet

@@ -13,12 +13,10 @@ MIN_REFUSALS = 3
 """Fewer failures in a row may be one broken connection for each of a node's clients."""
 MIN_ABORTS = 30
 """Even if four transactions in five conflict, only one series in 800 is as long as this."""
-ASKED_SHARE_OF_OLD_RUNS = 0.8
-"""Runs before 0.5.0 stopped asking by the clock, so their attempts span only this share of their wait."""
 MIN_JOBS_OF_OTHERS = background_jobs.MIN_JOBS_OF_OTHERS
 """The same as for `workers-recover`. A worker that got none of fewer jobs may just have had no turn."""
 MAX_KEYS_CHANGED = 2_000
-"""Of more keys, a real run reads all at its end but changes only a sample. Those of an hour take minutes."""
+"""Of more keys, a run reads all at its end but changes only a sample. Those of an hour take minutes."""
 
 # Rates of failure.
 

@@ -50,11 +50,11 @@ class OwedSpan(NamedTuple):
 
 @once_for_facts
 def owed_spans(facts: Facts) -> list[OwedSpan]:
-    """Return the stretches of a real run after its first fault in which the system claims to serve.
+    """Return the stretches of a run after its first fault in which the system claims to serve.
 
     Each `start` is the time for a recovery after the change, so it may lie beyond the `end`.
     """
-    return _owed_spans(facts, facts.faults, facts.quiet[0].end)
+    return _owed_spans(facts, facts.disturbances, facts.quiet[0].end)
 
 
 def owed_now(facts: Facts) -> OwedSpan | None:
@@ -67,9 +67,9 @@ def owed_now(facts: Facts) -> OwedSpan | None:
 
 def _owed_spans(facts: Facts, faults: Sequence[FaultRecord], since: int) -> list[OwedSpan]:
     """Return the spans from one change on. `faults` has at least those that were on since then."""
-    if not facts.nodes or not facts.had_faults:
+    if not facts.had_faults:
         return []
-    end = facts.now if facts.ending is None or facts.ending.final is None else facts.ending.final
+    end = facts.now if facts.ending.final is None else facts.ending.final
     records = [_with_full_extent(facts, fault) for fault in faults]
     records += absences(facts, with_restarts=True)
     times = {time for record in records for time in (record.began, record.ended, record.cleared)}
@@ -119,6 +119,21 @@ def _is_served_under(facts: Facts, fault: FaultRecord, time: int) -> bool:
     if is_ending or "served-during-faults" in facts.system.skipped_gates:
         return False
     return bool(fault.silent or fault.impaired)
+
+
+def claimed_reach(facts: Facts) -> list[Reach]:
+    """Return the reachability over time by which `owed_spans` goes.
+
+    Under a fault that takes the claim to serve away, all nodes count as silent.
+    """
+    everyone = tuple(member.name for member in facts.members)
+    tolerated = facts.system.tolerated()
+    records = []
+    for fault in facts.disturbances:
+        record = _with_full_extent(facts, fault)
+        is_claimed = fault.fault in tolerated and _is_served_under(facts, record, -1)
+        records.append(record if is_claimed else replace(record, silent=everyone))
+    return disturbances(records)
 
 
 def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultRecord]:

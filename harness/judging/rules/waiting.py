@@ -16,6 +16,8 @@ If the last fault leaves doubt about a node, the run goes on until:
 - the node has been sent 10 operations, if it refused several before it came back;
 - a rise of failures is proved, or 30 operations of that kind in a row have succeeded through the node;
 - twice the usual time has passed, if failures recur but are too few to judge.
+
+A brief run waits only for what has failed. Any other also waits until each node was asked for everything.
 """
 
 from __future__ import annotations
@@ -126,7 +128,8 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
     """
     quiet = facts.after_faults
     if quiet is None:
-        return Next.GO_ON
+        return Next.WAIT if facts.is_healing else Next.GO_ON
+    since = max(since, quiet.start)
     objections = judge_staying_up(facts, stay_up)
     for view in facts.with_and_without_aborts:
         if is_asking and (found := outages(view, quiet, since)):
@@ -136,7 +139,7 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
         objections.append(rise)
     if objections:
         return _after_objections(facts, objections, _waited(facts, since))
-    if not (is_asking and owes_service(facts)):
+    if facts.is_brief or not (is_asking and owes_service(facts)):
         return Next.GO_ON
     if _has_more_to_ask(facts, since) or (stay_up and _may_relapse(facts, quiet)):
         return Next.WAIT
@@ -209,15 +212,16 @@ def may_get_worse(facts: Facts) -> bool:
 
 def patience_with_keys(facts: Facts) -> int:
     """Return how long to insist on a key at the end."""
-    is_healed = facts.ending is not None and facts.ending.healed is not None
-    if not (is_healed and owes_service(facts)):
+    if facts.ending.healed is None or not owes_service(facts):
         return 0
     return max(0, facts.horizon - facts.now) + facts.patience
 
 
 def is_service_owed(facts: Facts, kind: str, since: int) -> bool:
     """Return whether to go on asking nodes that have refused a kind of operation since some time."""
-    if facts.after_faults is None or _waited(facts, since) >= WAIT_FACTOR * facts.longest_patience:
+    if facts.after_faults is None:
+        return facts.is_healing
+    if _waited(facts, since) >= WAIT_FACTOR * facts.longest_patience:
         return False
     # Nobody asks after this. So a node whose last word is a refusal has to show that it was only a hiccup.
     return any(
@@ -229,8 +233,7 @@ def is_service_owed(facts: Facts, kind: str, since: int) -> bool:
 
 def wants_keys_written(facts: Facts) -> bool:
     """Return whether to write every key too, once all have been read."""
-    has_servers = any(node.is_server for node in facts.nodes.values())
-    if not (has_servers and facts.had_faults and patience_with_keys(facts)):
+    if not (facts.had_faults and patience_with_keys(facts)):
         return False
     # A write would repair a key that can't be read, and so destroy the evidence.
     return not judge_service(facts) and not any(judge_keys(facts))

@@ -32,7 +32,7 @@ def idle_workers(facts: Facts, since: int) -> list[str]:
 
 def judge_workers(facts: Facts) -> list[Objection]:
     """Return an objection to the workers that ended no job in the drain."""
-    if facts.ending is None or facts.ending.healed is None or facts.ending.final is None:
+    if facts.ending.healed is None or facts.ending.final is None:
         return []
     since = facts.ending.final
     idle = idle_workers(facts, since)

@@ -27,6 +27,7 @@ from ...backends.sim.overrides import Address, CrashPoint, Override
 from ...faults.targets import Cluster
 from ...judging.rules.thresholds import PATIENCE_FACTOR
 from ...plugins.loaded_code import forget_on_reload
+from ...simulation.follow_up import as_on_processes
 from ...simulation.simulate import simulate
 from ...spec.run_spec import RunSpec, is_quick, places
 from .aimed import aim
@@ -162,7 +163,8 @@ def draw(space: Space, seed: Seed) -> RunSpec:
         case = replace(case, plan=with_aims(space, seed, case.plan, cluster))
     if space.has_python_programs:
         case = fit(space, case, lasting=is_lasting)
-    return space.with_mix(case)
+    case = space.with_mix(case)
+    return as_on_processes(case, space.described) if is_lasting else case
 
 
 def _has_lasting_faults(space: Space, shape: Draws, kind: CaseKind | None, nodes: int) -> bool:

@@ -237,11 +237,11 @@ class Space:
         return at_time_scale(self.resolved[case.workload], case)
 
     def with_mix(self, case: RunSpec) -> RunSpec:
-        """Return a new case with the workload options that the user fixed, and with its mix."""
+        """Return a new, brief case with the workload options that the user fixed, and with its mix."""
         workload = self.workloads[case.workload]
         given = read_workload_options(self.limits.workload_options, self.workloads.values())
         own = {name: value for name, value in given.items() if name in (MIX, TAKES, *workload.options)}
-        case = replace_fields(case, workload_options={**case.workload_options, **own})
+        case = replace_fields(case, workload_options={**case.workload_options, **own}, brief=True)
         return with_mix(case, self.described, workload)
 
     def with_vocabulary(self, vocabulary: Vocabulary) -> Space:

@@ -29,7 +29,7 @@ from ...faults.plan import Plan
 from ...judging.judge import judge_and_keep
 from ...judging.rules.thresholds import MIN_RISE, real_patience
 from ...judging.second_runs import SecondRun
-from ...runner.pacing import delayed
+from ...runner.longer_faults import MAX_FOLLOW_UPS, SLACK_SECONDS, lengthened
 from ...spec.options import run_words
 from ...store.directory import RunDirectory
 from ...support.subcommand import Subcommand
@@ -38,16 +38,13 @@ from .dense import CALM_CLIENTS, CALM_RATE
 from .runs import write_plan
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from splitbrain.systems.system import System
 
     from ...runner.prepare import RunOptions
     from ...store.run_journals import RunResult
 
-MAX_FOLLOW_UPS = 2
-SLACK_SECONDS = 3.0
-"""A fault takes a moment to begin, and the last operations under it a moment to fail."""
 PLAN_FILE = "follow-up.json"
 """In the folder of a run with an outage, the plan that can settle it."""
 
@@ -132,31 +129,6 @@ class PlannedRun:
 def for_a_plan(options: RunOptions) -> RunOptions:
     """Return some options without those whose place a plan takes."""
     return replace(options, faults=None, plan=None, time_limit=None, fault_interval=None)
-
-
-def lengthened(plan: Plan, ids: Collection[str], seconds: float) -> Plan:
-    """Return a plan in which some faults are on together for so long, while no other begins or ends."""
-    chosen = [fault for fault in plan.faults if fault.id in ids and not (fault.when and fault.when.until)]
-    if not chosen:
-        return plan
-    begun = max(fault.instant for fault in chosen)
-    ends = min(fault.planned_end for fault in chosen)
-    later = [fault for fault in plan.faults if fault.instant > begun]
-    earlier = [fault for fault in plan.faults if fault not in later]
-    lasting = [fault for fault in earlier if fault.planned_end >= ends]
-    start = max([begun, *(fault.planned_end for fault in earlier if fault not in lasting)])
-    extra = round(seconds - (min([ends, *(fault.instant for fault in later)]) - start), 2)
-    if extra <= 0:
-        return plan
-    faults = [
-        *(
-            structs.replace(each, lasts=round(each.lasts + extra, 3)) if each in lasting else each
-            for each in earlier
-        ),
-        *(delayed(fault, extra) for fault in later),
-    ]
-    limit = UNSET if plan.limit is UNSET else plan.limit + extra
-    return structs.replace(plan, faults=tuple(faults), duration=round(plan.duration + extra, 3), limit=limit)
 
 
 def was_swamped(verdict: Mapping[str, Any], usual_rate: float) -> bool:

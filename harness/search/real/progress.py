@@ -58,11 +58,12 @@ class CaseRun:
         context = verdict.get("context") or {}
         coverage = verdict.get("coverage", {})
         occurrences = context.get("faults", ())
+        is_slowed_by_machine = "busy" in context and not context.get("outage", {}).get("prompt")
         result = structs.replace(
             self.result.with_verdict(verdict, *(finding.id for finding in findings)),
             seconds=round(ended - self.ended, 3),
             alarm=" ".join(remark for remark in remarks_of(verdict) if isinstance(remark, Alarm)),
-            was_overloaded="busy" in context or bool(self.plan.safety_only),
+            was_overloaded=is_slowed_by_machine or bool(self.plan.safety_only),
             tested=tuple(sorted({fault["fault"] for fault in occurrences if fault.get("took_effect", True)})),
         )
         return replace(

@@ -10,16 +10,17 @@ from dataclasses import replace
 from random import Random
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.checkers.result import CheckResult
 from splitbrain.histories import build_history
 from splitbrain.systems.contract import SECOND
 
 from ...judging.checks import RecordedRun, check_run
 from ...judging.gather import history_of_workload
+from ...judging.rules.exits import crash
+from ...judging.rules.judgement import CRASH_CHECK
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
-
-    from splitbrain.checkers.result import CheckResult
 
     from ...runner.loop import Phases
     from ...runner.prepare import Prepared
@@ -98,7 +99,11 @@ class TrialChecks:
             ended=self._phases.backend.now(),
             reach=(),
         )
-        return check_run(self._resolved, recorded, timeout=CHECK_SECONDS)
+        results = check_run(self._resolved, recorded, timeout=CHECK_SECONDS)
+        crashes = [crash(exited.node, exited.status, exited.log, exited.time) for exited in recorded.exits]
+        if crashes:
+            results.append(CheckResult(CRASH_CHECK, False, "exit status", crashes[0].summary, crashes))
+        return results
 
 
 def _kinds(results: Sequence[CheckResult]) -> list[str]:

@@ -129,9 +129,16 @@ def test_lost_messages_excuse_a_participant_in_doubt_and_so_does_a_lossy_network
     )
     case = replace(base, overrides=lost, crash_points=())
     outcome = simulate(case, space.resolve(case))
-    assert "LIVE" in assess(space.resolve(case), changed(outcome, quick=True)).kinds
-    assert "LIVE" in assess(space.resolve(case), changed(outcome, settled=1)).kinds
-    assert not assess(space.resolve(case), changed(outcome, settled=outcome.ended)).kinds
+
+    def kinds_in(environment):
+        """Judge the run as if no message had been lost, but for what this environment loses."""
+        told = replace(base, crash_points=(), overrides=(), environment=environment)
+        return assess(space.resolve(case), changed(outcome, case=told, is_repeatable=False)).kinds
+
+    lossy = replace(EVEN, network=replace(EVEN.network, loss=0.5))
+    assert "LIVE" in kinds_in(EVEN)
+    assert "LIVE" in kinds_in(replace(lossy, settles=1))
+    assert not kinds_in(replace(lossy, settles=outcome.ended))
     assert not assess(space.resolve(case), outcome).kinds
 
 

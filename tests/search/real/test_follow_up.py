@@ -9,9 +9,10 @@ from pathlib import Path
 import pytest
 
 from splitbrain.faults.plan import Plan, PlannedFault
+from splitbrain.runner.longer_faults import lengthened
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.search.real import runs
-from splitbrain.search.real.follow_up import PlannedRun, lengthened, was_swamped
+from splitbrain.search.real.follow_up import PlannedRun, was_swamped
 from tests.servers.test_runs import TOY, splitbrain, variant
 
 SEARCH = ("--on=local", "--faults=pause", "--jobs=1", "--shrink=0", "--json")

@@ -1,4 +1,4 @@
-"""The phases of a real run (`loop.py`), which wait for events where a simulated run waits for the clock.
+"""Takes a run through its phases (`loop.py`), whether it is real or simulated.
 
     warm-up    operations, until the nodes are at work
     faults     the plan. A paced one waits for a recovery between its faults (`pacing.py`)
@@ -8,6 +8,8 @@
 
 This module decides nothing about the system. It asks the judge whether to wait (`judging/rules/waiting.py`),
 and leaves out what remains once the verdict can't change.
+
+A shrunk run lists its operations, final ones too. It has no phase after its faults but to send the rest.
 """
 
 from __future__ import annotations
@@ -21,7 +23,6 @@ from msgspec.structs import replace
 from splitbrain.checkers.result import Violation
 from splitbrain.systems.contract import SECOND
 
-from .. import parts
 from ..backends.lives import KILL
 from ..faults.actions import restart_allowance
 from ..faults.kinds.process import Kill
@@ -36,16 +37,17 @@ from .fault_records import FaultRecords
 from .key_rounds import KeyRounds
 from .loop import HEAL_TIMEOUT_NS, NEVER, Phases
 from .pacing import Pacer
-from .starvation import Holdups, Starvation
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Mapping
 
-    from ..backends.process_cluster import ProcessCluster
+    from ..backends.lives import NodeRecord
     from ..judging.rules.facts import Facts
+    from ..parts import IdleTime
     from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
     from .fact_recorder import FactRecorder
+    from .starvation import Machine
 
 MIN_SLOW_TIMEOUT_SECONDS = 60.0
 """The least time for an operation such as the read of a whole set. A longer run gives it more."""
@@ -76,26 +78,32 @@ class TrueTime:
         """End nothing."""
 
 
-class RealRun:
-    """Drives one run. `violation` says what a check of its history has found; the first call starts that."""
+class Driver:
+    """Drives one run.
+
+    `nodes` are the records that the backend keeps up to date. `violation` says what a check of the history
+    has found; the first call starts that.
+    """
 
     def __init__(
         self,
         phases: Phases,
         recorder: FactRecorder,
-        cluster: ProcessCluster,
+        nodes: Mapping[str, NodeRecord],
         spec: RunSpec,
         workload: Workload,
         *,
-        violation: Callable[[], str | None],
+        machine: Machine,
+        idle: IdleTime | None = None,
+        violation: Callable[[], str | None] = lambda: None,
     ) -> None:
         self.crash: Violation | None = None
         """The first exit that was a violation."""
         self._phases = phases
         self._recorder = recorder
-        self._nodes = cluster.records
+        self._nodes = nodes
         self._spec = spec
-        self._idle = parts.IdleTime(phases, cluster) if cluster.skipper else TrueTime()
+        self._idle = idle or TrueTime()
         self._workload = workload
         self._options = workload.settle(spec.workload_options)
         self._violation = violation
@@ -107,13 +115,14 @@ class RealRun:
         self._last_look = 0
         """Until when final reads go on although the run has stopped. They may show a second bug."""
         self._next_watch = 0
-        self._holdups = Holdups()
-        self._forget_starvation()
+        self._machine = machine
 
     def drive(self) -> Ending:
         """Run all phases, and return how they went. The backend stays open."""
         phases = self._phases
         self._workload.catch_up_seconds = self._facts().system.recovery
+        if self._spec.operations is not None:
+            return self._follow_script()
         final = self._final_operations()
         if self._spec.plan.trials:  # they have run, and each has waited for what it struck
             self._record(warm=0)
@@ -145,8 +154,23 @@ class RealRun:
                 "final", partial(waiting.after_faults, since=self._now(), stay_up=stay_up, is_asking=False)
             )
         self._record(cut=self._ending.cut or self._stopped, moves=tuple(self._recorder.moves))
-        self._holdups.add_stall(phases.longest_stall)
-        self._record(busy=self._holdups.reason())
+        self._record(busy=self._machine.load())
+        return self._ending_so_far()
+
+    def _follow_script(self) -> Ending:
+        """Inject the faults, and go on until the listed operations and the plan's recovery are over."""
+        phases = self._phases
+        self._inject_faults()
+        self._heal()
+        healed = self._now()
+        if phases.nemesis.status.settled:
+            self._record(healed=healed)
+        end = healed + round(self._spec.plan.recovery * SECOND)
+        phases.phase(
+            "recovery", lambda now: self._watch(now) or (now >= end and phases.interpreter.done), by=(end,)
+        )
+        phases.drain()
+        self._record(cut=self._stopped)
         return self._ending_so_far()
 
     # Facts.
@@ -155,7 +179,7 @@ class RealRun:
         self._ending = replace(self._ending, **fields)
 
     def _ending_so_far(self) -> Ending:
-        return replace(self._ending, starved=self._starvation.reason(self._phases.longest_stall))
+        return replace(self._ending, starved=self._machine.starvation())
 
     def _facts(self) -> Facts:
         return self._recorder.facts(self._now(), self._faults.all(), self._nodes, self._ending_so_far())
@@ -164,16 +188,9 @@ class RealRun:
         nodes = self._faults.recent_lives(self._nodes)
         return self._recorder.facts(self._now(), self._faults.recent(), nodes, self._ending_so_far())
 
-    def _forget_starvation(self) -> None:
-        """Let a busy moment excuse nothing that comes after the system has served again."""
-        self._starvation = Starvation()
-        self._starvation.include_hosts(self._phases.backend)
-        self._holdups.add_stall(self._phases.longest_stall)
-        self._phases.longest_stall = 0
-
     def _measure_machine(self, now: int) -> None:
         if not self._idle.is_skipping:
-            self._starvation.measure(now - self._phases.interpreter.skipped)
+            self._machine.measure(now)
 
     def _watch(self, now: int) -> bool:
         """Look for exits, and measure the machine while a node is late. Return whether to stop the run."""
@@ -203,29 +220,30 @@ class RealRun:
 
     def _wait(self, phase: str, question: Callable[[Facts], Next], *, may_skip: bool = True) -> Next:
         """Go on until the judge says anything but to wait, and return that."""
-        began = ask_at = self._now()
+        began = self._now()
+        ask_at = [began]  # the loop wakes up for it, even if nothing else happens
         facts = self._recent_facts()
         answer = Next.WAIT
         late = began + stay_up_time(facts)
         horizon = facts.horizon if may_skip else 0
 
         def is_over(now: int) -> bool:
-            nonlocal answer, ask_at
+            nonlocal answer
             if self._is_pointless(now, began):
                 return True
-            if now >= ask_at and not self._idle.is_skipping:
+            if now >= ask_at[0] and not self._idle.is_skipping:
                 asked = self._now()
                 answer = question(self._recent_facts())
                 if answer is Next.STOP:
                     answer = question(self._facts())
-                ask_at = asked + max(ASK_INTERVAL, REST_FACTOR * (self._now() - asked))
+                ask_at[0] = asked + _pause(facts, waited=asked - began, took=self._now() - asked)
             if now > late:  # to measure delays the clients, so an ordinary wait goes without
                 self._measure_machine(now)
             if answer is Next.WAIT:
                 self._idle.turn(began, horizon)
             return answer is not Next.WAIT
 
-        self._phases.phase(phase, is_over, by=())
+        self._phases.phase(phase, is_over, by=ask_at)
         self._idle.stop()
         return answer
 
@@ -250,7 +268,7 @@ class RealRun:
         if step is Next.GO_ON:
             self._record(warm=self._now())
         while step is Next.GO_ON and pacer.begin_slot(self._now()):
-            self._forget_starvation()
+            self._machine.forget()
             phases.phase("main", is_slot_over, by=(pacer.end,))
             self._idle.stop()
             healed = self._now()
@@ -284,12 +302,13 @@ class RealRun:
         if not phases.nemesis.status.settled:
             return
         self._record(healed=began)
-        if plan.faults and not plan.recovery:
+        if plan.faults and not (plan.recovery or self._spec.patience):
             return  # a plan without a recovery phase wants no operation after its faults
         # A final read may ask a replica for all that was written, and nobody sees when that has caught up.
         may_hurry = plan.paced and not (has_final_read and len(self._spec.members) > 1)
         pause_ends = began if may_hurry else began + round(plan.recovery * SECOND)
         phases.phase("recovery", lambda now: self._watch(now) or now >= pause_ends, by=(pause_ends,))
+        self._await_first_success(began)
         stay_up = stay_up_time(self._facts())
 
         def has_recovered(since: int) -> bool:
@@ -302,15 +321,25 @@ class RealRun:
             if step is Next.STOP:
                 self._give_up(since)
             elif step is Next.GO_ON:
-                self._record(healed=since, insisted=not phases.interpreter.done)
+                self._record(healed=since, insisted=not (phases.interpreter.done or self._spec.brief))
             return step is Next.GO_ON
 
-        if not plan.faults:
+        if not self._facts().had_faults:
             has_recovered(max(0, self._now() - SETTLE))
-        elif has_recovered(began):
+        elif has_recovered(began) and not self._spec.brief:
             # It must serve now, and not only have served: a node may come back and hang a moment later.
             self._reconnect()
             has_recovered(self._now())
+
+    def _await_first_success(self, since: int) -> None:
+        """Wait for the case's `patience`, even if no service is due: final reads that fail test nothing."""
+        end = since + round(self._spec.patience * SECOND)
+        attempts = self._recorder.attempts.all
+
+        def is_over(now: int) -> bool:
+            return now >= end or self._watch(now) or attempts.first_served(since) is not None
+
+        self._phases.phase("recovery", is_over, by=(end,))
 
     def _has_survivors(self) -> bool:
         """Return whether the nodes that have not crashed should elect a leader that has all the data."""
@@ -412,6 +441,13 @@ class RealRun:
         if keys := rounds.readable_keys():
             self._record(read_back=self._now(), keys=len(keys))
             self._record(keys=rounds.run(keys))
+
+
+def _pause(facts: Facts, *, waited: int, took: int) -> int:
+    """Return how long to go on before the judge is asked again, whose last answer `took` some time."""
+    if facts.timing.is_exact:  # there it takes none, but costs as much as many steps of the nodes
+        return min(max(2 * ASK_INTERVAL, waited // 2), WATCH_INTERVAL)
+    return max(ASK_INTERVAL, REST_FACTOR * took)
 
 
 def _has_one_serving_leader(facts: Facts) -> bool:

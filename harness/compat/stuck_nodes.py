@@ -1,7 +1,7 @@
-"""Lets the recovery of a simulated run go on while a node seems stuck, as that of a real run does.
+"""Lets a simulation of the releases 0.8.0 to 0.10.0 wait for a node that seems stuck, as it did then.
 
-Waiting for every node after every run would slow a search down. So a run waits only for a node whose last
-operations of some kind have failed, one of them while no node was down or cut off, and others went on.
+It waited for a node whose last operations of some kind had failed, one of them while no node was down or cut
+off, and others went on. This decides only how long such a run lasts, so that its trace repeats.
 """
 
 from __future__ import annotations
@@ -12,14 +12,15 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories import build_history
 
-from ..judging.rules.attempts import FOREVER
-from ..judging.rules.service import has_lasted
+from ..judging.gather import attempt_of
+from ..judging.rules.attempts import FOREVER, NEVER_REFUSED, Attempt, Attempts
+from ..judging.rules.facts import Span
+from ..judging.rules.service import has_lasted, most_at_once
 from ..judging.rules.thresholds import MIN_REFUSALS, simulated_patience
-from ..judging.simulated_nodes import attempts_by_home, last_refusals
 from ..spec.reach import Reach
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
@@ -54,8 +55,12 @@ class StuckNodes:
             for reach, following in pairwise([*reaches, Reach(FOREVER, (), ())])
             if reach.silent or not set(reach.impaired) <= set(reach.strained)
         ]
-        attempts = attempts_by_home(build_history(self._lines), self._homes)
-        for refusals in last_refusals(attempts, FOREVER):
+        homes = self._homes
+        history = build_history(self._lines)
+        attempts = Attempts(
+            attempt_of(operation, homes[operation.process % len(homes)]) for operation in history
+        )
+        for refusals in _last_refusals(attempts):
             ended = [attempt for attempt in refusals if attempt.ended < FOREVER]
             unexplained = [
                 each
@@ -80,3 +85,11 @@ class StuckNodes:
                 place = self._homes[line["process"] % len(self._homes)], line["f"]
                 in_a_row[place] = 0 if line["type"] == "ok" else in_a_row[place] + 1
         return any(failures >= self._least_failures for failures in in_a_row.values())
+
+
+def _last_refusals(attempts: Attempts) -> Iterator[list[Attempt]]:
+    """Yield the failures of each node that has stopped serving a kind of operation which all nodes served."""
+    for kind, tracks in sorted(attempts.by_kind.items()):
+        failures = [track.last_refusals(0, FOREVER) for _, track in sorted(tracks.items())]
+        if kind in NEVER_REFUSED and most_at_once(tracks.values(), [Span(0, FOREVER)]) == len(tracks):
+            yield from filter(None, failures)

@@ -1,0 +1,32 @@
+"""`FinishedRun`: all that the judge gets, whether it was read from files or is still in memory."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from .second_runs import SecondRun
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.histories import History
+    from splitbrain.systems.promise import NodeNote
+
+    from ..spec.record import Outcome
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+
+
+@dataclass(frozen=True, kw_only=True)
+class FinishedRun:
+    """What was run, and what was recorded of it."""
+
+    spec: RunSpec
+    resolved: Resolved
+    outcome: Outcome
+    history: History
+    notes: Mapping[str, Sequence[NodeNote]]
+    second_run: SecondRun = field(default_factory=SecondRun)
+    lines: Sequence[Mapping[str, Any]] | None = None
+    """The entries of the history, if it has no file."""

@@ -1,0 +1,55 @@
+"""Judges a run. Every command gets its answer here, for a real run and for a simulated one."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from msgspec import UNSET
+
+from ..spec.run_spec import is_quick, settled_at
+from .checks import RecordedRun, check_run
+from .gather import facts_of
+from .remarks.final_reads import unless_one_node_was_read
+from .rules.exits import crashes
+from .rules.judgement import Judgement, judge_facts
+from .rules.timeline import disturbances
+from .second_runs import without_slow_answers
+from .total_stalls import check_total_stalls
+
+if TYPE_CHECKING:
+    from .finished_run import FinishedRun
+    from .rules.facts import Facts
+
+
+def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = None) -> Judgement:
+    """Gather the facts, run the checkers within `timeout` seconds, and apply the rules."""
+    facts = facts_of(run)
+    recorded = for_checkers(run, facts)
+    only_slow = run.second_run.only_slow
+    checked = check_run(run.resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
+    checked += without_slow_answers(check_total_stalls(facts, recorded, run.outcome.waits), only_slow)
+    judgement = judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
+    checks = without_slow_answers(judgement.checks, only_slow)
+    if run.spec.mix is not UNSET:  # older runs keep their findings' IDs
+        checks = [unless_one_node_was_read(judgement.facts, check) for check in checks]
+    return replace(judgement, checks=checks)
+
+
+def for_checkers(run: FinishedRun, facts: Facts) -> RecordedRun:
+    """Return a run as the checkers and the properties see it."""
+    outcome = run.outcome
+    return RecordedRun(
+        history=run.history,
+        members=facts.members,
+        notes={member.name: run.notes.get(member.name, []) for member in facts.members},
+        records=outcome.faults,
+        exits=crashes(facts),
+        ended=outcome.ended,
+        reach=disturbances(outcome.faults) if outcome.reach is None else outcome.reach,
+        certain=outcome.reach is not None and not outcome.interrupted,
+        epoch=outcome.epoch,
+        margins=outcome.margins,
+        quick=is_quick(run.spec),
+        settled=settled_at(run.spec),
+    )

@@ -1,0 +1,78 @@
+"""Proves with a certificate that a system served nothing at all while it had to (`checkers/liveness.py`).
+
+The rules of service compare a system with what it did before the faults. A certificate needs no baseline, so
+it also convicts a system that never served, and a shrunk run with a few operations. But it needs to know
+exactly when each node and link was healthy. Only an exact clock tells that, so other runs get none.
+
+A system has to serve only where it would have to on real processes (`rules/timeline.py`).
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from itertools import pairwise
+from operator import attrgetter
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.liveness import HealthySpan, check_liveness
+
+from ..spec.reach import Reach
+from .rules.healthy_spans import healthy_spans, membership_changes
+from .rules.timeline import claimed_reach
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.checkers.result import CheckResult
+
+    from .checks import RecordedRun
+    from .rules.facts import Facts
+
+
+def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> list[CheckResult]:
+    """Return the check of liveness, if it has a certificate. `waits` say what each node was waiting for."""
+    if not (facts.timing.is_exact and facts.claims_to_serve):
+        return []
+    if not (spans := _healthy_spans(facts, run.errors)):
+        return []
+    result = check_liveness(spans, run.history, facts.patience, waits)
+    if result.valid is False:  # few runs have a stall, so only these pay for a closer look
+        spans = _healthy_spans(facts, _combine(run.errors, claimed_reach(facts)))
+        lost = _lost_with_their_node(facts, run)
+        result = check_liveness(spans, run.history, facts.patience, waits, lost=lost)
+    return [] if result.certificate is None else [result]
+
+
+def _healthy_spans(facts: Facts, reaches: Sequence[Reach]) -> list[HealthySpan]:
+    changes = membership_changes(facts.faults, facts.now)
+    return healthy_spans(
+        reaches, facts.members, facts.system, facts.now, least=facts.patience, membership=changes
+    )
+
+
+def _combine(*timelines: Sequence[Reach]) -> list[Reach]:
+    """Return the reachability in which all is disturbed that is so in any of some timelines."""
+    combined = []
+    for time in sorted({reach.time for timeline in timelines for reach in timeline}):
+        places = (bisect_right(timeline, time, key=attrgetter("time")) for timeline in timelines)
+        current = [timeline[place - 1] for timeline, place in zip(timelines, places, strict=True) if place]
+        silent = {node for reach in current for node in reach.silent}
+        impaired = {link for reach in current for link in reach.impaired}
+        strained = {link for reach in current for link in reach.strained}
+        combined.append(Reach(time, silent, impaired, strained))
+    return combined
+
+
+def _lost_with_their_node(facts: Facts, run: RecordedRun) -> set[int]:
+    """Return the indexes of the operations that timed out after their client's node had gone down.
+
+    A client may not repeat such a request elsewhere, so it says nothing about the other nodes.
+    """
+    positions = {
+        attempt.position
+        for before, after in pairwise(run.reach)
+        for node in ({*after.silent} - {*before.silent}) & facts.attempts.by_node.keys()
+        for attempt in facts.attempts.by_node[node].invoked_during(0, after.time)
+        if attempt.status == "info" and after.time <= attempt.ended <= facts.now
+    }
+    return {index for index, position in enumerate(run.history.invoke) if position in positions}

@@ -1,0 +1,42 @@
+"""Makes faults last long enough to prove an outage under them, for a follow-up on any backend."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from .pacing import delayed
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from ..faults.plan import Plan
+
+MAX_FOLLOW_UPS = 2
+SLACK_SECONDS = 3.0
+"""A fault takes a moment to begin, and the last operations under it a moment to fail."""
+
+
+def lengthened(plan: Plan, ids: Collection[str], seconds: float) -> Plan:
+    """Return a plan in which some faults are on together for so long, while no other begins or ends."""
+    chosen = [fault for fault in plan.faults if fault.id in ids and not (fault.when and fault.when.until)]
+    if not chosen:
+        return plan
+    begun = max(fault.instant for fault in chosen)
+    ends = min(fault.planned_end for fault in chosen)
+    later = [fault for fault in plan.faults if fault.instant > begun]
+    earlier = [fault for fault in plan.faults if fault not in later]
+    lasting = [fault for fault in earlier if fault.planned_end >= ends]
+    start = max([begun, *(fault.planned_end for fault in earlier if fault not in lasting)])
+    extra = round(seconds - (min([ends, *(fault.instant for fault in later)]) - start), 2)
+    if extra <= 0:
+        return plan
+    faults = [
+        replace(fault, lasts=round(fault.lasts + extra, 3)) if fault in lasting else fault
+        for fault in earlier
+    ]
+    faults += [delayed(fault, extra) for fault in later]
+    limit = UNSET if plan.limit is UNSET else plan.limit + extra
+    return replace(plan, faults=tuple(faults), duration=round(plan.duration + extra, 3), limit=limit)

@@ -1,0 +1,132 @@
+"""A short case raises a suspicion, and a longer one settles it, as on processes (`search/real/follow_up.py`).
+
+Most cases of a search can't prove that a system serves less than before. Their faults begin at once, so there
+is nothing to compare with, and end soon. The *follow-up* of such a case has the same seed, settings and
+faults. But it begins calmly, has the network and the clients of an ordinary run, and looks at everything in
+the end. A fault under which the system did not serve lasts long enough for a proof.
+
+A follow-up that passes clears an outage that had ended by itself. It doesn't clear one whose end the first
+run awaited in vain: no machine was busy, so that was the system's own doing.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, NamedTuple
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from ..backends.sim.environment import USUAL
+from ..faults.plan import PlannedFault
+from ..judging.outage_context import faults_with_an_outage
+from ..judging.rules.thresholds import simulated_patience
+from ..runner.longer_faults import MAX_FOLLOW_UPS, SLACK_SECONDS, lengthened
+from ..runner.pacing import delayed
+from ..runner.prepare import DEFAULT_OPERATION_TIMEOUT
+from ..store.run_journals import OUTAGE_KINDS
+from .check_case import Assessment, assess
+from .edits import with_faults, without_chases
+from .simulate import SimulatedOutcome, simulate
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from splitbrain.systems.system import System
+
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+
+CALM_RATE, CALM_SECONDS = 40.0, 4.0
+"""A follow-up begins with about 160 operations, against which a tenth that fail is a proof."""
+
+
+class JudgedRun(NamedTuple):
+    """A simulated run with its checks. It is the follow-up of some `number`, or else the first run."""
+
+    outcome: SimulatedOutcome
+    assessment: Assessment
+    number: int = 0
+
+
+def settle(
+    resolved: Resolved,
+    outcome: SimulatedOutcome,
+    *,
+    is_known: Callable[[JudgedRun], bool] = lambda _run: False,
+) -> JudgedRun:
+    """Judge a run, follow its outage up if it has one, and return the run that decides the case.
+
+    A first run with a violation stays the result, unless that `is_known` and a follow-up proves the outage.
+    """
+    first = last = JudgedRun(outcome, assess(resolved, outcome))
+    while last.assessment.outage and (case := follow_up(resolved, last)) is not None:
+        again = simulate(case, resolved)
+        last = JudgedRun(again, assess(resolved, again), last.number + 1)
+    if last is first:
+        return first
+    is_confirmed = bool(last.assessment.outage) or not OUTAGE_KINDS.isdisjoint(last.assessment.kinds)
+    if not first.assessment.kinds and (is_confirmed or last.assessment.kinds):
+        return last
+    if is_confirmed:
+        return last if last.assessment.kinds and is_known(first) else first
+    return first if outcome.ending.stuck else first._replace(assessment=first.assessment.without_outage())
+
+
+def nth_follow_up(case: RunSpec, resolved: Resolved, number: int) -> RunSpec:
+    """Return the case of the follow-up with some number. That takes a run of each case before it."""
+    for earlier in range(number):
+        outcome = simulate(case, resolved)
+        case = follow_up(resolved, JudgedRun(outcome, assess(resolved, outcome), earlier)) or case
+    return case
+
+
+def follow_up(resolved: Resolved, run: JudgedRun) -> RunSpec | None:
+    """Return the case that can settle the outage of a run, or None if no other case would tell more."""
+    case = run.outcome.case
+    judgement = run.assessment.judgement
+    if case.operations is not None or judgement is None or run.number >= MAX_FOLLOW_UPS:
+        return None
+    system = resolved.system
+    longer = case if run.number else _with_calm_start(run.outcome, system)
+    seconds = system.recovery + simulated_patience(system.recovery) / SECOND + SLACK_SECONDS
+    plan = longer.plan
+    for faults in faults_with_an_outage(judgement):
+        plan = lengthened(plan, faults, seconds)
+    longer = replace(longer, plan=plan)
+    return None if longer == case else longer
+
+
+def as_on_processes(case: RunSpec, system: type[System]) -> RunSpec:
+    """Return a case whose clients are as patient as those of `run`, and which looks at everything."""
+    usual = system.defaults.get("operation_timeout", DEFAULT_OPERATION_TIMEOUT)
+    return replace(case, operation_timeout=max(case.operation_timeout, usual), brief=UNSET)
+
+
+def _with_calm_start(outcome: SimulatedOutcome, system: type[System]) -> RunSpec:
+    """Return the case of a run with the faults that struck, after a calm start and on the usual network."""
+    case = without_chases(outcome.case, outcome)
+    crashes = [
+        PlannedFault(
+            f"crash-point-{number}",
+            "power-cut" if point.power else "kill",
+            lasts=max(0.001, round(point.lasts / SECOND, 3)),
+            at=round(time / SECOND, 3),
+            target=(point.node,),
+        )
+        for number, (point, time) in enumerate(outcome.struck.items(), 1)
+    ]
+    start = system.recovery + CALM_SECONDS
+    case = with_faults(case, [delayed(fault, start) for fault in (*case.plan.faults, *crashes)])
+    duration = max([case.plan.duration + start, *(crash.planned_end + start for crash in crashes)])
+    return replace(
+        as_on_processes(case, system),
+        plan=replace(case.plan, duration=round(duration, 3), recovery=system.recovery),
+        environment=replace(USUAL, rates=case.environment.rates),
+        overrides=(),
+        crash_points=(),
+        bursts=UNSET,
+        rate=min(CALM_RATE, system.defaults.get("rate") or CALM_RATE),
+        concurrency=max(case.concurrency, len(system.served_by(outcome.members))),
+    )

@@ -1,0 +1,74 @@
+"""What the clients of a simulated run send."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from msgspec import UNSET
+
+from splitbrain.systems.contract import SECOND
+
+from ..generators import Liftable, lift
+from ..generators.timing import PAIR_PERIOD, with_pairs
+from ..runner.loop import paced_operations
+from ..spec.run_spec import is_quick
+from .bursts import Bursty
+from .script import script
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote
+
+    from ..runner.fact_recorder import FactRecorder
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+
+
+class Load:
+    """The workload of one run. It serves all phases, since its last operations depend on the others."""
+
+    def __init__(self, case: RunSpec, resolved: Resolved, recorder: FactRecorder) -> None:
+        self.workload = resolved.workload_for(case)
+        self._case = case
+        self._recorder = recorder
+        self._heard: dict[str, int] = {}
+        """By node, how many of its notes the workload has been offered."""
+
+    def operations(self) -> Liftable:
+        """Return those that the case lists, or else those that go on during the faults and the recovery."""
+        case = self._case
+        if case.operations is not None:
+            return script(case.operations, case.concurrency)
+        paced = paced_operations(case, self.workload)
+        if case.rate and case.bursts:
+            return Bursty(lift(paced), round(1 / case.rate * SECOND), case.bursts)
+        return with_pairs(PAIR_PERIOD, paced) if case.mix and case.mix.sparse else paced
+
+    def pass_on(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
+        """Tell the workload and the recorder the notes that they await, as far as those are new."""
+        if not self.workload.awaited_notes or self._case.operations is not None:
+            return
+        for node, node_notes in notes.items():
+            for note in node_notes[self._heard.get(node, 0) :]:
+                if note.kind in self.workload.awaited_notes:
+                    self.workload.take_note(node, note.kind, note.fields)
+                    self._recorder.take_note(node, note.kind, note.fields, note.time)
+            self._heard[node] = len(node_notes)
+
+
+def excuse_for_silence(case: RunSpec, resolved: Resolved) -> str:
+    """Return why a correct system may leave a request unanswered in this case, apart from planned faults.
+
+    It is asked only for a workload that holds a missing answer against the system, unless the history shows
+    a fault.
+    """
+    if case.mix is UNSET or not resolved.workload.needs_every_answer:
+        return ""
+    if case.crash_points:
+        return "nodes crash at chosen steps"
+    if not is_quick(case):
+        return "the network or the disks are slow, or lose messages"
+    if case.operation_timeout < resolved.system.defaults.get("operation_timeout", 0):
+        return f"clients wait for only {case.operation_timeout:g} s"
+    return ""

@@ -1,0 +1,43 @@
+"""The generator of a case that lists its operations, as a shrunk one does."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from operator import attrgetter
+from typing import TYPE_CHECKING
+
+from ..generators import Answer, Context, Generator, Invocation, Pending
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from ..spec.run_spec import ScriptedOperation
+
+
+@dataclass(frozen=True, slots=True)
+class Script(Generator):
+    """A generator of fixed operations by thread. Each begins at its time, or when its thread is free."""
+
+    threads: tuple[tuple[ScriptedOperation, ...], ...]
+
+    def op(self, context: Context) -> Answer:
+        """Return the first operation that is due on a free thread."""
+        soonest: int | None = None
+        for thread, operations in enumerate(self.threads):
+            if not operations or not context.free >> thread & 1:
+                continue
+            first = operations[0]
+            if first.at <= context.time:
+                threads = (*self.threads[:thread], operations[1:], *self.threads[thread + 1 :])
+                process = context.processes[thread]
+                return Invocation(first.f, first.key, first.value, process, context.time), Script(threads)
+            soonest = first.at if soonest is None else min(soonest, first.at)
+        return (Pending(soonest), self) if any(self.threads) else (None, self)
+
+
+def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
+    """Return the generator of some operations, on so many threads."""
+    threads: list[list[ScriptedOperation]] = [[] for _ in range(concurrency)]
+    for operation in sorted(operations, key=attrgetter("at")):
+        threads[operation.thread].append(operation)
+    return Script(tuple(map(tuple, threads)))
