@@ -30,6 +30,7 @@ from ..search.generate.space import Limits, open_space
 from ..search.known_bugs import marks_for_search
 from ..search.task import SAMPLE, repeats
 from ..search.verdict import HOUR, verdict_of, verdict_of_crashes
+from ..simulation.determinism import other_process_started
 from ..simulation.stored_run import REPLAY, keep_case
 from ..store.directory import RunDirectory
 from ..store.run_journals import RunResult, record_runs
@@ -204,7 +205,8 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
         raise UsageError("--case needs --every-crash.")
     if options["every_crash"]:
         return _every_crash(limits, store, options, json_output=json_output)
-    return _campaign(limits, store, options, json_output=json_output)
+    with other_process_started():
+        return _campaign(limits, store, options, json_output=json_output)
 
 
 def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_output: bool) -> int:

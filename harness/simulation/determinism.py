@@ -19,10 +19,11 @@ from __future__ import annotations
 import json
 import logging
 import os
+import signal
 import subprocess
 import sys
 from ast import literal_eval
-from contextlib import ExitStack, closing
+from contextlib import ExitStack, closing, contextmanager
 from dataclasses import dataclass
 from functools import cached_property, partial
 from hashlib import blake2b
@@ -236,20 +237,54 @@ def explain_outside(kept: Sequence[str]) -> str:
     )
 
 
+_started_early: list[tuple[dict[str, str], subprocess.Popen[str]]] = []
+"""The processes that still wait for their case, each with its environment."""
+
+
+@contextmanager
+def other_process_started() -> Iterator[None]:
+    """Start the process of the next check now, so that it does its imports while the pilot runs go on."""
+    environment = _environment(HASH_SEEDS[0])
+    _started_early.append((environment, _start_process(environment)))
+    try:
+        yield
+    finally:
+        while _started_early:
+            _, unused = _started_early.pop()
+            unused.kill()
+            unused.communicate()
+
+
+def _process_with(hash_seed: str) -> subprocess.Popen[str]:
+    """Return a fresh process. An early one won't do if the environment has changed since, as by a build."""
+    environment = _environment(hash_seed)
+    if _started_early and _started_early[-1][0] == environment:
+        return _started_early.pop()[1]
+    return _start_process(environment)
+
+
+def _environment(hash_seed: str) -> dict[str, str]:
+    return {**os.environ, "PYTHONHASHSEED": hash_seed}
+
+
+def _start_process(environment: dict[str, str]) -> subprocess.Popen[str]:
+    return subprocess.Popen(
+        [sys.executable, "-m", "splitbrain.simulation.determinism"],
+        stdin=subprocess.PIPE,
+        stdout=subprocess.PIPE,
+        text=True,
+        encoding="utf-8",
+        errors="surrogatepass",
+        env=environment,
+    )
+
+
 class _Other:
     """A fresh process with its own hash seed that answers requests about a case."""
 
     def __init__(self, case: RunSpec, hash_seed: str, *request: Any) -> None:
         self.hash_seed = hash_seed
-        self._process = subprocess.Popen(
-            [sys.executable, "-m", "splitbrain.simulation.determinism"],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            text=True,
-            encoding="utf-8",
-            errors="surrogatepass",
-            env={**os.environ, "PYTHONHASHSEED": hash_seed},
-        )
+        self._process = _process_with(hash_seed)
         self._send(to_json(case))
         self._send(request)
 
@@ -304,8 +339,11 @@ def serve(requests: TextIO, answers: TextIO) -> None:
 
 
 def _answers(requests: TextIO) -> Iterator[dict[str, Any]]:
+    first = requests.readline()
+    if not first:  # the command has ended without a case
+        return
     try:
-        case = from_json(RunSpec, json.loads(requests.readline()), "the case")
+        case = from_json(RunSpec, json.loads(first), "the case")
         resolved = resolve(case)
         traces: list[Trace] = []
 
@@ -337,6 +375,7 @@ def _answers(requests: TextIO) -> Iterator[dict[str, Any]]:
 
 
 if __name__ == "__main__":
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # Ctrl-C is for the command, which then ends this process
     logging.getLogger("splitbrain").setLevel(logging.ERROR)  # the command has given its warnings already
     protocol, sys.stdout = sys.stdout, PlainStream(sys.stderr)  # a node's prints are no answers
     serve(sys.stdin, protocol)

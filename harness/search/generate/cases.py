@@ -15,7 +15,7 @@ file stores the whole case. The order of the draws within a stream is part of wh
 
 from __future__ import annotations
 
-from functools import lru_cache
+from functools import lru_cache, partial
 from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
@@ -48,6 +48,9 @@ if TYPE_CHECKING:
 MILLISECOND = 1_000_000
 PILOTS = 12
 """Runs from which the vocabulary is learnt: up to a few seconds of work."""
+
+PILOT_RATE, PILOT_CLIENTS = 12.0, 4
+"""The most operations a second, and clients, of a pilot run. More show no further kind of effect."""
 
 LASTING_PILOT_PROBABILITY = 0.12
 """How often the faults of a pilot run stay on for as long as a system may need to make progress."""
@@ -109,11 +112,28 @@ def _pilot_runs(space: Space) -> Iterator[SimulatedOutcome]:
     steps = 0
     for seed in range(PILOTS):
         case = draw(space, seed)
-        outcome = simulate(case, space.resolve(case), census=True, trace=True, keep="entries")
+        outcome = _pilot_run(space, case)
         yield outcome
         steps += outcome.steps
         if space.has_python_programs and steps > PILOT_STEPS:
             return
+
+
+def _pilot_run(space: Space, case: RunSpec) -> SimulatedOutcome:
+    """Run a case to see its effects. Nobody judges it, so it needs few operations, and no long wait."""
+    run = partial(simulate, resolved=space.resolve(case), census=True, trace=True, keep="entries")
+    if space.has_python_programs:  # a program may do nothing for a long time at first
+        return run(case)
+    end = (min(case.plan.duration, max(PILOT_SECONDS)) + 1) * SECOND
+    is_over = False
+
+    def watch(phase: str, now: int, interpreter: object, nemesis: object) -> None:
+        nonlocal is_over
+        del phase, interpreter, nemesis
+        is_over = now > end
+
+    light = replace(case, rate=min(case.rate, PILOT_RATE), concurrency=min(case.concurrency, PILOT_CLIENTS))
+    return run(light, watch=watch, interrupted=lambda: is_over)
 
 
 def draw(space: Space, seed: Seed) -> RunSpec:
