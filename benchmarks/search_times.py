@@ -1,11 +1,15 @@
-"""How much processor time does the search take to find a bug?
+"""How much processor time, and how many steps of the nodes, does the search take to find a bug?
 
     python benchmarks/search_times.py [BUG...] [--seconds 120] [--tries 1] [--release PYTHON]
+    python benchmarks/search_times.py [BUG...] --steps 500000
     python benchmarks/search_times.py --mutants SYSTEM... [--sample 8]
 
 A BUG is a file in planted_bugs/, a seeded bug as SYSTEM:NAME, or `seeded` for all of those. The default is
-all of planted_bugs/held_out/. Each is searched on one core, and the pilot runs are not counted. `--release`
-names the interpreter of another installation, whose search is measured beside this one's.
+all of planted_bugs/held_out/. Each is searched on one core. The *start* is what comes before the first seed:
+imports, pilot runs and the check of determinism. It is counted, but not against the limit. `--release` names
+the interpreter of another installation, whose search is measured beside this one's.
+
+A limit of `--steps` gives the same result on any machine, so a slower one doesn't look like a weaker search.
 
 The search was not tuned on held_out/. Once it is, they measure nothing, and move to studied/.
 """
@@ -15,11 +19,10 @@ from __future__ import annotations
 import argparse
 import json
 import math
-import pickle
+import os
 import re
 import subprocess
 import sys
-import tempfile
 from contextlib import nullcontext, suppress
 from importlib import import_module
 from pathlib import Path
@@ -46,29 +49,45 @@ def search(order: dict[str, Any]) -> dict[str, Any]:
     explore = import_module("splitbrain.explore.explore")
     limits = import_module("splitbrain.explore.generate.space").Limits()
     system = order["system"]
-    pilots = Path(order["pilots"])
-    if not pilots.exists():
-        pilots.write_bytes(pickle.dumps(explore.plan_campaign(system, (), limits).vocabulary))
-    vocabulary = pickle.loads(pilots.read_bytes())  # noqa: S301  our own
-    task = explore.Task(system, tuple(order.get("bugs", ())), limits, vocabulary, sample=0)
+    bugs = tuple(order.get("bugs", ()))
+    task = explore.plan_campaign(system, bugs, limits, sample=0)
+    import_module("splitbrain.search.task").repeats(task, order["seed"])
+    times = os.times()
+    start = times.user + times.system + times.children_user + times.children_system
+    steps = _count_steps()
     mutated: Any = nullcontext()
     if "mutant" in order:
         mutants = import_module("splitbrain.mutate.search").select(system, limits, sample=order["sample"])
         mutated = mutants[order["mutant"]].applied()
-    result: dict[str, Any] = {"runs": 0, "seconds": 0.0, "kinds": []}
+    result: dict[str, Any] = {"runs": 0, "start": round(start, 1), "seconds": 0.0, "steps": 0, "kinds": []}
     begun = process_time()
 
     def progress(tally: Any) -> None:
-        if (seconds := process_time() - begun) > order["seconds"]:
+        seconds = process_time() - begun
+        if seconds > order["seconds"] or steps[0] > order["steps"]:
             raise OutOfTimeError
         last = list(tally.findings[-1].kinds) if tally.findings else []
         is_found = last and set(order.get("verdicts", last)).intersection(last)
         kinds = last if is_found else ["HANG"] if tally.stuck else []
-        result.update(runs=tally.runs, seconds=round(seconds, 1), kinds=kinds)
+        result.update(runs=tally.runs, seconds=round(seconds, 1), steps=steps[0], kinds=kinds)
 
     with mutated, suppress(OutOfTimeError):
         explore.explore(task, first=order["seed"], progress=progress)
     return result
+
+
+def _count_steps() -> list[int]:
+    """Return a list whose one number counts the nodes' steps from now on, in extra cases too."""
+    cluster = import_module("splitbrain.backends.sim.cluster").SimulatedCluster
+    close = cluster.close
+    steps = [0]
+
+    def count_and_close(world: Any) -> None:
+        steps[0] += world.processes.steps
+        close(world)
+
+    cluster.close = count_and_close
+    return steps
 
 
 def measure(python: str, order: dict[str, Any]) -> tuple[float, str]:
@@ -78,9 +97,12 @@ def measure(python: str, order: dict[str, Any]) -> tuple[float, str]:
     if done.returncode:
         return math.inf, f"failed: {done.stderr.strip().splitlines()[-1]}"
     result = json.loads(done.stdout)
+    cost = f"{result['steps']:,} steps, {result['start']} + {result['seconds']} s"
     if not result["kinds"]:
-        return math.inf, f"not in {result['runs']} runs"
-    return result["seconds"], f"{', '.join(result['kinds'])} in run {result['runs']}, {result['seconds']} s"
+        return math.inf, f"not in {result['runs']} runs, {cost}"
+    return result["start"] + result[
+        "seconds"
+    ], f"{', '.join(result['kinds'])} in run {result['runs']}, {cost}"
 
 
 def subjects(asked: argparse.Namespace) -> Iterator[tuple[str, dict[str, Any]]]:
@@ -113,12 +135,12 @@ def main() -> None:
     )
     parser.add_argument("bugs", nargs="*", metavar="BUG")
     parser.add_argument("--seconds", type=float, default=120.0, help="of processor time for each search")
+    parser.add_argument("--steps", type=int, default=math.inf, help="of the nodes, for each search")
     parser.add_argument("--seed", type=int, default=0, help="the first seed")
     parser.add_argument("--tries", type=int, default=1)
     parser.add_argument("--release", metavar="PYTHON")
     parser.add_argument("--mutants", nargs="+", default=[], metavar="SYSTEM", help="search their mutants")
     parser.add_argument("--sample", type=int, default=8, help="mutants of each system")
-    parser.add_argument("--pilots", metavar="FOLDER", help="keeps the pilot runs' results between calls")
     parser.add_argument("--order", help=argparse.SUPPRESS)
     asked = parser.parse_args()
     if asked.order:
@@ -128,18 +150,16 @@ def main() -> None:
     times: dict[str, list[float]] = {name: [] for name in pythons}
     print(f"{machine()}; {asked.seconds:g} s each\n\n| bug | {' | '.join(times)} |")
     print("|---" * (1 + len(times)) + "|")
-    with nullcontext(asked.pilots) if asked.pilots else tempfile.TemporaryDirectory() as folder:
-        for bug, subject in subjects(asked):
-            for number in range(asked.tries):
-                seed = asked.seed + number * SEEDS_BETWEEN_TRIES
-                cells = [bug]
-                for name, measured in times.items():
-                    order = {**subject, "seconds": asked.seconds, "seed": seed}
-                    order["pilots"] = f"{folder}/{name}-{bug.split()[0]}"
-                    seconds, text = measure(pythons[name], order)
-                    measured.append(seconds)
-                    cells.append(text)
-                print(f"| {' | '.join(cells)} |", flush=True)
+    for bug, subject in subjects(asked):
+        for number in range(asked.tries):
+            seed = asked.seed + number * SEEDS_BETWEEN_TRIES
+            order = {**subject, "seconds": asked.seconds, "steps": asked.steps, "seed": seed}
+            cells = [bug]
+            for name, measured in times.items():
+                seconds, text = measure(pythons[name], order)
+                measured.append(seconds)
+                cells.append(text)
+            print(f"| {' | '.join(cells)} |", flush=True)
     for name, measured in times.items():
         found = sum(map(math.isfinite, measured))
         print(f"\n{name}: {found} of {len(measured)} found, median {median(measured):.1f} s")
