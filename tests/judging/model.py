@@ -1,7 +1,7 @@
 """A model of a cluster, which produces the facts of a run without any process: the judge's oracle.
 
 It knows what the judge has to guess: who leads, who is merely slow, and whether its one defect has shown. It
-takes the steps of `runner/real_phases.py`, and asks `judging/rules/waiting.py` when to take the next.
+takes the steps of `runner/driver.py`, and asks `judging/rules/waiting.py` when to take the next.
 """
 
 from dataclasses import dataclass, field
@@ -15,6 +15,7 @@ from splitbrain.backends.lives import KILL, STOP, Life, NodeRecord
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.faults.status import PlanStatus
 from splitbrain.generators import Completion
+from splitbrain.judging.outage_context import outage_context
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.attempts import WRITES, Attempt, Attempts
 from splitbrain.judging.rules.exits import stay_up_time
@@ -51,6 +52,10 @@ SYMPTOMS = (*SILENT, "exits", "segfaults", "quits", "segfaults-on-stop", "never-
 PARTIAL = "sometimes-refuses"
 NEEDED = ("others-refuse-without-it", "others-hang-without-it")
 """While a fault holds the node, the others serve only until its lease of `delay` ticks has run out."""
+FREEZES = "freezes-at-the-end"
+"""From the first final operation on, all nodes refuse everything for `delay` ticks."""
+SLOW_RESTART = "restarts-slowly"
+"""After a restart, the node that all others need is up, but refuses everything for `delay` ticks."""
 SEGFAULT = "signal 11 (SIGSEGV)"
 
 
@@ -236,6 +241,17 @@ class Run:
         self.partial_failures += self.ending.final is None
         return True
 
+    def is_frozen(self):
+        defect = self.cluster.defect
+        if defect is None or defect.symptom not in (FREEZES, SLOW_RESTART):
+            return False
+        database = self.nodes["db"].lives
+        since = self.ending.final if defect.symptom == FREEZES else database[-1].up if database[1:] else None
+        if since is None or self.now >= since + defect.delay * TICK:
+            return False
+        self.has_shown |= self.now >= since + (RECOVERY + 1) * SECOND
+        return True
+
     def ask(self, node, f, key=None):
         status = "ok"
         lasts = TICK // 10
@@ -243,7 +259,9 @@ class Run:
         if self.is_overloaded():
             status = "info"
             lasts = TICK - 1
-        elif not (self.works(node) and self.works("db") and self.is_in_charge(node, f, key)):
+        elif self.is_frozen() or not (
+            self.works(node) and self.works("db") and self.is_in_charge(node, f, key)
+        ):
             status = "fail"
         elif self.lacks_needed_node(f):
             hangs = self.cluster.defect.symptom == "others-hang-without-it"
@@ -447,7 +465,7 @@ class Run:
                 self.tick()
         elif self.cluster.workload == "set":
             unread = self.apis
-            while unread and self.now < began + 3 * SECOND:
+            while unread and (self.now < began + 3 * SECOND or self.is_frozen()):
                 unread = [node for node in unread if self.ask(node, "final-read").type != "ok"]
                 self.tick(is_asking=False)
         elif self.cluster.workload == "registers" and self.attempts.all.last_served():
@@ -472,6 +490,12 @@ class Run:
         if not self.is_over:
             self.final_operations()
         self.await_recovery(is_asking=False)
+
+    def is_put_down_to_the_machine(self):
+        """Return whether a search would excuse the outage of this run, on a machine that was busy."""
+        self.record(busy="splitbrain waited for a core for 70% of its working time")
+        context = outage_context(judge_facts(self.facts()), interrupted=False)
+        return "outage" in context and not context["outage"].get("prompt")
 
     def verdict(self):
         self.record(starved="a process got 1% of a core" if self.cluster.is_starved else "")

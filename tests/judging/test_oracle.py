@@ -11,12 +11,14 @@ from hypothesis import strategies as st
 from splitbrain.runner.fault_records import RECENT_FAULTS
 from tests.judging.model import (
     FAULTS,
+    FREEZES,
     KEYS,
     LAYOUTS,
     NEEDED,
     PARTIAL,
     RECOVERY,
     SILENT,
+    SLOW_RESTART,
     SYMPTOMS,
     WORKLOADS,
     Cluster,
@@ -107,6 +109,24 @@ def clusters_that_need_one_node(draw):
     return replace(cluster, faults=(*cluster.faults[:-1], fault), defect=defect)
 
 
+@st.composite
+def clusters_that_freeze(draw):
+    """They refuse everything for longer than a recovery may take, at the very end or after a restart."""
+    cluster = replace(draw(correct_clusters()), gives_up_on_bad_disk=False, is_starved=False)
+    cluster = replace(cluster, workload=draw(st.sampled_from(["registers", "set"])))
+    symptom = draw(st.sampled_from([FREEZES, SLOW_RESTART]))
+    if symptom == SLOW_RESTART:
+        cluster = replace(cluster, faults=(*cluster.faults[:-1], ("kill", "db", draw(st.integers(1, 8)))))
+    return replace(cluster, defect=Defect("db", symptom, delay=4 * RECOVERY + draw(st.integers(6, 24))))
+
+
+def check_frozen(cluster):
+    run = Run(cluster)
+    verdict = run.verdict()
+    event(f"{cluster.defect.symptom}, shown: {run.has_shown}, {verdict.valid}")
+    assert not (run.has_shown and verdict.valid is True), verdict.reason
+
+
 def check_partial(cluster):
     run = Run(cluster)
     verdict = run.verdict()
@@ -188,6 +208,22 @@ def test_a_cluster_that_does_not_serve_under_a_fault_that_it_tolerates_is_never_
     settings(max_examples=CLUSTERS // 4)(given(clusters_that_need_one_node())(check_broken))()
 
 
+@pytest.mark.slow
+@pytest.mark.every_push
+def test_a_cluster_that_freezes_at_the_end_or_restarts_too_slowly_is_never_valid():
+    settings(max_examples=CLUSTERS // 2)(given(clusters_that_freeze())(check_frozen))()
+
+
+@pytest.mark.parametrize("workload", ["registers", "set"])
+def test_a_busy_machine_explains_timeouts_but_no_prompt_refusals(workload):
+    cluster = Cluster(workload=workload, faults=(("kill", "api1", 4),))
+    refusing = Run(replace(cluster, defect=Defect("db", FREEZES, delay=24)))
+    timing_out = Run(replace(cluster, is_starved=True))
+    assert refusing.verdict().valid == timing_out.verdict().valid == "unknown"
+    assert not refusing.is_put_down_to_the_machine()
+    assert timing_out.is_put_down_to_the_machine()
+
+
 def with_many_faults(count, seed=0, **fields):
     cluster = Cluster(seed=seed, **fields)
     random = Random(seed)
@@ -254,6 +290,7 @@ def test_a_waiting_run_shows_the_judge_no_more_after_many_faults_than_after_a_fe
         (broken_clusters, check_broken),
         (clusters_that_fail_in_part, check_partial),
         (clusters_that_need_one_node, check_broken),
+        (clusters_that_freeze, check_frozen),
     ],
     ids=lambda function: function.__name__,
 )
