@@ -22,20 +22,18 @@ TESTS =
 # The pages or folders that `make docs` updates; all by default.
 PAGES =
 
-# It chooses a push's sample of the slow tests.
-COMMIT ?= $(shell git rev-parse --short=7 HEAD)
-
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo demo-ssh test test-all test-push lint nightly mutants bench matrix rates release recorded constraints docs site clean help
+.PHONY: always demo demo-ssh test test-slow test-all test-push lint nightly mutants bench matrix rates release recorded constraints docs site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
 	@echo "make demo-ssh as root: make three bare SSH hosts of this machine, test five systems on them, and remove them"
 	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
-	@echo "make test-all the slow ones too"
-	@echo "make test-push  what a push runs: the quick tests, those marked every_push, and a sample of the slow ones"
+	@echo "make test-slow  the slow ones; with TESTS=tests/judging, only those of that package"
+	@echo "make test-all the quick and the slow ones"
+	@echo "make test-push  the tests of .ci/run: the quick ones, and those marked every_push"
 	@echo "make lint     ruff, one thought a line, strict mypy, the layer contract"
 	@echo "make nightly  the long tests, as root: installs their servers, and goes on with a night that was stopped"
 	@echo "make mutants  which small mistakes in the checkers the tests miss: before a release"
@@ -97,11 +95,14 @@ $(VENV)/compiled: $(VENV)/installed
 test: $(VENV)/compiled
 	$(BIN)/pytest -m 'not slow and not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
+test-slow: $(VENV)/installed
+	$(BIN)/pytest -m 'slow and not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
+
 test-all: $(VENV)/compiled
 	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
 test-push: $(VENV)/installed
-	$(BIN)/pytest -m 'every_push or not nightly' --push=$(COMMIT) -n $(WORKERS) --dist worksteal $(TESTS)
+	$(BIN)/pytest -m 'every_push or not (slow or nightly)' -n $(WORKERS) --dist worksteal $(TESTS)
 
 # The environment is made with Debian's Python. Servers run as other users, who can't read one in root's home.
 nightly:

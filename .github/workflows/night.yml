@@ -27,4 +27,27 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - name: Restore the list of failed tests, with which the night begins
+        uses: actions/cache/restore@v6
+        with:
+          path: |
+            .nightly/failed.json
+            .hypothesis/examples
+          key: failed-tests-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: failed-tests-
       - run: make nightly
+        timeout-minutes: 170 # so that the next steps have time
+      - name: Save the list of failed tests
+        if: ${{ always() }}
+        uses: actions/cache/save@v6
+        with:
+          path: |
+            .nightly/failed.json
+            .hypothesis/examples
+          key: failed-tests-${{ github.run_id }}-${{ github.run_attempt }}
+      - uses: actions/upload-artifact@v7
+        if: ${{ always() }}
+        with:
+          name: results
+          path: .nightly/results
+          include-hidden-files: true

@@ -76,7 +76,7 @@ def comes_out(judged):
 
 def cases():
     for arguments, words in ROWS:
-        mark = pytest.mark.slow if arguments.startswith(IN_CI) else pytest.mark.nightly
+        mark = pytest.mark.slow if arguments.startswith(IN_CI) else pytest.mark.nightly(in_turn=True)
         yield pytest.param(arguments, words, marks=mark, id=arguments)
 
 
@@ -100,7 +100,7 @@ def test_a_row_has_its_verdict_and_the_verifier_accepts_the_proof(splitbrain, co
 
 
 @pytest.mark.cluster
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize(("serializable", "words"), [("false", ""), ("true", "not linearizable")])
 def test_etcd_has_the_same_verdicts_from_a_toml_file(splitbrain, comes_out, serializable, words):
     options = ["--setting", f"serializable={serializable}", "--faults", "partition", "--time-limit", 10]
@@ -108,7 +108,7 @@ def test_etcd_has_the_same_verdicts_from_a_toml_file(splitbrain, comes_out, seri
 
 
 @pytest.mark.cluster
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize(
     ("arguments", "plan", "words"),
     [("valkey", "aof-manifest", "base.rdb"), ("valkey-cluster --workload set", "nodes-conf", "LIVE")],

@@ -81,7 +81,9 @@ def test_a_copy_of_a_reference_system_runs_its_own_code(splitbrain, tmp_path):
 @pytest.mark.parametrize(
     "system",
     [
-        pytest.param(name, marks=pytest.mark.slow if name in ("kv", "raft") else pytest.mark.nightly)
+        pytest.param(
+            name, marks=pytest.mark.slow if name in ("kv", "raft") else pytest.mark.nightly(in_turn=True)
+        )
         for name in registry.names("systems")
     ],
 )

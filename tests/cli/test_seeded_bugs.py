@@ -16,6 +16,8 @@ BY_DAY = [
     ("two-phase-commit", "prepare-in-memory"),
 ]
 """kv's ack-before-sync is detected by the test of --fail-fast in test_runs.py."""
+NAMED_SYSTEMS = ("kv", "paxos", "raft", "two-phase-commit")
+"""The bugs of these systems are tried every night. The others take turns."""
 
 
 def others():
@@ -23,7 +25,9 @@ def others():
     for name in registry.names("systems"):
         for bug in registry.find("systems", name).value.bugs:
             if bug.plan and bug.options.get("on") != "sim" and (name, bug.name) not in BY_DAY:
-                yield pytest.param(name, bug.name, marks=pytest.mark.nightly)
+                yield pytest.param(
+                    name, bug.name, marks=pytest.mark.nightly(in_turn=name not in NAMED_SYSTEMS)
+                )
 
 
 @pytest.mark.slow

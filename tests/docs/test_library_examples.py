@@ -76,7 +76,7 @@ def test_the_write_is_lost_over_the_librarys_own_transport(python):
     assert printed in (DOCS / "bugs" / "pysyncobj.md").read_text()
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.timeout(1200)
 def test_etcds_raft_conforms_repeats_and_passes_until_it_sends_before_it_persists(tmp_path):
     if shutil.which("go") is None or not Path("/usr/share/gocode/src/go.etcd.io/etcd/raft").is_dir():

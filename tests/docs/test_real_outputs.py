@@ -23,7 +23,7 @@ PAGES = [page for page in update.pages_with_output() if any(map(is_real, PART.fi
 CODES = {"VALID": 0, "HOLDS": 0, "INVALID": 1, "UNKNOWN": 2}
 WHEEL = os.environ.get("SPLITBRAIN_WHEEL")
 
-pytestmark = [pytest.mark.nightly, pytest.mark.cluster, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.nightly(in_turn=True), pytest.mark.cluster, pytest.mark.timeout(900)]
 
 
 def words(text):

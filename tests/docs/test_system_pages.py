@@ -18,7 +18,7 @@ def test_the_page_has_commands():
     assert COMMANDS
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("command", COMMANDS)
 def test_a_command_fails_only_if_it_asks_for_a_violation(command, tmp_path, monkeypatch):
     monkeypatch.chdir(ROOT)

@@ -125,7 +125,7 @@ SAMPLE = {("run", "file", "another folder"): [pytest.mark.every_push]} | dict.fr
 
 def cells():
     for cell in product(WRITERS, ("file", "package"), ("in place", "another folder", "moved")):
-        marks = [pytest.mark.slow, *SAMPLE[cell]] if cell in SAMPLE else [pytest.mark.nightly]
+        marks = [pytest.mark.slow, *SAMPLE[cell]] if cell in SAMPLE else [pytest.mark.nightly(in_turn=True)]
         yield pytest.param(*cell, marks=[*marks, *[pytest.mark.cluster] * (cell[0] in REAL)])
 
 

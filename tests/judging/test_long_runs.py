@@ -24,7 +24,6 @@ def night(pytestconfig):
 
 
 @pytest.mark.nightly
-@pytest.mark.every_night
 @pytest.mark.cluster
 def test_tonights_system_passes_ten_minutes_on_processes(splitbrain, night):
     ended = splitbrain(
@@ -43,7 +42,6 @@ def test_tonights_system_passes_ten_minutes_on_processes(splitbrain, night):
 
 
 @pytest.mark.nightly
-@pytest.mark.every_night
 @pytest.mark.parametrize("system", SYSTEMS)
 def test_each_system_passes_a_simulated_half_hour(splitbrain, night, system):
     ended = splitbrain("run", system, "--on", "sim", "--time-limit", "30m", "--rate", 5, "--seed", night)

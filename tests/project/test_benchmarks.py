@@ -51,7 +51,7 @@ def test_each_benchmark_is_listed_here():
     "name",
     [
         *(pytest.param(name, marks=pytest.mark.slow) for name in IN_CI),
-        *(pytest.param(name, marks=pytest.mark.nightly) for name in AT_NIGHT),
+        *(pytest.param(name, marks=pytest.mark.nightly(in_turn=True)) for name in AT_NIGHT),
     ],
 )
 def test_a_benchmark_prints_its_results(name, tmp_path):

@@ -20,6 +20,12 @@ def test_the_plan_has_every_reference_system():
     }
 
 
+def test_the_plan_has_the_named_systems_on_processes():
+    tests = tomllib.loads((ROOT / PLAN).read_text())["tests"]
+    on_processes = {name for test in tests if test.get("on") == "local" for name in test["system"]}
+    assert on_processes >= {"kv", "paxos", "raft", "two-phase-commit"}
+
+
 @pytest.mark.slow
 @pytest.mark.every_push
 def test_the_job_is_as_ci_writes_it(monkeypatch, capsys):

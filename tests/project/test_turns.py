@@ -1,4 +1,4 @@
-"""Dear tests take turns, and none is left out for good. Random loops get new seeds."""
+"""A red test stays red. Expensive tests take turns or are split over jobs, and none is left out for good."""
 
 import os
 import re
@@ -17,14 +17,14 @@ import os, pytest
 def test_quick(): pass
 
 @pytest.mark.nightly
-@pytest.mark.every_push
-def test_guard(): pass
+def test_every_night(): pass
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("case", range(20))
-def test_dear(case):
+def test_expensive(case):
     if os.environ.get("DIES_AT") == str(case):
         os._exit(9)
+    assert os.environ.get("FAILS_AT") != str(case)
 
 @pytest.mark.seeds(fixed=3, seconds=0)
 def test_loop(seeds):
@@ -32,8 +32,8 @@ def test_loop(seeds):
         print("seed", seed)
         assert str(seed) != os.environ.get("FAILS_AT")
 """
-DEAR = [f"test_dear[{case}]" for case in range(20)]
-ALWAYS = ["test_quick", "test_guard", "test_loop[fixed]", "test_loop[new]"]
+EXPENSIVE = [f"test_expensive[{case}]" for case in range(20)]
+ALWAYS = ["test_quick", "test_every_night", "test_loop[fixed]", "test_loop[new]"]
 ONCE = "pytest.main(['--record-passed=passed', *sys.argv[1:]])"
 EACH_NIGHT = "for night in sys.argv[1:]: pytest.main(['--record-passed=passed', '--take-turns', night])"
 
@@ -63,17 +63,76 @@ def passed(folder):
     return [line.partition("::")[2] for line in (folder / "passed").read_text().splitlines()]
 
 
-def test_each_dear_test_runs_once_in_two_weeks_and_the_others_each_night(run, tmp_path):
+def test_each_expensive_test_runs_once_in_two_weeks_and_the_others_each_night(run, tmp_path):
     nights = [f"--date={date(2026, 12, 25) + timedelta(night)}" for night in range(14)]
     run(*nights, program=EACH_NIGHT)
-    assert sorted(passed(tmp_path)) == sorted([*DEAR, *len(nights) * ALWAYS])
+    assert sorted(passed(tmp_path)) == sorted([*EXPENSIVE, *len(nights) * ALWAYS])
+
+
+@pytest.mark.parametrize("workers", [(), ("-p", "xdist.plugin", "-n1")], ids=["alone", "with a worker"])
+def test_a_failed_test_begins_each_night_until_it_passes(run, tmp_path, workers):
+    def night(day, **variables):
+        (tmp_path / "passed").write_text("")
+        return run("--take-turns", f"--date=2026-12-{day}", "--failures=failed.json", *workers, **variables)
+
+    night(10)
+    broken = next(test for test in passed(tmp_path) if test in EXPENSIVE)
+    case = str(EXPENSIVE.index(broken))
+    for day in (10, 11):
+        assert f"FAILED test_it.py::{broken}" in night(day, FAILS_AT=case)
+    night(12)
+    assert passed(tmp_path)[0] == broken
+    night(13)
+    assert broken not in passed(tmp_path)
+
+
+def test_a_failed_loop_gets_the_same_seed_until_it_passes(run):
+    def night(day, **variables):
+        output = run("-s", "-k", "new", f"--date=2026-12-{day}", "--failures=failed.json", **variables)
+        return re.findall(r"seed (\d+)\n", output)
+
+    failing = night(10)[1]
+    night(10, FAILS_AT=failing)
+    assert set(night(11, FAILS_AT=failing)) == {failing}
+    assert night(12)[0] == failing
+    assert failing not in night(13)
+
+
+def test_each_test_is_in_one_shard(run, tmp_path):
+    for part in (1, 2, 3):
+        run(f"--shard={part}/3")
+    assert sorted(passed(tmp_path)) == sorted([*EXPENSIVE, *ALWAYS])
+
+
+@pytest.mark.parametrize(
+    "table",
+    [
+        "tests/backends/hosts/test_machines.py::test_a_correct_system_is_valid_under_faults_and_nothing_is_left",
+        "tests/cli/test_both_worlds.py::test_a_correct_system_keeps_the_same_promises_in_both",
+    ],
+    ids=["over SSH", "on processes"],
+)
+def test_the_named_systems_never_wait_for_their_turn(table):
+    command = [
+        sys.executable,
+        "-m",
+        "pytest",
+        "--collect-only",
+        "-q",
+        table,
+        "-m",
+        "not nightly(in_turn=True)",
+    ]
+    listed = subprocess.run(command, cwd=TOP, capture_output=True, text=True, check=True).stdout
+    systems = set(re.findall(r"\[([\w-]+?)(?:-openssh|-paramiko)?\]", listed))
+    assert systems >= {"kv", "paxos", "raft", "two-phase-commit"}
 
 
 def test_a_run_that_was_killed_goes_on_where_it_ended(run, tmp_path):
     run(DIES_AT="4")
-    assert passed(tmp_path)[-1] == "test_dear[3]"
+    assert passed(tmp_path)[-1] == "test_expensive[3]"
     run("--leave-out=passed")
-    assert passed(tmp_path) == [*ALWAYS[:2], *DEAR, *ALWAYS[2:]]
+    assert passed(tmp_path) == [*ALWAYS[:2], *EXPENSIVE, *ALWAYS[2:]]
 
 
 def test_each_night_has_new_seeds_and_a_failing_one_is_repeated_by_the_printed_command(run):

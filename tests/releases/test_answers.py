@@ -34,7 +34,7 @@ def answers():
             # A push asks each question once. Its other releases are in the parts.
             marks = [] if command in seen else [pytest.mark.every_push]
             if command.startswith(SEARCHES) and command.startswith(NEW_RUNS) and command in seen:
-                marks = [pytest.mark.nightly]
+                marks = [pytest.mark.nightly(in_turn=True)]
             seen.add(command)
             yield pytest.param(release, command, then, id=f"{release} {command}", marks=marks)
 

@@ -29,7 +29,11 @@ SAME_EXAMPLE = ("01f1afb", "8cbafac", "5575604")
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
-    "release", [pytest.param(name, marks=[pytest.mark.nightly] * (name in SAME_EXAMPLE)) for name in RELEASES]
+    "release",
+    [
+        pytest.param(name, marks=[pytest.mark.nightly(in_turn=True)] * (name in SAME_EXAMPLE))
+        for name in RELEASES
+    ],
 )
 def test_the_pytest_example_of_a_release_passes(release, tmp_path):
     examples = unpacked(release, tmp_path) / "examples"

@@ -22,12 +22,12 @@ def case(system, user, program, *marks):
     scope="module",
     params=[
         case("postgresql", "postgres", "psql"),
-        case("etcd", None, "etcd", pytest.mark.nightly),
-        case("redis", None, "redis-server", pytest.mark.nightly),
-        case("mariadb", "mysql", "mariadbd", pytest.mark.nightly),
-        case("valkey", None, "valkey-server", pytest.mark.nightly),
-        case("mongodb", None, "mongod", pytest.mark.nightly),
-        case("s3", None, "minio", pytest.mark.nightly),
+        case("etcd", None, "etcd", pytest.mark.nightly(in_turn=True)),
+        case("redis", None, "redis-server", pytest.mark.nightly(in_turn=True)),
+        case("mariadb", "mysql", "mariadbd", pytest.mark.nightly(in_turn=True)),
+        case("valkey", None, "valkey-server", pytest.mark.nightly(in_turn=True)),
+        case("mongodb", None, "mongod", pytest.mark.nightly(in_turn=True)),
+        case("s3", None, "minio", pytest.mark.nightly(in_turn=True)),
     ],
 )
 def running(request, require):
@@ -66,7 +66,7 @@ def test_a_wrong_password_is_one_sentence(running, splitbrain):
     assert splitbrain("clean").out == "splitbrain has left nothing behind.\n"
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_every_workload_passes_and_leaves_nothing(running, splitbrain, conclusive):
     system, host = running
     before = host.contents()

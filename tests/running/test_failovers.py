@@ -57,7 +57,7 @@ def stopping(script):
 
 
 def nightly(*values):
-    return pytest.param(*values, marks=pytest.mark.nightly)
+    return pytest.param(*values, marks=pytest.mark.nightly(in_turn=True))
 
 
 @pytest.mark.parametrize("seed", [0, *map(nightly, range(1, 10))])
@@ -83,7 +83,7 @@ def test_a_command_without_evidence_is_no_fault(etcd, splitbrain, fault, why):
     assert why in ended.said
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_real_fault_is_no_evidence_of_another(etcd, splitbrain):
     at, script = etcd
     ended = splitbrain("run", "etcd", *at, *stopping(script), "--begin=nothing=true", "--time-limit", 20)
@@ -100,7 +100,7 @@ def pair(require):
         yield primary, primary.standby()
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_promotion_beside_a_primary_names_both_endpoints(pair, splitbrain):
     primary, standby = pair
     options = ["--at", primary.url, "--at", standby, "--workload", "set", "--time-limit", 8, "--json"]

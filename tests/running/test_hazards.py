@@ -227,7 +227,7 @@ def test_a_standby_that_is_away_costs_two_connections_a_client_and_none_stays(sp
         name_standby("")
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_sql_leaves_nothing_either_while_a_standby_is_away(splitbrain, server):
     server.ask("ALTER SYSTEM SET synchronous_standby_names = 'gone'")
     server.ask("SELECT pg_reload_conf()")
@@ -360,7 +360,7 @@ def test_etcd_is_not_filled_up_to_its_quota(splitbrain, own):
 # MariaDB.
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.needs("mariadbd")
 def test_a_replica_of_mariadb_gets_no_write_even_while_a_fault_stops_it(splitbrain):
     with servers("mysql") as own:
@@ -378,7 +378,7 @@ def test_a_replica_of_mariadb_gets_no_write_even_while_a_fault_stops_it(splitbra
         assert "-2-" not in replica.ask("SELECT @@gtid_binlog_state")
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.needs("mariadbd")
 def test_mariadb_keeps_its_quotas_and_connections_for_the_owner(splitbrain):
     with servers("mysql") as own:
@@ -407,7 +407,7 @@ def test_mariadb_keeps_its_quotas_and_connections_for_the_owner(splitbrain):
 # MongoDB and S3.
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.needs("mongod")
 def test_mongodb_is_refused_under_a_change_stream_and_as_a_member_on_its_own(splitbrain, own):
     host, client, process = owners.mongod(own, "a", "--replSet=rs", "--oplogSize=64")
@@ -424,7 +424,7 @@ def test_mongodb_is_refused_under_a_change_stream_and_as_a_member_on_its_own(spl
     assert_refused(splitbrain("run", "mongodb", "--at", f"mongodb://{host}/shop"), "replica")
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.needs("minio")
 def test_a_bucket_that_locks_objects_is_refused_and_what_stays_is_named(splitbrain, own):
     url, db = owners.minio(own)
@@ -443,7 +443,7 @@ def test_a_bucket_that_locks_objects_is_refused_and_what_stays_is_named(splitbra
     )
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.needs("minio")
 def test_temporary_credentials_work(splitbrain, own):
     from botocore.config import Config

@@ -97,7 +97,7 @@ def assert_no_password(splitbrain, ended):
         assert not splitbrain.files_with(form)
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_toml_file_needs_no_start_and_deletes_its_keys(splitbrain, web, conclusive):
     url, data = web
     (splitbrain.folder / "web.toml").write_text(TOML)
@@ -123,7 +123,7 @@ def test_a_class_that_cannot_delete_says_once_what_it_has_left(splitbrain, web, 
     assert "did not clean up" not in splitbrain("runs").err
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize(
     ("file", "text"), [("web.toml", TOML), ("web.py:Web", PYTHON)], ids=["toml", "python"]
 )

@@ -18,11 +18,11 @@ def case(system, user, program, mark):
         case("postgresql", "postgres", "psql", pytest.mark.every_push),
         case("redis", None, "redis-server", pytest.mark.slow),
         case("etcd", None, "etcd", pytest.mark.slow),
-        case("mariadb", "mysql", "mariadbd", pytest.mark.nightly),
-        case("mysql", "nobody", MYSQLD, pytest.mark.nightly),
-        case("valkey", None, "valkey-server", pytest.mark.nightly),
-        case("mongodb", None, "mongod", pytest.mark.nightly),
-        case("s3", None, "minio", pytest.mark.nightly),
+        case("mariadb", "mysql", "mariadbd", pytest.mark.nightly(in_turn=True)),
+        case("mysql", "nobody", MYSQLD, pytest.mark.nightly(in_turn=True)),
+        case("valkey", None, "valkey-server", pytest.mark.nightly(in_turn=True)),
+        case("mongodb", None, "mongod", pytest.mark.nightly(in_turn=True)),
+        case("s3", None, "minio", pytest.mark.nightly(in_turn=True)),
     ],
 )
 def test_the_owner_notices_nothing(splitbrain, require, system, user, program):

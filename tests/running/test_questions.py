@@ -142,7 +142,7 @@ def test_postgresql():
 
 
 @real
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("kind", ["mariadb", "mysql"])
 def test_mysql_and_mariadb(require, kind):
     import pymysql
@@ -241,7 +241,7 @@ def test_etcd():
 
 
 @real
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.needs("mongod")
 def test_mongodb(monkeypatch):
     from pymongo.database import Database
@@ -270,7 +270,7 @@ def test_mongodb(monkeypatch):
 
 
 @real
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.needs("minio")
 def test_s3():
     """An empty document is S3's own answer if there are no notifications or versions, and to a deletion."""

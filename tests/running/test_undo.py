@@ -55,7 +55,7 @@ def under_a_fault(splitbrain, store, wait_until):
     return process
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_probe_is_evidence_and_commands_are_logged(splitbrain, store, conclusive):
     fault = [*MARK[2:], "--begin", 'mark=touch on; echo "said $SPLITBRAIN_PASSWORD"']
     ended = conclusive(
@@ -71,7 +71,10 @@ def test_a_probe_is_evidence_and_commands_are_logged(splitbrain, store, conclusi
     "sent",
     [
         signal.SIGINT,
-        *(pytest.param(each, marks=pytest.mark.nightly) for each in (signal.SIGTERM, signal.SIGHUP)),
+        *(
+            pytest.param(each, marks=pytest.mark.nightly(in_turn=True))
+            for each in (signal.SIGTERM, signal.SIGHUP)
+        ),
     ],
 )
 def test_an_interrupted_run_ends_its_fault(splitbrain, store, wait_until, sent):
@@ -162,7 +165,7 @@ def test_a_record_of_an_earlier_release_runs_its_command_only_when_told_to(split
     )
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_an_ending_command_that_fails_or_hangs_is_no_pass(splitbrain, store):
     (splitbrain.folder / "faults.toml").write_text(
         '[faults.mark]\nbegin = "touch on"\nend = "sleep 600"\nprobe = "ls on"\ntimeout = 1.5\n'
@@ -203,7 +206,7 @@ def test_it_is_checked_without_that_and_replayed_with_it(splitbrain, store):
     assert not splitbrain.files_with(PASSWORD)
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_fault_that_does_not_matter_is_shrunk_away(splitbrain, store):
     (splitbrain.folder / "wrong.py").write_text(WRONG)
     ended = splitbrain("run", "./wrong.py:Wrong", "--at", store.url, *MARK, "--time-limit", 10, "--json")
@@ -212,7 +215,7 @@ def test_a_fault_that_does_not_matter_is_shrunk_away(splitbrain, store):
     assert not splitbrain.files_with(PASSWORD)
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_load_and_its_check_are_the_users_commands(splitbrain, store):
     load = 'test ! -e on && echo "$SPLITBRAIN_PORT" >>done'
     options = ["running", "--at", store.url, *MARK[:4], "--load", load, "--time-limit", 10]
@@ -220,7 +223,7 @@ def test_a_load_and_its_check_are_the_users_commands(splitbrain, store):
     assert splitbrain("run", *options, "--check", "test ! -s done").code == 1
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_it_works_from_python_and_from_a_campaign(splitbrain, store, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(splitbrain.folder / "state"))
     assert api.run("redis", at=store.url, time_limit=2, store=splitbrain.folder / "store").valid is True
@@ -258,7 +261,7 @@ def test_an_adapter_reaches_only_its_endpoints(splitbrain, store, dead):
     assert "is no endpoint of this run" in ended.said
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_an_endpoint_that_is_down_or_a_missing_right_is_said_before_the_run(splitbrain, store, dead):
     down = f"redis://127.0.0.1:{dead}"
     for url, said in (
@@ -272,7 +275,7 @@ def test_an_endpoint_that_is_down_or_a_missing_right_is_said_before_the_run(spli
     assert not splitbrain.files_with("touch on\n")
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_second_interrupt_does_not_cut_the_ending_command_short(splitbrain, store, wait_until):
     fault = ["--begin=mark=touch on", "--end=mark=touch ending; sleep 2; rm on", "--time-limit", 60]
     process = splitbrain.start("run", "redis", "--at", store.url, *fault)
@@ -284,7 +287,7 @@ def test_a_second_interrupt_does_not_cut_the_ending_command_short(splitbrain, st
     assert "did not clean up" not in splitbrain("runs").err
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_an_error_of_the_harness_ends_the_fault(splitbrain, store, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(splitbrain.folder / "state"))
     on = splitbrain.folder / "on"

@@ -91,10 +91,10 @@ def test_the_correct_queue_keeps_every_property(namespaces, tmp_path, conclusive
     ("bug", "kind"),
     [
         pytest.param("forgets-delivered-job", "LOST", marks=pytest.mark.slow),
-        pytest.param("keeps-refused-job", "PHANTOM", marks=pytest.mark.nightly),
-        pytest.param("retries-whole-job", "DUP", marks=pytest.mark.nightly),
-        pytest.param("ignores-locks", "MUTEX", marks=pytest.mark.nightly),
-        pytest.param("worker-gives-up", "IDLE", marks=pytest.mark.nightly),
+        pytest.param("keeps-refused-job", "PHANTOM", marks=pytest.mark.nightly(in_turn=True)),
+        pytest.param("retries-whole-job", "DUP", marks=pytest.mark.nightly(in_turn=True)),
+        pytest.param("ignores-locks", "MUTEX", marks=pytest.mark.nightly(in_turn=True)),
+        pytest.param("worker-gives-up", "IDLE", marks=pytest.mark.nightly(in_turn=True)),
     ],
 )
 def test_each_bug_of_the_queue_breaks_its_property(namespaces, tmp_path, conclusive, bug, kind):
@@ -120,7 +120,7 @@ def test_the_lost_reply_to_a_commit_breaks_only_the_broken_transfer_service(name
     assert not broken or "on port 5432, after a request of 12 bytes" in remark
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("library", ["celery", "dramatiq"])
 def test_real_queues_pass_without_faults(namespaces, tmp_path, library):
     pytest.importorskip(library)

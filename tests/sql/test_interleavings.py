@@ -131,7 +131,7 @@ def test_a_small_pool_withholds_the_pass(splitbrain, postgresql, size, untried):
     assert column["anomalies"]["lost-update"]["tried"] == (size > 1)
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_mariadb_is_found_in_a_list_of_hosts_and_tells_who_is_blocked(mariadb):
     url = "mariadb://test@127.0.0.1:{},127.0.0.1:{}/test?connect_timeout=5"
     with dead_port() as dead, open_database(MySQL(), Endpoint.parse(url.format(dead, mariadb))) as database:

@@ -77,7 +77,7 @@ def test_postgresql_has_its_known_table_and_psql_shows_each_witness(splitbrain, 
             paste(cell["witness"]["script"], ["psql", "-XAtq", postgresql.url], stack)
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_so_has_mariadb(splitbrain, mariadb):
     ended = table(splitbrain, f"mariadb://test@127.0.0.1:{mariadb}/test")
     assert (ended.code, {level: set(cells) for level, cells in ended.cells.items()}) == (0, MARIADB)
@@ -87,7 +87,7 @@ def test_so_has_mariadb(splitbrain, mariadb):
             paste(cell["witness"]["script"], client, stack)
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.needs("pgbouncer")
 def test_a_pooler_changes_nothing(splitbrain, postgresql):
     assert {
@@ -168,7 +168,7 @@ def test_a_missing_right_is_one_sentence(splitbrain, postgresql):
     assert "Can't create a scratch table" in error
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.timeout(1800)
 @pytest.mark.parametrize("engine", ["postgresql", "mariadb", "sqlite"])
 def test_serializable_raises_no_alarm(splitbrain, request, engine):

@@ -90,7 +90,7 @@ def test_a_race_is_found_at_its_statement_and_is_an_ordinary_run(postgresql, tmp
     assert fixed.returncode == 0, fixed.stdout
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_sweep_that_fails_fast_ends_at_its_first_confirmed_finding(postgresql, tmp_path):
     words = ("--setting=bug=true", "--nodes=app=1", "--faults=hold-request", "--jobs=1", "--fail-fast")
     verdict = sweep(f"{HERE}/twins/twin_adapters.py:Parcels", *words, folder=tmp_path)
@@ -98,7 +98,7 @@ def test_a_sweep_that_fails_fast_ends_at_its_first_confirmed_finding(postgresql,
     assert verdict["trials"]["not tried"] > 0
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_the_correct_service_passes_only_once_every_trial_has_run(postgresql, tmp_path):
     assert sweep(COUPONS, "--setting", "fixed=true", "--runs", "4", folder=tmp_path)["valid"] == "unknown"
     verdict = sweep(COUPONS, "--setting", "fixed=true", "--resume", folder=tmp_path)
@@ -109,8 +109,8 @@ def test_the_correct_service_passes_only_once_every_trial_has_run(postgresql, tm
     ("style", "broken"),
     [
         ("two-steps", "RPOP doing"),
-        pytest.param("early-ack", "BRPOP jobs", marks=pytest.mark.nightly),
-        pytest.param("sound", None, marks=pytest.mark.nightly),
+        pytest.param("early-ack", "BRPOP jobs", marks=pytest.mark.nightly(in_turn=True)),
+        pytest.param("sound", None, marks=pytest.mark.nightly(in_turn=True)),
     ],
 )
 def test_a_job_is_lost_only_where_its_queue_lets_go_of_it_also_in_recovery(on_redis, tmp_path, style, broken):
@@ -147,14 +147,14 @@ def test_a_slow_rival_runs_to_its_end_or_the_trial_is_no_pass(on_redis, tmp_path
     assert says in json.dumps([verdict["violations"], verdict["gates"]])
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_rival_with_a_value_gets_past_a_brief_guard(on_redis, tmp_path):
     words = ("--steps", "messages", "--faults", "hold-request")
     verdict = sweep(f"{on_redis}:Guarded", *words, folder=tmp_path)
     assert not_ok(verdict)["clients > redis: SET value:?", "hold-request"] == ["LIN"]
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("retries", [True, False])
 def test_a_job_is_swept_although_another_operations_job_sends_the_same_request(on_redis, tmp_path, retries):
     setting = f"--setting=retries={json.dumps(retries)}"
@@ -163,7 +163,7 @@ def test_a_job_is_swept_although_another_operations_job_sends_the_same_request(o
     assert [found["cause"]["group"] for found in verdict["violations"]] == ["refund after order"] * retries
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("falls_back", [True, False])
 def test_a_bug_is_found_that_only_a_later_block_of_numbers_has(on_redis, tmp_path, falls_back):
     words = (f"--setting=falls_back={json.dumps(falls_back)}", "--steps=messages", "--faults=lose-reply")
@@ -221,13 +221,13 @@ def test_the_renames_of_maintenance_are_tried_first_and_only_a_crash_between_the
     assert broken <= {"after rename log.old", "before rename log"}
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_store_that_compacts_with_one_rename_passes_at_every_point(fuse, tmp_path):
     verdict = sweep_of_disk("Compacts", folder=tmp_path)
     assert (verdict["valid"], not_ok(verdict)) == (True, {})
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_node_that_never_reconnects_is_no_pass_although_its_twin_serves(postgresql, tmp_path):
     shutil.copytree(Path(COUPONS).parent, tmp_path, dirs_exist_ok=True)
     service = tmp_path / "service.py"
@@ -239,7 +239,7 @@ def test_a_node_that_never_reconnects_is_no_pass_although_its_twin_serves(postgr
     assert "redeem had no answer afterwards" in " ".join(verdict["remarks"])
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_no_fault_is_blamed_for_what_breaks_without_one(postgresql, tmp_path):
     shutil.copytree(Path(COUPONS).parent, tmp_path, dirs_exist_ok=True)
     # Each node has coupons of its own, which only a second client can notice.
@@ -251,7 +251,7 @@ def test_no_fault_is_blamed_for_what_breaks_without_one(postgresql, tmp_path):
     assert verdict["valid"] is not True
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_service_that_knows_only_the_keys_of_its_workload_is_swept_on_those(postgresql, tmp_path):
     shutil.copytree(Path(COUPONS).parent, tmp_path, dirs_exist_ok=True)
     service = tmp_path / "service.py"
@@ -260,7 +260,7 @@ def test_a_service_that_knows_only_the_keys_of_its_workload_is_swept_on_those(po
     assert not_ok(verdict) == {(UPDATE, "hold-request"): ["TWICE"]}
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 def test_a_fault_that_costs_a_new_cluster_its_first_job_is_judged(on_redis, tmp_path):
     verdict = sweep(f"{on_redis}:Declaring", "--faults=lose-request", folder=tmp_path)
     first = [row for row in verdict["grid"] if row["group"] == "submit, on a new cluster"]

@@ -196,7 +196,7 @@ def buggy_system(name):
     return runpy.run_path(str(FOLDER / f"{name}.py"))[name.title().replace("_", "")]
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @each_bug
 def test_only_the_system_with_the_bug_fails_its_schedule(name):
     buggy = buggy_system(name)
@@ -205,7 +205,7 @@ def test_only_the_system_with_the_bug_fails_its_schedule(name):
     assert not schedule(buggy.__base__)
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @each_bug
 def test_the_bug_does_not_show_without_faults(name, tmp_path):
     system = f"{FOLDER / name}.py:{buggy_system(name).__name__}"

@@ -196,7 +196,7 @@ def test_the_correct_system_keeps_its_promises_under_the_same_schedule(schedule)
     assert violations(buggy_system(schedule).__base__, schedule) == set()
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @each_bug
 def test_the_bug_does_not_show_without_faults(schedule, tmp_path):
     system = f"{FOLDER / schedule.__name__}.py:{buggy_system(schedule).__name__}"

@@ -236,7 +236,7 @@ def two_phase_commit_decision_deleted(system):
     return cluster.violations()
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("name", sorted(each.stem for each in FOLDER.glob("*.py")))
 def test_only_the_system_with_the_bug_fails_its_schedule(name):
     buggy = runpy.run_path(str(FOLDER / f"{name}.py"))[name.title().replace("_", "")]

@@ -139,14 +139,14 @@ def leave_old_copy(layout, folder, machine):
     on_host(machine, folder).chmod(0o755)
 
 
-@pytest.mark.parametrize("login", ["cloud", pytest.param("root", marks=pytest.mark.nightly)])
+@pytest.mark.parametrize("login", ["cloud", pytest.param("root", marks=pytest.mark.nightly(in_turn=True))])
 @pytest.mark.parametrize("host", ["new", "old"])
 @pytest.mark.parametrize(
     "name",
     [
         "environment",
         "package",
-        *(pytest.param(name, marks=pytest.mark.nightly) for name in ("cmake", "pnpm", "java")),
+        *(pytest.param(name, marks=pytest.mark.nightly(in_turn=True)) for name in ("cmake", "pnpm", "java")),
     ],
 )
 def test_the_project_that_is_here_is_tested(equipped_machine, runs, require, name, host, login):

@@ -116,7 +116,7 @@ def test_a_server_imports_the_projects_package_and_not_the_hosts_installed_one(m
     ("system", "via"),
     [
         ("raft", "paramiko"),
-        pytest.param("etcd", "openssh", marks=[pytest.mark.needs("etcd"), pytest.mark.nightly]),
+        pytest.param("etcd", "openssh", marks=[pytest.mark.needs("etcd"), pytest.mark.nightly(in_turn=True)]),
         pytest.param("paxos", "openssh", marks=pytest.mark.nightly),
         pytest.param("two-phase-commit", "openssh", marks=pytest.mark.nightly),
         pytest.param("kv", "paramiko", marks=pytest.mark.nightly),

@@ -80,7 +80,7 @@ def test_two_changes_are_asked_of_an_even_number_of_servers(nodes, changes):
     assert max(sum(each.fault == "membership" for each in plan.faults) for plan in plans) == changes
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize(
     ("system", "bugs", "kind"),

@@ -73,20 +73,20 @@ def test_a_kill_during_the_core_dump_does_not_hide_the_crash(tmp_path):
     assert verdict["violations"][0]["summary"].startswith("n1 exited unexpectedly: signal 11 (SIGSEGV)")
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("style", STYLES["CORRECT"])
 def test_a_correct_store_survives_every_disk_fault(tmp_path, style):
     verdict = run(tmp_path, style, "--faults", "strict-power-cut,disk-error,kill", "--time-limit", 30)
     assert verdict["valid"] is True, verdict["reason"]
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("style", STYLES["BROKEN"])
 def test_a_broken_store_is_found_without_a_plan(tmp_path, style):
     assert run(tmp_path, style, "--faults", STYLES["BROKEN"][style][1], "--time-limit", 60)["valid"] is False
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.timeout(600)
 def test_shrinking_ends_at_one_point(tmp_path):
     assert run(tmp_path, "early-answer", "--faults", "power-cut")["valid"] is False

@@ -103,7 +103,7 @@ def unknown(request, tmp_path_factory):
     return folder
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize("twin", drawn(), ids=str)
 def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
     verdict = sweep(twin, tmp_path, DRAWN_SECONDS)
@@ -114,7 +114,7 @@ def test_no_disguise_turns_a_verdict_into_its_opposite(twin, tmp_path, unknown):
         assert len(reasons) <= MOST_UNKNOWN, reasons
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.parametrize(
     ("program", "has_bug", "disguises", "allowed"),
     [

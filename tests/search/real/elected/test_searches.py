@@ -29,7 +29,7 @@ def faults_of(folder, verdict):
     return json.loads((folder / verdict["run"] / "run.json").read_text())["outcome"]["faults"]
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(
     ("adapter", "bug", "runs", "said"),
@@ -48,7 +48,7 @@ def test_a_default_search_finds_the_bug_within_its_first_runs(tmp_path, adapter,
     assert said in json.dumps(verdict_of(tmp_path, "explore", adapter, bug, *options)["violations"])
 
 
-@pytest.mark.nightly
+@pytest.mark.nightly(in_turn=True)
 @pytest.mark.timeout(600)
 def test_a_search_with_each_scenario_of_membership_passes_the_correct_server(tmp_path):
     verdict = verdict_of(tmp_path, "explore", "Changing", "none", "--jobs=3", "--runs=8", "--time-limit=500")
