@@ -25,7 +25,7 @@ from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
 from ..simulation.edits import without_faults
-from ..simulation.follow_up import JudgedRun, nth_follow_up, settle
+from ..simulation.follow_up import JudgedRun, nth_follow_up, settle, with_faults_of
 from ..simulation.run_result import result_of
 from ..simulation.simulate import SimulatedOutcome, simulate
 from ..store.run_journals import RunResult
@@ -205,6 +205,7 @@ def summarise(
     )
     assessment = decisive.assessment
     decisive_case = decisive.outcome.case
+    resolved = with_faults_of(decisive_case, resolved)
     run = result_of(resolved, decisive.outcome, assessment, case.seed)
     if run.kinds and not {*run.kinds} <= {
         *assess(resolved, simulate(decisive_case, resolved, trace=True)).kinds

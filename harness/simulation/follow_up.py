@@ -11,6 +11,7 @@ run awaited in vain: no machine was busy, so that was the system's own doing.
 
 from __future__ import annotations
 
+import dataclasses
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec import UNSET
@@ -25,6 +26,7 @@ from ..judging.rules.thresholds import simulated_patience
 from ..runner.longer_faults import MAX_FOLLOW_UPS, SLACK_SECONDS, lengthened
 from ..runner.pacing import delayed
 from ..runner.prepare import DEFAULT_OPERATION_TIMEOUT
+from ..spec.resolve import Resolved, resolve
 from ..store.run_journals import OUTAGE_KINDS
 from .check_case import Assessment, assess
 from .edits import with_faults, without_chases
@@ -35,7 +37,6 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.system import System
 
-    from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
 
 CALM_RATE, CALM_SECONDS = 40.0, 4.0
@@ -62,6 +63,7 @@ def settle(
     """
     first = last = JudgedRun(outcome, assess(resolved, outcome))
     while last.assessment.outage and (case := follow_up(resolved, last)) is not None:
+        resolved = with_faults_of(case, resolved)
         again = simulate(case, resolved)
         last = JudgedRun(again, assess(resolved, again), last.number + 1)
     if last is first:
@@ -77,6 +79,7 @@ def settle(
 def nth_follow_up(case: RunSpec, resolved: Resolved, number: int) -> RunSpec:
     """Return the case of the follow-up with some number. That takes a run of each case before it."""
     for earlier in range(number):
+        resolved = with_faults_of(case, resolved)
         outcome = simulate(case, resolved)
         case = follow_up(resolved, JudgedRun(outcome, assess(resolved, outcome), earlier)) or case
     return case
@@ -96,6 +99,13 @@ def follow_up(resolved: Resolved, run: JudgedRun) -> RunSpec | None:
         plan = lengthened(plan, faults, seconds)
     longer = replace(longer, plan=plan)
     return None if longer == case else longer
+
+
+def with_faults_of(case: RunSpec, resolved: Resolved) -> Resolved:
+    """Add the classes of the faults into which a follow-up has turned its crash points."""
+    if all(fault.fault in resolved.faults for fault in case.plan.faults):
+        return resolved
+    return dataclasses.replace(resolved, faults={**resolve(case).faults, **resolved.faults})
 
 
 def as_on_processes(case: RunSpec, system: type[System]) -> RunSpec:

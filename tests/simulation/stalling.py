@@ -52,3 +52,35 @@ class OneStuck(QuorumKv):
     bugs = ()
     variations = {}
     roles = {"replica": Role(Sulking, 3)}
+
+
+class Unanimous(Replica):
+    def enough(self, asked):
+        if asked.question == "store" and asked.request.type == "write":
+            return len(asked.answers) == len(self.members)
+        return super().enough(asked)
+
+
+class WritesNeedAll(QuorumKv):
+    """It claims to serve with a majority, but takes no write while any replica is away."""
+
+    name = "writes-need-all"
+    bugs = ()
+    variations = {}
+    roles = {"replica": Role(Unanimous, 3, least=3)}
+
+
+class Lonely(Replica):
+    def ask_all(self, *arguments, **fields):
+        if len(self.members) > 1 and self.name not in self.settings["stuck"]:
+            super().ask_all(*arguments, **fields)
+
+
+class NeedsTwo(QuorumKv):
+    """One replica alone serves nothing, and that is no bug. Neither does one that is named in `stuck`."""
+
+    name = "needs-two"
+    bugs = ()
+    variations = {}
+    settings = {**QuorumKv.settings, "stuck": "n1 n2 n3"}
+    roles = {"replica": Role(Lonely, 3, least=2)}

@@ -1,0 +1,83 @@
+"""A short case raises a suspicion, and a longer one settles it."""
+
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from splitbrain.backends.sim.overrides import CrashPoint
+from splitbrain.faults.plan import Plan, PlannedFault
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.shrink.shrinker import shrink
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.follow_up import nth_follow_up, settle
+from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
+from splitbrain.systems.contract import SECOND
+
+STALLING = Path(__file__).with_name("stalling.py")
+LESSENED = Path(__file__).parents[1] / "judging" / "lessened.py"
+
+
+def short_case(system, *settings, faults=(), duration=3.0, **fields):
+    spec = prepare(RunOptions(system, "sim", faults=(), rate=20, seed=1, settings=settings)).spec
+    return replace(spec, plan=Plan(1, duration, 0.5, faults), patience=3.0, brief=True, **fields)
+
+
+def judged(case):
+    resolved = resolve(case)
+    outcome = simulate(case, resolved)
+    return assess(resolved, outcome), settle(resolved, outcome)
+
+
+@pytest.mark.parametrize(
+    "crash",
+    [
+        {"faults": (PlannedFault("kill-1", "kill", 0.1, at=0.05),)},
+        {"crash_points": (CrashPoint("n1", "answer read", 0, False, SECOND // 10),)},
+    ],
+    ids=["planned", "at a crash point"],
+)
+def test_a_follow_up_has_the_calm_start_that_proves_a_rise(crash):
+    case = short_case(f"{LESSENED}:Single", "how=refuses", "share=0.3", **crash)
+    first, settled = judged(case)
+    assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
+    assert (settled.number, settled.assessment.kinds) == (1, ("LIVE",))
+    assert nth_follow_up(case, resolve(case), 1) == settled.outcome.case
+
+
+def away_for(seconds):
+    return {
+        "faults": (PlannedFault("kill-1", "kill", seconds, at=2.0, target=("n3",)),),
+        "duration": seconds + 2,
+    }
+
+
+def test_a_follow_up_lengthens_the_fault_under_which_no_write_succeeded():
+    first, settled = judged(short_case(f"{STALLING}:WritesNeedAll", **away_for(5.0)))
+    assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
+    assert "was not available, as it claims to be, during kill-1" in settled.assessment.violations[0].summary
+
+
+def test_a_long_time_without_a_write_under_a_tolerated_fault_needs_no_follow_up():
+    first, settled = judged(short_case(f"{STALLING}:WritesNeedAll", **away_for(22.0)))
+    assert (first.kinds, settled.number) == (("LIVE",), 0)
+
+
+def test_a_correct_system_has_no_follow_up():
+    first, settled = judged(short_case("quorum-kv", **away_for(5.0)))
+    assert (first.kinds, first.doubts, settled.number) == ((), {}, 0)
+
+
+def test_a_follow_up_that_passes_clears_an_outage_of_impatient_clients():
+    case = short_case(f"{STALLING}:Lagging", "lag=0.4", duration=4.0, operation_timeout=0.25)
+    first, settled = judged(case)
+    assert "did-not-serve" in first.doubts
+    assert (settled.number, settled.assessment.kinds, settled.assessment.doubts) == (0, (), {})
+
+
+def test_an_outage_is_not_shrunk_to_fewer_nodes_than_the_system_needs():
+    shrunk = shrink(short_case(f"{STALLING}:NeedsTwo", duration=8.0), runs=200).case
+    assert len(shrunk.members) == 2
+    mended = replace(shrunk, settings={**shrunk.settings, "stuck": ""})
+    assert judged(mended)[0].kinds == ()
