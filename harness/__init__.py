@@ -42,9 +42,9 @@ if TYPE_CHECKING:
 
     from .analysis.batch import check_all
     from .analysis.loading import load_history
-    from .analysis.pipeline import check
     from .analysis.verifying import verify
     from .api import run
+    from .check_api import check
     from .errors import HarnessError, UsageError
     from .verdict import Verdict
 
@@ -63,7 +63,7 @@ _HOMES = {
     "Verification": "splitbrain.checkers.verifier",
     "Violation": "splitbrain.checkers.result",
     "build_history": "splitbrain.histories",
-    "check": "splitbrain.analysis.pipeline",
+    "check": "splitbrain.check_api",
     "check_all": "splitbrain.analysis.batch",
     "check_linearizable": "splitbrain.checkers.linearizability.check",
     "load_history": "splitbrain.analysis.loading",

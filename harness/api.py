@@ -17,9 +17,9 @@ from .errors import UnavailableFaultError, UsageError
 from .faults.claims import left_out_in_words
 from .judging.judge import judge
 from .plugins.source_files import LOADING
+from .replay.simulated_run import execute_simulated
 from .runner.prepare import Prepared, prepare, prepare_again
 from .runner.run import execute
-from .simulation.stored_run import execute_simulated
 from .spec.keywords import run_options
 from .spec.members import as_typed
 from .spec.options import RunKeywords as RunKeywords  # noqa: PLC0414, TC001  it was released here

@@ -2,7 +2,8 @@
 
 The core imports none of them, so it can be read without them, and a run loads only the parts that it needs.
 It asks whether a run needs a part, and only then calls `parts.NAME`, which is imported on first use.
-The parts import the core freely. A lint contract in `layers.toml` holds this.
+Servers reach running systems in the same way. The parts import the core freely.
+A lint contract in `layers.toml` holds this.
 """
 
 from pkgutil import resolve_name
@@ -18,16 +19,19 @@ if TYPE_CHECKING:
     from .maelstrom.system import executable_of
     from .running import rules as running_rules
     from .running.deployment import RunningSystem
-    from .running.endpoints import hide_passwords, secrets_forgotten
     from .running.remarks import judge_endpoints
+    from .running.role_source import EndpointRoles
+    from .running.settings import commands_of
     from .running.undo import notices
     from .servers.checks import check_attributes
     from .servers.deployment import Roles, servers_may_mount
+    from .servers.endpoints import hide_passwords, secrets_forgotten
     from .servers.faults.administration import throughout
     from .servers.faults.lookup import faults_of_servers, judge_roles, roles_that_tolerate
     from .servers.role_sources import role_source
     from .sql.witnesses import check_witness
-    from .sweep.report.race import race_of, render_race
+    from .sweep.report.race import Race, call_in_words, race_of, render_race
+    from .sweep.report.trial_logs import lines_of_trial
     from .sweep.trials.driver import TrialDriver
     from .sweep.trials.prepare import fit_for_trials
     from .sweep.trials.verdict import judge_trials
@@ -44,13 +48,18 @@ SEAMS = {
     "role_source": "servers.role_sources:role_source",
     # A running system (`--at`), or a witness of `splitbrain sql`.
     "RunningSystem": "running.deployment:RunningSystem",
-    "hide_passwords": "running.endpoints:hide_passwords",
-    "secrets_forgotten": "running.endpoints:secrets_forgotten",
+    "hide_passwords": "servers.endpoints:hide_passwords",
+    "secrets_forgotten": "servers.endpoints:secrets_forgotten",
     "judge_endpoints": "running.remarks:judge_endpoints",
+    "EndpointRoles": "running.role_source:EndpointRoles",
+    "commands_of": "running.settings:commands_of",
     "notices": "running.undo:notices",
     "check_witness": "sql.witnesses:check_witness",
     "running_rules": "running.rules",
     # A plan with trials.
+    "Race": "sweep.report.race:Race",
+    "call_in_words": "sweep.report.race:call_in_words",
+    "lines_of_trial": "sweep.report.trial_logs:lines_of_trial",
     "race_of": "sweep.report.race:race_of",
     "render_race": "sweep.report.race:render_race",
     "TrialDriver": "sweep.trials.driver:TrialDriver",

@@ -15,13 +15,13 @@ from msgspec.structs import replace
 from ..compat.findings import current_id
 from ..compat.guided import remark_on_guided_campaign
 from ..errors import HostsAwayError
+from ..findings.index import Index, Query
 from ..plugins import registry
 from ..plugins.revisions import revision_of
 from ..runner.run import FAILED_START
 from ..search.known_bugs import marks_for_search
 from ..search.real.records import keep_failed_start, moved
 from ..store.directory import RunDirectory
-from ..store.index import Index, Query
 from ..support.typed_json import load_text
 from .absent_hosts import HOST_WAIT_SECONDS, Absences, HostLostError
 from .changes import commits_since_campaign, keep_changes

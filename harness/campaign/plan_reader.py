@@ -18,7 +18,7 @@ from ..limits import TESTS
 from ..plugins import registry
 from ..plugins.source_files import is_path
 from ..runner.prepare import find_promises, named_bugs
-from ..running.endpoints import refuse_secrets
+from ..servers.endpoints import refuse_secrets
 from ..spec.members import as_typed
 from ..spec.options import flag_of, with_settings
 from ..spec.workload_options import TAKES

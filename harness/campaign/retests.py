@@ -26,11 +26,11 @@ from ..plugins.allowed_code import allowed_urls, allowing
 from ..plugins.revisions import revision_of
 from ..replay.file import Expectation, Replay, read_replay
 from ..replay.regression import retest
+from ..replay.simulated_run import keep_case
 from ..report.findings import folder_of
 from ..report.simulated_failure import write_failure
 from ..runner.prepare import prepare, prepare_again
 from ..runner.unfinished import scratch_store, with_what_was_recorded
-from ..simulation.stored_run import keep_case
 from ..spec.record import read_record
 from ..store.directory import RunDirectory, move_run
 from ..support.subcommand import Subcommand

@@ -10,10 +10,10 @@ from msgspec.structs import replace
 
 from ..backends.sim.watchdog import StuckError
 from ..findings.fingerprint import fingerprint
+from ..replay.simulated_run import keep_case
 from ..search.generate.cases import draw, surveyed
 from ..search.task import Task, case_of, repeats
 from ..simulation.coverage import milestones_of
-from ..simulation.stored_run import keep_case
 from ..store.run_journals import FAILED, RunResult
 
 if TYPE_CHECKING:

@@ -25,6 +25,7 @@ from ..findings.catalog import (
 )
 from ..findings.fingerprint import broader_ids
 from ..findings.grouping import Grouping
+from ..findings.index import Index
 from ..findings.marks import Remark
 from ..findings.nights import Change, Night, read_nights
 from ..findings.outages import is_outage_id
@@ -32,7 +33,6 @@ from ..findings.scope import WITH, WITHOUT
 from ..plugins import registry
 from ..report.findings import as_document, state_of
 from ..report.stored_story import read_story
-from ..store.index import Index
 
 if TYPE_CHECKING:
     import datetime as dt

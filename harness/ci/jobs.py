@@ -21,7 +21,7 @@ from zlib import crc32
 
 from ..errors import UNKNOWN, UsageError
 from ..plugins.allowed_code import allowing
-from ..running.endpoints import PASSWORD
+from ..servers.endpoints import PASSWORD
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Sequence

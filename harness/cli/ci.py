@@ -16,7 +16,7 @@ from ..ci.jobs import NIGHT_SECONDS, SERVICES, CampaignJob, Job, Tested, from_he
 from ..ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
 from ..errors import UsageError
 from ..plugins import registry
-from ..running.endpoints import refuse_secrets
+from ..servers.endpoints import refuse_secrets
 from ..spec.options import with_settings
 from ..support.typed_json import replace_file
 from .campaign import campaign

@@ -15,12 +15,12 @@ from ..plugins import registry
 from ..running import leftovers
 from ..running.cleaning import Removal, remove_data, remove_leftovers
 from ..running.commands import Shell, failure_of
-from ..running.endpoints import remember_secrets, scrubber
-from ..running.hazards import hazards_in
 from ..running.settings import endpoints_of, pinned
 from ..running.undo import UndoRecord, undo_records
 from ..running.urls import endpoints_in
 from ..servers.adapter import Servers
+from ..servers.endpoints import remember_secrets, scrubber
+from ..servers.hazards import hazards_in
 from ..sql.leftovers import drop_tables_of
 from ..support.server_settings import ACCEPT, AT
 from .options import accept_option, emit, json_option, leftover_option

@@ -20,6 +20,7 @@ from ..errors import HarnessError, UsageError
 from ..plugins import registry
 from ..plugins.revisions import revision_of
 from ..replay.file import read_replay
+from ..replay.simulated_run import REPLAY, keep_case
 from ..report.explore import ExplorationLine, render_campaign, render_crashes
 from ..runner.prepare import find_promises, named_bugs
 from ..search.crash_points import crash_everywhere, scenario
@@ -31,7 +32,6 @@ from ..search.known_bugs import marks_for_search
 from ..search.task import SAMPLE, repeats
 from ..search.verdict import HOUR, verdict_of, verdict_of_crashes
 from ..simulation.determinism import other_process_started
-from ..simulation.stored_run import REPLAY, keep_case
 from ..store.directory import RunDirectory
 from ..store.run_journals import RunResult, record_runs
 from ..support.workers import cores

@@ -19,6 +19,7 @@ from ..errors import INVALID, UNKNOWN, VALID, UsageError
 from ..findings.catalog import OPEN_STATES, SMALLEST, Finding, find, runs_of, split_off
 from ..findings.catalog import findings as findings_of
 from ..findings.grouping import Grouping
+from ..findings.index import Index, Query
 from ..findings.marks import (
     IN_REPOSITORY,
     change_remark,
@@ -31,7 +32,6 @@ from ..plugins.revisions import commit_of
 from ..report import findings as report
 from ..report.findings import state_of
 from ..store.directory import RunDirectory
-from ..store.index import Index, Query
 from ..support.platforms import needs_linux
 from ..support.typed_json import to_json
 from .options import emit, json_option, store_option, time_option

@@ -14,12 +14,12 @@ import click
 
 from ..errors import UsageError
 from ..findings.catalog import findings, runs_of
+from ..findings.index import VERDICTS, Index, Query
 from ..report import runs as report
 from ..report.runs import describe, differences
 from ..report.stored_story import read_story
 from ..report.text import render_table
 from ..store.directory import RunDirectory, is_run
-from ..store.index import VERDICTS, Index, Query
 from .options import COUNT, PATH, all_of, emit, json_option, store_option
 
 if TYPE_CHECKING:

@@ -14,9 +14,9 @@ from ..plugins.allowed_code import OPTION, allowed_urls
 from ..report.output_files import check_writable, write_text
 from ..report.sql import render_survey, render_survey_page, render_witness_run
 from ..report.text import plural
-from ..running.endpoints import Endpoint
-from ..running.hazards import hazards_in
 from ..running.leftovers import data_names_in
+from ..servers.endpoints import Endpoint
+from ..servers.hazards import hazards_in
 from ..sql.database import open_database
 from ..sql.files import is_temporary
 from ..sql.leftovers import remove_leftovers

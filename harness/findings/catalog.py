@@ -20,10 +20,10 @@ from ..compat.findings import as_stale_read, current_id
 from ..errors import UsageError
 from ..plugins.revisions import is_part_of
 from ..store.directory import RunDirectory
-from ..store.index import Index
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
 from .fingerprint import broader_ids, fingerprints
 from .grouping import Grouping
+from .index import Index
 from .known import has_lapsed
 from .marks import Remark, change_remark, read_remarks
 from .nights import Change, Night, last_gone, read_nights

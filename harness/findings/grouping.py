@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     import datetime as dt
     from collections.abc import Iterable
 
-    from ..store.index import Index
+    from .index import Index
 
 _FAILURES = Decoder(list[Failure])
 

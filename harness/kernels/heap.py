@@ -7,7 +7,9 @@ from typing import TYPE_CHECKING
 from .runtime import part
 
 if TYPE_CHECKING:
-    from splitbrain.histories.columns import Column
+    from collections.abc import MutableSequence
+
+    Column = MutableSequence[int]  # as in `histories`, which is a layer above
 
 
 @part

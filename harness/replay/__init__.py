@@ -1,1 +1,1 @@
-"""Replay files: recorded, checked against today's code, and repeated."""
+"""Replay files: recorded, checked against today's code, and repeated. A stored simulated run gets one."""

@@ -30,11 +30,11 @@ from msgspec.structs import replace
 from .. import __version__
 from ..compat.replays import current_replay
 from ..errors import UsageError
+from ..findings.replay_runs import run_of_replay
 from ..spec.find_code import FoundCode, locate_code
 from ..spec.find_code import with_references as with_references  # noqa: PLC0414  it was released here
 from ..spec.run_code import stored_code
 from ..spec.run_spec import RunSpec
-from ..store.replay_runs import run_of_replay
 from ..support.typed_json import from_json, load_json, replace_file, to_json
 from .scenario import ScenarioEvent
 

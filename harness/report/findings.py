@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, Any
 from ..errors import UsageError
 from ..findings.catalog import CLOSED, OPEN_STATES, STATES, Finding, Sighting
 from ..findings.nights import Night, last_gone
+from ..findings.replay_runs import run_of_replay
 from ..findings.titles import capitalized
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
 from ..store.recognise import shrunk_runs
-from ..store.replay_runs import run_of_replay
 from ..support.server_settings import AT
 from ..support.typed_json import to_json
 from ..verdict import kind_in_words

@@ -19,6 +19,7 @@ from splitbrain.histories import History, HistoryError, read_history
 from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.contract import SECOND
 
+from .. import parts
 from ..backends.capabilities import FOREIGN, can, is_simulated
 from ..compat.versions import NewerVersionError
 from ..errors import HarnessError, UsageError
@@ -32,7 +33,6 @@ from ..spec.resolve import Resolved, needs_a_library, resolve
 from ..sql.witnesses import check_witness
 from ..store.recognise import is_sql_witness, shrunk_runs
 from ..support.slow_steps import slow_step
-from ..sweep.report.race import race_of
 from ..verdict import GATES
 from .documents.reading import Json, typed
 from .documents.verdict import Context, Measured, Recovery, StoredVerdict
@@ -176,12 +176,12 @@ def render_run_page(directory: RunDirectory, verdict: StoredVerdict | Json) -> s
     ]
     failed = [gate.gate for gate in gates if not gate.held]
     diagrams = _diagrams(spec, resolved, outcome, verdict) if resolved else {}
-    parts = common_parts(verdict, history, _proof(directory, verdict), {"run": run})
+    common = common_parts(verdict, history, _proof(directory, verdict), {"run": run})
     return render(
         "run.html",
-        **parts,
+        **common,
         run=run,
-        race=race_of(verdict.context.trial and {"trial": verdict.context.trial}),
+        race=parts.race_of(verdict.context.trial and {"trial": verdict.context.trial}),
         story=next(filter(None, stories), None),
         facts=list(_facts(record)),
         commands=list(

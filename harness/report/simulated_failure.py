@@ -13,7 +13,7 @@ from ..diagnosis.cause.search import DEFAULT_TIME, find_cause
 from ..errors import UsageError, writing
 from ..replay.file import Replay, write_replay
 from ..replay.replay import record, repeat
-from ..simulation.stored_run import keep_case
+from ..replay.simulated_run import keep_case
 from ..store.directory import place_run
 from ..store.recognise import REPLAY, RUN_SUFFIX
 from ..support.typed_json import replace_file

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Literal
 from msgspec import Struct
 
 from ..errors import UsageError
-from ..store.replay_runs import run_of_replay
+from ..findings.replay_runs import run_of_replay
 from ..support.typed_json import from_json, load_json, replace_file, to_json
 
 if TYPE_CHECKING:

@@ -6,18 +6,17 @@ of any other run of servers. In reading order:
     settings.py     the endpoints (urls.py) and the faults' commands, from the options to the run's settings
     system.py       an adapter with `--at`: no start, no maintenance, and all data under one name
     placement.py    stands in for the agents: it runs the commands, and undoes what is left at the end
-    entering.py     connects, looks for hazards, and creates our data
-    clients.py      the clients, which confinement.py, connection_limit.py and connection_books.py hold back
-    faults.py       the user's commands as faults; commands.py runs them, and asks their probes
+    role_source.py  the endpoints as the nodes of one role
+    clients.py      the clients, which connection_books.py and servers/guest/ hold back
+    commands.py     runs the user's commands as faults (servers/faults/shell.py), and asks their probes
     rules.py        the judge's rules for those faults; remarks.py adds the endpoints to a verdict
-    cleaning.py     removes our data; heartbeat.py shows other machines that it is still in use
+    cleaning.py     removes our data
     adapters/       what the built-in adapters do differently here
 
-`splitbrain sql` shares these:
+`splitbrain sql` shares these, and also servers/endpoints.py (URLs and their passwords) and servers/hazards.py
+(the inspection before the first write):
 
-    endpoints.py    URLs and their passwords
     names.py        the name of our data
-    hazards.py      the inspection before the first write, and the refusal that follows from it
     sql_servers/    PostgreSQL and MySQL: how to connect, what to ask, and how to spare their dumps
     undo.py         the record of what a run has still to undo
     leftovers.py    which data is provably ours, and of no live run

@@ -18,11 +18,11 @@ from typing import TYPE_CHECKING, Any
 from ..plugins import registry
 from ..servers.adapter import HEARTBEAT_KEY, Failed, Servers
 from ..servers.clients import without_proxies
+from ..servers.endpoints import scrubber
+from ..servers.guest.confinement import confine_to_endpoints
+from ..servers.guest.heartbeat import has_heartbeat
 from ..servers.launch import Deployment, error_text
 from ..servers.sessions import Caller, Session
-from .confinement import confine_to_endpoints
-from .endpoints import scrubber
-from .heartbeat import has_heartbeat
 from .leftovers import by_data_name, some_of, triage
 from .settings import endpoints_of
 from .system import ROLE, as_running_system

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 from ..servers.clients import AdapterClients
 from ..servers.compose.load import LoadClients
-from .endpoints import scrubber
-from .hazards import announce
+from ..servers.endpoints import scrubber
+from ..servers.hazards import announce
 from .placement import Endpoints
 from .settings import endpoints_of
 

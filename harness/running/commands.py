@@ -26,7 +26,7 @@ from threading import Event, Thread
 from typing import TYPE_CHECKING, Any
 
 from ..agent.node_process import describe_exit
-from .endpoints import HIDDEN, PASSWORD
+from ..servers.endpoints import HIDDEN, PASSWORD
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

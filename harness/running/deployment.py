@@ -10,9 +10,9 @@ from ..backends.parts import Setup
 from ..errors import UsageError
 from ..plugins import registry
 from ..servers.deployment import Roles
+from ..servers.endpoints import Endpoint
 from ..servers.role_sources import role_source
 from ..servers.roles import roles_of
-from .endpoints import Endpoint
 from .names import new_data_name
 from .placement import Endpoints
 from .settings import admit, endpoints_of

@@ -16,9 +16,9 @@ from splitbrain.systems.contract import SECOND
 
 from ..backends.parts import Placement
 from ..errors import UsageError
+from ..servers.endpoints import scrubber
 from .cleaning import remove_data
 from .commands import BASELINE_SECONDS, ProbeBaseline, Shell, begin, end, failure_of
-from .endpoints import scrubber
 from .settings import commands_of, endpoints_of
 from .undo import CLEAN
 

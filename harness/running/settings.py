@@ -17,11 +17,11 @@ from msgspec import Meta, Struct
 
 from ..errors import UsageError
 from ..plugins.allowed_code import allowed_urls, allowing, is_named_by_user
+from ..servers.endpoints import PASSWORD, Endpoint
+from ..servers.hazards import hazards_in
 from ..support.durations import seconds_in
 from ..support.server_settings import ACCEPT, AT, CHECK, COMMANDS, LOAD, RECOVERY, STEPS_OF_A_FAULT
 from ..support.typed_json import from_json, load_text, parse_toml, to_json
-from .endpoints import PASSWORD, Endpoint
-from .hazards import hazards_in
 from .urls import OF_LIBPQ, endpoints_in
 
 if TYPE_CHECKING:

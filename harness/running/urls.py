@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING
 from urllib.parse import quote, urlencode
 
 from ..errors import UsageError
-from .endpoints import remember_secrets, with_secrets
+from ..servers.endpoints import remember_secrets, with_secrets
 
 if TYPE_CHECKING:
-    from .endpoints import Endpoint
+    from ..servers.endpoints import Endpoint
 
 OF_LIBPQ = ("postgresql", "postgres")
 """libpq chooses among the hosts by `target_session_attrs`, so its list stays one endpoint."""

@@ -30,6 +30,7 @@ from ..errors import HarnessError, UndecidedError, UsageError
 from ..findings.catalog import SMALLEST, findings
 from ..findings.fingerprint import all_fingerprints, broader_ids
 from ..findings.grouping import Grouping
+from ..findings.index import Index
 from ..findings.known import Marks
 from ..findings.marks import change_remark
 from ..findings.scope import Failure, Need, Scope, groups_of
@@ -40,7 +41,6 @@ from ..simulation.edits import without_faults
 from ..simulation.simulate import simulate
 from ..spec.resolve import resolve
 from ..store.directory import RunDirectory
-from ..store.index import Index
 from ..store.recognise import REPLAY
 from .generate.cases import draw, surveyed
 from .generate.space import Limits, Vocabulary, open_space

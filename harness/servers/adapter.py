@@ -37,8 +37,8 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import ClientEffect, ClientEvent, Member
 
-    from ..running.endpoints import Endpoint
-    from ..running.hazards import Inspection
+    from .endpoints import Endpoint
+    from .hazards import Inspection
     from .node_path import NodePath
 
 LEADS = "leads"
@@ -287,7 +287,7 @@ class Servers(System):
         """With `--at`, look at each endpoint before the first write. `inspection.found` refuses the run.
 
         So does `inspection.rule_out(name, what, question)`, unless `question()` returns `Absent()`. The other
-        answers in `splitbrain.running.hazards` are `Present(harm)` and `Unknown(reason)`.
+        answers in `splitbrain.servers.hazards` are `Present(harm)` and `Unknown(reason)`.
         """
 
     def remove_guest(self, db: Any) -> Any:

@@ -36,15 +36,15 @@ from splitbrain.systems.contract import Complete
 from ..agent.time_limits import stretched
 from ..errors import UsageError
 from ..plugins import registry
-from ..running.confinement import confine_to_endpoints
-from ..running.connection_limit import ConnectionLimit
-from ..running.endpoints import scrubber
-from ..running.entering import LOGIN_ADVICE, inspect_endpoints, on_any, set_up
-from ..running.heartbeat import beat, has_heartbeat
 from ..support.server_records import ADAPTERS_MISTAKE
 from .adapter import Failed, Servers
 from .administration import Administrator
 from .connections import watch_connections
+from .endpoints import scrubber
+from .guest.confinement import confine_to_endpoints
+from .guest.connection_limit import ConnectionLimit
+from .guest.entering import LOGIN_ADVICE, inspect_endpoints, on_any, set_up
+from .guest.heartbeat import beat, has_heartbeat
 from .launch import TIMEOUT_SHARE, Deployment, blame, error_text
 from .leader_watch import LeaderWatch, term_in
 from .operator_calls import NodeState, NotDoneError

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
 from ..plugins.source_files import line_of, source_of
-from ..running.endpoints import Endpoint
 from ..support.server_settings import (
     ACCEPT,
     AT,
@@ -23,6 +22,7 @@ from ..support.server_settings import (
 )
 from .adapter import ServerNode, Servers
 from .builds import describe_builds, plain_container, signal_name
+from .endpoints import Endpoint
 from .node_path import NodePath
 from .roles import command_faults, roles_of
 

@@ -4,12 +4,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from ..backends.capabilities import LOCAL, NETNS, RUNNING_SYSTEM, can
-from ..errors import UsageError
+from .. import parts
+from ..backends.capabilities import NETNS, RUNNING_SYSTEM, can
 from ..plugins.local_files import adapter_files
 from ..spec.roles import DeclaredRoles
-from ..support.server_settings import AT, CHECK, COMPOSE, LOAD
-from .adapter import Servers
+from ..support.server_settings import AT, COMPOSE
 from .checks import check_backend, check_methods
 from .roles import compose_files
 
@@ -83,47 +82,10 @@ class ProjectWithoutAdapter(ProjectRoles):
         return load_options(self.system, workload, members, {**self.system.settings, **settings}, seed)
 
 
-class EndpointRoles(RoleSource):
-    """The endpoints of a running system, as the nodes of one role."""
-
-    may_mount_unasked = False
-
-    def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:
-        from ..running.settings import pinned
-
-        if not issubclass(self.system, Servers) or compose_files(self.system):
-            raise UsageError(
-                f"--at needs an adapter, such as postgresql or your own, and {self.system.name} is not an "
-                "adapter."
-            )
-        if on not in (None, LOCAL):
-            raise UsageError("A running system is tested from this machine, so leave out --on and --host.")
-        return pinned(settings)
-
-    def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:
-        from ..running.system import as_running_system
-
-        del roles
-        return as_running_system(self.system, settings)
-
-    def check_clients(self, workload: str, functions: Sequence[str]) -> None:
-        if workload != "load":
-            check_methods(self.system, workload, functions, needed=("connect",))
-
-    def clients(self, options: Mapping[str, Any], deployment: Deployment) -> Clients:
-        from ..running.clients import RunningClients, RunningLoad
-
-        if deployment.workload != "load":
-            return RunningClients(self.system, deployment)
-        load = deployment.settings[LOAD]
-        check = deployment.settings.get(CHECK, "")
-        return RunningLoad(options["node"], load, check, deployment.timeout, awaits_setup=False)
-
-
 def role_source(system: type, settings: Collection[str] = ()) -> RoleSource:
     """Return the source of a system's roles. `settings` has the names of those of the run."""
     if AT in settings or can(system, RUNNING_SYSTEM):
-        return EndpointRoles(system)
+        return parts.EndpointRoles(system)
     if not compose_files(system):
         return RoleSource(system)
     from .compose.system import Project

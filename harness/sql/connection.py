@@ -14,7 +14,7 @@ from ..errors import UndecidedError, UsageError
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..running.endpoints import Endpoint
+    from ..servers.endpoints import Endpoint
     from .engines import Engine
 
 Answer: TypeAlias = "Sequence[Sequence[Any]] | int"

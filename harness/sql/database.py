@@ -16,9 +16,9 @@ from threading import current_thread, main_thread
 from typing import TYPE_CHECKING
 
 from ..errors import UndecidedError, UsageError
-from ..running.hazards import Inspection, announce
 from ..running.names import new_data_name
 from ..running.undo import UndoRecord
+from ..servers.hazards import Inspection, announce
 from .blocking import PATIENCE_FACTOR, Blocking
 from .calibration import calibrate
 from .connection import CANCEL_SECONDS, Connection, StatementError, close_all
@@ -29,7 +29,7 @@ from .trials import MAX_TRANSACTIONS
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
-    from ..running.endpoints import Endpoint
+    from ..servers.endpoints import Endpoint
     from .engines import Engine
 
 MIN_LOCK_SECONDS = 2

@@ -14,8 +14,8 @@ from ..running.sql_servers import mysql, postgresql, postgresql_dumps
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
-    from ..running.endpoints import Endpoint
-    from ..running.hazards import Ask, Inspection
+    from ..servers.endpoints import Endpoint
+    from ..servers.hazards import Ask, Inspection
 
 CONNECT_SECONDS = 10
 CONFLICT_WORDS = re.compile(

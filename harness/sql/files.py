@@ -14,7 +14,7 @@ from ..errors import UsageError
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..running.endpoints import Endpoint
+    from ..servers.endpoints import Endpoint
     from .engines import Engine
 
 STAND_IN = "scratch.db"

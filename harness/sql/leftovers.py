@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import UndecidedError, UsageError
 from ..plugins import registry
-from ..running.endpoints import Endpoint
-from ..running.hazards import Inspection
 from ..running.leftovers import by_data_name, some_of, triage
 from ..running.names import data_name_of
 from ..running.undo import undo_records
+from ..servers.endpoints import Endpoint
+from ..servers.hazards import Inspection
 from .connection import Connection, StatementError
 from .database import Side
 from .files import file_of, is_stand_in, is_temporary

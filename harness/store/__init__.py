@@ -1,4 +1,4 @@
-"""The store: run directories on disk, and their index.
+"""The store: run directories on disk. Their index is in `findings/index.py`.
 
 A verdict needs only the run's folder. The digests in `run.json` catch partial copies and careless edits, not
 forgery. Data never runs code by itself, and there is no prompt, since CI can't answer one.

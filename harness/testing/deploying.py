@@ -21,7 +21,7 @@ from ..errors import MISSED, VALID, UsageError
 from ..plugins import registry
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare
-from ..running.endpoints import secrets_forgotten
+from ..servers.endpoints import secrets_forgotten
 from ..spec.keywords import run_options
 from ..spec.record import read_record
 from ..support.durations import as_seconds

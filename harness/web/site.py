@@ -21,6 +21,8 @@ from urllib.parse import parse_qsl, quote, unquote, urlencode, urlsplit
 
 from ..errors import UsageError
 from ..findings.catalog import OPEN_STATES, Finding, find, findings, runs_of
+from ..findings.index import VERDICTS, Index, Query
+from ..findings.index_rows import PLANNED
 from ..plugins import registry
 from ..report.finding_page import finding_page_parts, folder_in_store
 from ..report.findings import heading_of, rate_of, state_of
@@ -29,8 +31,6 @@ from ..report.run_page import report_page
 from ..report.runs import NOT_PASSED, describe, differences, verdict_of, what
 from ..report.trends import draw_nights, draw_trends
 from ..store.directory import RunDirectory
-from ..store.index import VERDICTS, Index, Query
-from ..store.rows import PLANNED
 from ..store.sharing import zipped
 from .campaigns import campaign_page, campaigns, nights_by_plan
 from .run_links import with_links

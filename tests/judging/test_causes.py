@@ -12,13 +12,13 @@ from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.findings import catalog
 from splitbrain.findings.fingerprint import fingerprints
+from splitbrain.findings.index import Index
 from splitbrain.histories import build_history
 from splitbrain.judging.remarks.disk_faults import last_strike, remarks_on_strikes
 from splitbrain.judging.signatures import first_in_time
 from splitbrain.main import main
 from splitbrain.report.real_search import render_shrunk
 from splitbrain.shrink.files import harmful_files
-from splitbrain.store.index import Index
 
 
 def cut(name, time, *files):

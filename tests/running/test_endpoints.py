@@ -4,8 +4,8 @@ import sys
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.running.endpoints import PASSWORD, Endpoint
 from splitbrain.running.names import data_name_of, has_check_digits, new_data_name
+from splitbrain.servers.endpoints import PASSWORD, Endpoint
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def test_a_password_on_the_command_line_leaves_the_process_list(tmp_path):
     program = tmp_path / "program.py"
     program.write_text(
         "import sys\n"
-        "from splitbrain.running.endpoints import Endpoint, hide_passwords\n"
+        "from splitbrain.servers.endpoints import Endpoint, hide_passwords\n"
         "hide_passwords()\n"
         "print(open('/proc/self/cmdline').read().count('hunter'))\n"
         "print(*(Endpoint.parse(each.removeprefix('--at=')).password for each in sys.argv[1:]))\n"

@@ -115,9 +115,9 @@ def test_postgresql_is_inspected(database, server, statement, hazard):
     import psycopg
 
     from splitbrain.errors import UsageError
-    from splitbrain.running.endpoints import Endpoint
-    from splitbrain.running.hazards import Inspection
     from splitbrain.running.sql_servers import postgresql
+    from splitbrain.servers.endpoints import Endpoint
+    from splitbrain.servers.hazards import Inspection
 
     url, ask = database
     ask("CREATE SCHEMA elsewhere; CREATE FUNCTION f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'")
@@ -501,8 +501,8 @@ def test_a_buckets_configuration_is_inspected(answers, hazard):
 
     from splitbrain.errors import UsageError
     from splitbrain.running.adapters.s3 import RunningS3
-    from splitbrain.running.endpoints import Endpoint
-    from splitbrain.running.hazards import Inspection
+    from splitbrain.servers.endpoints import Endpoint
+    from splitbrain.servers.hazards import Inspection
 
     class Store:
         def __getattr__(self, call):

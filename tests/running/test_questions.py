@@ -10,10 +10,10 @@ from functools import partial
 import pytest
 
 from splitbrain.errors import UsageError
-from splitbrain.running.endpoints import Endpoint
-from splitbrain.running.hazards import Absent, Inspection, Present, Unknown, answer_to
 from splitbrain.running.sql_servers import mysql, postgresql
 from splitbrain.servers import ServerNode
+from splitbrain.servers.endpoints import Endpoint
+from splitbrain.servers.hazards import Absent, Inspection, Present, Unknown, answer_to
 from tests.running import owners
 from tests.servers.own_servers import MYSQLD, PASSWORD, MariaDB, MySQL, PostgreSQL, Redis, servers
 

@@ -12,7 +12,7 @@ import splitbrain as api
 from splitbrain.api import execute_run
 from splitbrain.replay.real_failure import repeat_failure
 from splitbrain.runner.prepare import prepare
-from splitbrain.running.endpoints import secrets_forgotten
+from splitbrain.servers.endpoints import secrets_forgotten
 from splitbrain.spec.keywords import run_options
 from splitbrain.store.directory import RunDirectory
 from splitbrain.testing import deploy

@@ -7,11 +7,11 @@ import pytest
 
 from splitbrain.judging import judge
 from splitbrain.judging.remarks import ranking
+from splitbrain.replay.simulated_run import keep_case
 from splitbrain.report.verdict import render_verdict
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
-from splitbrain.simulation.stored_run import keep_case
 
 STALLING = Path(__file__).with_name("stalling.py")
 

@@ -105,7 +105,7 @@ def test_a_killed_command_is_forgotten_once_its_folder_has_gone(splitbrain, tmp_
 
 
 def test_a_stand_in_has_the_journal_mode_of_the_owners_file(shop):
-    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.servers.endpoints import Endpoint
     from splitbrain.sql.database import open_database
 
     for mode in ("delete", "wal"):
@@ -116,8 +116,8 @@ def test_a_stand_in_has_the_journal_mode_of_the_owners_file(shop):
 
 
 def test_only_what_is_provably_ours_or_named_is_dropped(shop, tmp_path, monkeypatch):
-    from splitbrain.running.endpoints import Endpoint
     from splitbrain.running.names import new_data_name
+    from splitbrain.servers.endpoints import Endpoint
     from splitbrain.sql.leftovers import remove_leftovers
 
     monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path))
@@ -162,7 +162,7 @@ def test_duckdb_has_write_skew_and_no_phantom(splitbrain):
 @pytest.mark.slow
 def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
     pytest.importorskip("duckdb")
-    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.servers.endpoints import Endpoint
     from splitbrain.sql.database import open_database
     from splitbrain.sql.statements import Statement, Where
     from splitbrain.sql.trials import Program, Schedule
@@ -182,7 +182,7 @@ def test_a_witness_is_shrunk_to_the_statements_that_it_needs(tmp_path):
 
 
 def test_a_driver_without_autocommit_will_do():
-    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.servers.endpoints import Endpoint
     from splitbrain.sql import Engine
     from splitbrain.sql.database import open_database
 
@@ -199,7 +199,7 @@ def test_a_driver_without_autocommit_will_do():
 
 
 def test_so_will_one_that_refuses_to_commit_nothing_and_explains_itself_in_later_lines():
-    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.servers.endpoints import Endpoint
     from splitbrain.sql import Engine
     from splitbrain.sql.database import open_database
 

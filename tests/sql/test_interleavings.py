@@ -5,7 +5,7 @@ import time
 
 import pytest
 
-from splitbrain.running.endpoints import Endpoint
+from splitbrain.servers.endpoints import Endpoint
 from splitbrain.sql.database import open_database
 from splitbrain.sql.engines import MySQL, PostgreSQL, SQLite
 from splitbrain.sql.stepper import step_through

@@ -96,7 +96,7 @@ def test_a_pooler_changes_nothing(splitbrain, postgresql):
 
 
 def test_a_script_marks_where_a_statement_blocks(postgresql):
-    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.servers.endpoints import Endpoint
     from splitbrain.sql.database import open_database
     from splitbrain.sql.engines import PostgreSQL
     from splitbrain.sql.scripts import as_text
@@ -111,7 +111,7 @@ def test_a_script_marks_where_a_statement_blocks(postgresql):
 
 
 def test_postgresql_does_not_analyze_the_scratch_table(postgresql, wait_until):
-    from splitbrain.running.endpoints import Endpoint
+    from splitbrain.servers.endpoints import Endpoint
     from splitbrain.sql.database import open_database
     from splitbrain.sql.engines import PostgreSQL
 

@@ -10,11 +10,11 @@ from splitbrain.errors import UsageError
 from splitbrain.findings.catalog import find, findings, look_up, runs_of, split_off
 from splitbrain.findings.crashes import cause_of
 from splitbrain.findings.fingerprint import fingerprint
+from splitbrain.findings.index import Index
 from splitbrain.findings.known import known_findings
 from splitbrain.findings.marks import REMARKS, change_remark
 from splitbrain.plugins import registry
 from splitbrain.plugins.revisions import commit_of, revision_of
-from splitbrain.store.index import Index
 from splitbrain.store.run_journals import RunResult, record_runs
 
 LATER = 2**62

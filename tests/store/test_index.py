@@ -7,8 +7,8 @@ import xml.etree.ElementTree as ET
 
 import pytest
 
+from splitbrain.findings.index import INDEX, Index, Query
 from splitbrain.main import main
-from splitbrain.store.index import INDEX, Index, Query
 
 LATER = 2**62
 """A time at which every folder has long been as it is."""

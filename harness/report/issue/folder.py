@@ -19,10 +19,12 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
+from ... import parts
 from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...errors import UsageError, writing
 from ...findings.catalog import Finding, findings, runs_of
+from ...findings.index import Index
 from ...judging.signatures import read_shrunk
 from ...plugins.allowed_code import CODE, allowing
 from ...runner.prepare import RunOptions
@@ -34,13 +36,10 @@ from ...spec.options import run_words
 from ...spec.record import RUN, RunRecord, stored_record, system_name
 from ...spec.workload_options import options_to_repeat
 from ...store.directory import RunDirectory
-from ...store.index import Index
 from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
 from ...store.sharing import files_to_share
 from ...support.node_logs import logs_of_run
 from ...support.server_settings import COMPOSE
-from ...sweep.report.race import race_of
-from ...sweep.report.trial_logs import lines_of_trial
 from ..documents.reading import typed
 from ..documents.searches import Shrunk, TellingFolder
 from ..documents.verdict import StoredVerdict
@@ -236,11 +235,12 @@ def _functions(run: RunDirectory) -> list[str]:
 
 def _logs_of_trial(run: RunDirectory, record: RunRecord, verdict: StoredVerdict) -> dict[str, list[str]]:
     """Return what each node logged during the run's trial, if it had one."""
-    if not (race := race_of(verdict.context.trial and {"trial": verdict.context.trial})):
+    if not (race := parts.race_of(verdict.context.trial and {"trial": verdict.context.trial})):
         return {}
     logs = logs_of_run(run.path, record.outcome) if record.outcome else []
     return {
-        log.node: lines_of_trial(log, race.trial, race.record, record.spec.plan.trials or ()) for log in logs
+        log.node: parts.lines_of_trial(log, race.trial, race.record, record.spec.plan.trials or ())
+        for log in logs
     }
 
 
@@ -343,8 +343,8 @@ def _attach_struck_folders(
 def _shell_word(word: str) -> str:
     """Quote a word of a command, with the script's variables for `WORK` and `HERE`."""
     variables = {WORK: '"$work"', HERE: '"$here"'}
-    parts = re.split(f"({WORK}|{HERE})", word)
-    return "".join(variables.get(part) or shlex.quote(part) for part in parts if part) or "''"
+    pieces = re.split(f"({WORK}|{HERE})", word)
+    return "".join(variables.get(part) or shlex.quote(part) for part in pieces if part) or "''"
 
 
 def _write_script(node: str, start: Mapping[str, Any], folder: Path, *, has_peers: bool) -> None:

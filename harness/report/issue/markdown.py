@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ... import parts
 from ...agent.exits import without_colours
 from ...backends.capabilities import is_simulated
 from ...faults.base import BEYOND_THE_MODEL
 from ...faults.trials import TrialCall
 from ...support.server_settings import COMPOSE, LOAD
-from ...sweep.report.race import call_in_words, race_of, render_race
 from ...verdict import KINDS
 from ..documents.searches import Shrunk
 from ..real_search import what_is_needed, which_files
@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from ...spec.record import RunRecord
-    from ...sweep.report.race import Race
     from ..documents.evidence import Evidence, StoredViolation
     from ..documents.verdict import StoredVerdict
     from ..stored_story import Story
@@ -79,10 +78,10 @@ class Material:
     """The adapter's lines that form the cluster."""
 
     @property
-    def race(self) -> Race | None:
+    def race(self) -> parts.Race | None:
         """The trial of the run, if it had one."""
         trial = self.verdict.context.trial
-        return race_of(trial and {"trial": trial})
+        return parts.race_of(trial and {"trial": trial})
 
     @property
     def is_simulated(self) -> bool:
@@ -91,10 +90,10 @@ class Material:
 
 def text(sentence: str) -> str:
     """Escape a sentence, but for what stands between backticks."""
-    parts = re.split(r"(`[^`]+`)", " ".join(printable(sentence).split()))
+    pieces = re.split(r"(`[^`]+`)", " ".join(printable(sentence).split()))
     return "".join(
         part if number % 2 else re.sub(r"([\\`*_<>\[\]|#~&!])", r"\\\1", part).replace("@", "@\u200b")
-        for number, part in enumerate(parts)
+        for number, part in enumerate(pieces)
     )
 
 
@@ -125,11 +124,11 @@ def render_issue(material: Material) -> str:
         "Logs": _logs(material),
         "Attached": ["\n".join(f"- {code(name)}: {about}" for name, about in material.attached.items())],
     }
-    parts = [f"# {text(title(material, witness))}", text(witness.summary)]
+    blocks = [f"# {text(title(material, witness))}", text(witness.summary)]
     for heading, paragraphs in sections.items():
         body = list(paragraphs)
-        parts += [f"## {heading}", *body] if body else []
-    return "\n\n".join(parts) + "\n"
+        blocks += [f"## {heading}", *body] if body else []
+    return "\n\n".join(blocks) + "\n"
 
 
 def _logs(material: Material) -> Iterator[str]:
@@ -275,7 +274,7 @@ def _happened(material: Material, witness: WitnessView) -> Iterator[str]:
         yield text(witness.where)
     if race := material.race:
         yield "The messages, without their values, in the order in which they ran:"
-        yield block(render_race(race, WIDTH))
+        yield block(parts.render_race(race, WIDTH))
     yield from map(text, material.verdict.context.strike.lost)
     yield from map(text, filter(None, [which_files(material.shrunk)]))
     for name, content in witness.details:
@@ -365,7 +364,7 @@ def _folder_steps(material: Material, node: str) -> Iterator[str]:
         f"{start['address']}, port {start['port']}:\n\n" + block([f"sh {node}/start.sh"])
     )
     if request := material.shrunk.folders[node].request:
-        asked = code(call_in_words(TrialCall(*request)))
+        asked = code(parts.call_in_words(TrialCall(*request)))
         yield (
             f"Started on a copy of that data folder, the server kept answering {asked} with the error above."
         )

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
+from ... import parts
 from ...faults.kinds.process import Stop
 from ...faults.trials import MESSAGE_FAULTS, Trial, TrialCall
 from ...judging.remarks.disk_faults import point_of
 from ...plugins import registry
 from ...servers.faults.upgrade import Upgrade
-from ...sweep.report.race import call_in_words
 from ..documents.reading import Json, typed
 from ..documents.verdict import Context, StoredFault
 
@@ -80,7 +80,7 @@ def trial_steps(trial: Trial) -> Iterator[str]:
     """Yield a sentence for each step of a trial."""
 
     def sent(calls: Sequence[TrialCall]) -> str:
-        return listed([f"`{call_in_words(call)}`" for call in calls])
+        return listed([f"`{parts.call_in_words(call)}`" for call in calls])
 
     if trial.before:
         yield f"Send {sent(trial.before)}, as the test does."

@@ -8,9 +8,9 @@ from typing import Any
 
 import etcd3gw
 
-from splitbrain.running.hazards import QUOTA, Absent, Answer, Inspection, Unknown
 from splitbrain.servers import ServerNode
 from splitbrain.servers.adapters.etcd import Etcd
+from splitbrain.servers.hazards import QUOTA, Absent, Answer, Inspection, Unknown
 
 USUAL_QUOTA_BYTES = 2 << 30
 

@@ -9,7 +9,10 @@ from typing import Any
 import pymysql
 
 from splitbrain.running.connection_books import ConnectionBooks
-from splitbrain.running.hazards import (
+from splitbrain.running.sql_servers import mysql, mysql_replicas
+from splitbrain.servers import Aborted, Failed, ServerNode
+from splitbrain.servers.adapters.mariadb import STATEMENTS, MariaDB
+from splitbrain.servers.hazards import (
     MAYBE_REPLICA,
     OPTION,
     REPLICA,
@@ -21,9 +24,6 @@ from splitbrain.running.hazards import (
     answer_to,
     present_if,
 )
-from splitbrain.running.sql_servers import mysql, mysql_replicas
-from splitbrain.servers import Aborted, Failed, ServerNode
-from splitbrain.servers.adapters.mariadb import STATEMENTS, MariaDB
 from splitbrain.support.server_records import NOT_SENT, WRITES_HELD_BACK
 from splitbrain.systems.topology import Up
 

@@ -9,7 +9,9 @@ from pymongo.errors import NotPrimaryError
 from pymongo.read_concern import ReadConcern
 from pymongo.uri_parser import parse_uri
 
-from splitbrain.running.hazards import (
+from splitbrain.servers import Failed, ServerNode
+from splitbrain.servers.adapters.mongodb import Db, MongoDB
+from splitbrain.servers.hazards import (
     CHANGE_FEED,
     CONNECTIONS,
     EMPTY,
@@ -20,8 +22,6 @@ from splitbrain.running.hazards import (
     Unknown,
     present_if,
 )
-from splitbrain.servers import Failed, ServerNode
-from splitbrain.servers.adapters.mongodb import Db, MongoDB
 
 NOT_PRIMARY = (10107, 13435, 13436)
 """The codes with which a member refuses before it has begun. Any other leaves the outcome open."""

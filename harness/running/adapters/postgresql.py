@@ -10,11 +10,11 @@ from typing import Any
 import psycopg
 
 from splitbrain.running.connection_books import ConnectionBooks
-from splitbrain.running.hazards import Inspection
 from splitbrain.running.sql_servers import postgresql, postgresql_dumps
 from splitbrain.servers import Aborted, Failed, ServerNode
 from splitbrain.servers.adapter import HEARTBEAT_KEY
 from splitbrain.servers.adapters.postgresql import STATEMENTS, Db, PostgreSQL
+from splitbrain.servers.hazards import Inspection
 from splitbrain.support.server_records import NOT_SENT, WRITES_HELD_BACK
 from splitbrain.systems.topology import Up
 

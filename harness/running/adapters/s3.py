@@ -8,8 +8,10 @@ from typing import Any
 
 from botocore.exceptions import ClientError
 
-from splitbrain.running.endpoints import Endpoint
-from splitbrain.running.hazards import (
+from splitbrain.servers import ServerNode
+from splitbrain.servers.adapter import HEARTBEAT_KEY
+from splitbrain.servers.endpoints import Endpoint
+from splitbrain.servers.hazards import (
     BUCKET_REPLICATION,
     CHANGE_FEED,
     EMPTY,
@@ -22,8 +24,6 @@ from splitbrain.running.hazards import (
     Unknown,
     present_if,
 )
-from splitbrain.servers import ServerNode
-from splitbrain.servers.adapter import HEARTBEAT_KEY
 from splitbrain.servers.s3 import S3Servers
 
 LARGEST_BYTES = 100_000

@@ -10,7 +10,9 @@ from redis.backoff import NoBackoff
 from redis.exceptions import BusyLoadingError, ClusterDownError, MasterDownError, MovedError, ReadOnlyError
 from redis.retry import Retry
 
-from splitbrain.running.hazards import (
+from splitbrain.servers import Failed, ServerNode
+from splitbrain.servers.adapters.valkey import Valkey
+from splitbrain.servers.hazards import (
     CHANGE_FEED,
     CONNECTIONS,
     EMPTY,
@@ -25,8 +27,6 @@ from splitbrain.running.hazards import (
     accepts,
     present_if,
 )
-from splitbrain.servers import Failed, ServerNode
-from splitbrain.servers.adapters.valkey import Valkey
 from splitbrain.support.server_records import NOT_SENT
 from splitbrain.systems.topology import Up
 

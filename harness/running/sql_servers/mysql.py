@@ -11,14 +11,14 @@ from threading import Lock
 from typing import TYPE_CHECKING, Any
 
 from ...errors import meant
-from ..hazards import CONNECTIONS, EMPTY, QUOTA, REPLICA, Absent, Present, Unknown
+from ...servers.hazards import CONNECTIONS, EMPTY, QUOTA, REPLICA, Absent, Present, Unknown
 from . import mysql_replicas
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ..endpoints import Endpoint
-    from ..hazards import Answer, Ask, Inspection
+    from ...servers.endpoints import Endpoint
+    from ...servers.hazards import Answer, Ask, Inspection
 
 SECONDS = ("connect_timeout", "read_timeout", "write_timeout")
 INTEGERS = ("port", "client_flag", "max_allowed_packet")

@@ -30,12 +30,12 @@ import secrets
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
-from ..hazards import EMPTY, Absent, Present, Unknown, answer_to
+from ...servers.hazards import EMPTY, Absent, Present, Unknown, answer_to
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..hazards import Answer, Ask
+    from ...servers.hazards import Answer, Ask
 
 WHAT = "whether it is a replica, whose replication a write can stop"
 READ_ONLY = Present("it has read_only=ON, as a replica whose replication a write can stop")

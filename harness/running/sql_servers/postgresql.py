@@ -7,7 +7,7 @@ from functools import partial
 from typing import TYPE_CHECKING, Any, NamedTuple
 from urllib.parse import quote, urlencode
 
-from ..hazards import (
+from ...servers.hazards import (
     CHANGE_FEED,
     CONNECTIONS,
     EMPTY,
@@ -21,8 +21,8 @@ from ..hazards import (
 from . import postgresql_dumps
 
 if TYPE_CHECKING:
-    from ..endpoints import Endpoint
-    from ..hazards import Answer, Ask, Inspection
+    from ...servers.endpoints import Endpoint
+    from ...servers.hazards import Answer, Ask, Inspection
 
 
 class _Search(NamedTuple):

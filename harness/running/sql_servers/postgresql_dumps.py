@@ -10,12 +10,12 @@ import time
 from typing import TYPE_CHECKING
 
 from ...errors import UndecidedError
-from ..hazards import Absent, Present, answer_to, present_if
+from ...servers.hazards import Absent, Present, answer_to, present_if
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..hazards import Ask, Inspection
+    from ...servers.hazards import Ask, Inspection
 
 GRANT = "GRANT SELECT ON {table} TO PUBLIC"
 """It belongs in the transaction that creates the table. Our rows hold only small numbers."""

@@ -23,6 +23,7 @@ from ...errors import UndecidedError, UsageError
 from ...faults.crash_points import at_one_point
 from ...faults.kinds.process import PowerCut
 from ...findings.fingerprint import SIGNATURE, UNDER, blamed_in, fingerprint
+from ...findings.index import INDEX, Index
 from ...findings.known import Marks
 from ...judging.judge import keep_shrunk
 from ...judging.remarks.disk_faults import point_of, suspects
@@ -39,7 +40,6 @@ from ...shrink.real import PlanShrinker, ShrunkPlan
 from ...spec.record import read_record, system_name
 from ...spec.resolve import resolve
 from ...store.directory import RunDirectory
-from ...store.index import INDEX, Index
 from ...support.server_settings import DISK, SPARE
 from ...support.typed_json import to_json
 from .runs import write_plan

@@ -19,7 +19,7 @@ from .templates import arguments, fill
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ...running.endpoints import Endpoint
+    from ..endpoints import Endpoint
     from .form import Answer, CallTable
 
 TLS_OPTIONS = ("cacert", "cert", "key")

@@ -10,11 +10,11 @@ from ...errors import UsageError
 from ...faults.base import BEYOND_THE_MODEL, CONNECTION_FAULTS, Fault
 from ...faults.kinds.process import Stop
 from ...plugins import registry
-from ...running.faults import shell_fault
 from ..adapter import Servers
 from ..roles import clients_role, command_faults, roles_of
 from .administration import command_fault, maintenance_fault
 from .membership import ServerMembership
+from .shell import shell_fault
 from .upgrade import Upgrade
 
 if TYPE_CHECKING:

@@ -12,14 +12,14 @@ from msgspec.json import Decoder, encode
 
 from ..compat.runs import is_old_run
 from ..errors import UsageError
-from ..findings.fingerprint import NOTHING, all_fingerprints, title_of_run
 from ..support.adversary_actions import FAULTS_OF_ACTION
+from .fingerprint import NOTHING, all_fingerprints, title_of_run
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
 
-    from .directory import RunDirectory
+    from ..store.directory import RunDirectory
 
 MEASURED = ("seconds", "throughput", "p50", "p95", "p99", "availability", "longest_outage", "recovery")
 PLANNED = "planned"

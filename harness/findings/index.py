@@ -23,10 +23,10 @@ from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING, Any
 from zlib import crc32
 
-from .directory import RunDirectory, is_run
-from .recognise import RUN_SUFFIX
-from .rows import MEASURED, row_of
-from .run_journals import TABLES, read_journals
+from ..store.directory import RunDirectory, is_run
+from ..store.recognise import RUN_SUFFIX
+from ..store.run_journals import TABLES, read_journals
+from .index_rows import MEASURED, row_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence

@@ -11,14 +11,14 @@ from contextlib import contextmanager
 from threading import Lock
 from typing import TYPE_CHECKING
 
-from ..servers.adapter import Failed
-from ..servers.sessions import BACKOFF_SECONDS
-from ..support.server_records import AT_CONNECTION_LIMIT
+from ...support.server_records import AT_CONNECTION_LIMIT
+from ..adapter import Failed
+from ..sessions import BACKOFF_SECONDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from ..servers.sessions import Session
+    from ..sessions import Session
 
 CONNECTIONS_PER_CLIENT = 2
 """The one in use, and one whose operation has timed out."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 from pathlib import Path
 
 from ..compat.findings import current_id
-from .directory import RunDirectory
-from .recognise import RUN_SUFFIX, is_run
-from .rows import row_of
+from ..store.directory import RunDirectory
+from ..store.recognise import RUN_SUFFIX, is_run
+from .index_rows import row_of
 
 
 def run_of_replay(file: Path) -> Path | None:

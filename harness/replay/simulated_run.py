@@ -17,20 +17,20 @@ from ..backends.sim.environment import EVEN, USUAL
 from ..judging.judge import judge, keep_verdict
 from ..judging.live_check import LiveChecker
 from ..judging.second_runs import SecondRun
-from ..replay.file import write_replay
-from ..replay.replay import recorded
 from ..runner.prepare import Prepared, prepare_again
 from ..runner.run import begin_record, first_crash, interrupts
+from ..simulation.check_case import CHECK_TIMEOUT
+from ..simulation.determinism import HASH_SEEDS, Divergence, compare_traces
+from ..simulation.patient_clients import only_slow
+from ..simulation.programs import check_simulable_programs, with_hash_seed
+from ..simulation.simulate import Lines, SimulatedOutcome, simulate
 from ..spec.reach import Reach
 from ..spec.record import RunRecord, finish
 from ..spec.resolve import resolve
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
 from ..support.slow_steps import slow_step
-from .check_case import CHECK_TIMEOUT
-from .determinism import HASH_SEEDS, Divergence, compare_traces
-from .patient_clients import only_slow
-from .programs import check_simulable_programs, with_hash_seed
-from .simulate import Lines, SimulatedOutcome, simulate
+from .file import write_replay
+from .replay import recorded
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

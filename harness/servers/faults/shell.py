@@ -5,16 +5,16 @@ from __future__ import annotations
 from functools import cache
 from typing import TYPE_CHECKING, ClassVar
 
-from ..backends.base import RunCommand
-from ..faults.base import Draw, Fault, Injection, Room
-from ..faults.evidence import Evidence, Observation
-from ..faults.targets import ClusterView, resolve
+from ...backends.base import RunCommand
+from ...faults.base import Draw, Fault, Injection, Room
+from ...faults.evidence import Evidence, Observation
+from ...faults.targets import ClusterView, resolve
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from random import Random
 
-    from ..faults.plan import PlannedFault
+    from ...faults.plan import PlannedFault
 
 
 class ShellFault(Fault):

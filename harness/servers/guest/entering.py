@@ -5,19 +5,19 @@ from __future__ import annotations
 import socket
 from typing import TYPE_CHECKING, Any
 
-from ..errors import UsageError
-from ..servers.adapter import Failed, Servers
-from ..servers.launch import error_text
+from ... import parts
+from ...errors import UsageError
+from ..adapter import Failed, Servers
+from ..endpoints import PASSWORD, scrubber
+from ..hazards import Inspection
+from ..launch import error_text
 from .connection_limit import CONNECTIONS_PER_CLIENT
-from .endpoints import PASSWORD, scrubber
-from .hazards import Inspection
-from .settings import commands_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from ..servers.launch import Deployment
-    from ..servers.sessions import Caller, Session
+    from ..launch import Deployment
+    from ..sessions import Caller, Session
 
 LOGIN_ADVICE = f"Check the URL, and the password in it or in ${PASSWORD}."
 RIGHTS_ADVICE = "Name an endpoint that takes writes, and a user who may create tables or keys."
@@ -49,7 +49,7 @@ def inspect_endpoints(
             session.node.endpoint,
             connections=CONNECTIONS_PER_CLIENT * deployment.clients_per_node + 1,  # and the heartbeat's
             operations=deployment.operations,
-            tests_durability=len(sessions) > 1 or bool(commands_of(deployment.settings)),
+            tests_durability=len(sessions) > 1 or bool(parts.commands_of(deployment.settings)),
             accepted=adapter.guest_accepts,
         )
         inspections.append(inspection)

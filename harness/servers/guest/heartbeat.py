@@ -7,13 +7,13 @@ from contextlib import suppress
 from itertools import count, cycle
 from typing import TYPE_CHECKING
 
-from ..servers.adapter import Servers
-from ..servers.sessions import Caller, Session
+from ..adapter import Servers
+from ..sessions import Caller, Session
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..servers.adapter import ServerNode
+    from ..adapter import ServerNode
 
 BEAT_SECONDS, RETRY_SECONDS = 1.0, 0.2
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ..servers.adapter import ServerNode
+    from ..adapter import ServerNode
 
 
 def confine_to_endpoints(nodes: Sequence[ServerNode]) -> None:
