@@ -128,6 +128,14 @@ class Fault(ABC):
     """An attribute of `System` that has to be true, such as "membership"."""
     implied_by: ClassVar[str | None] = None
     """The fault of which this registered one is a special case: whoever tolerates that, tolerates this."""
+    acts_like: ClassVar[tuple[str, ...]] = ()
+    """The plain faults whose place it can take, closest first: a power cut has `("power-cut", "kill")`.
+    A known finding that needs one of them is also excused under this fault. With `makes_outage`, searches
+    use it to take a node out wherever they would use the first."""
+    search_weight: ClassVar[float] = 1.0
+    """How often a simulated search draws it, compared with other faults."""
+    adds_up: ClassVar[bool] = False
+    """Whether repeating it could exceed what the system tolerates, so that a simulated case has it once."""
 
     @abstractmethod
     def draw(self, random: Random, room: Room) -> Draw:
@@ -164,6 +172,23 @@ class Fault(ABC):
         Raises:
             UnresolvedTargetError: the target is a leader, and there is none at the moment.
         """
+
+
+def faults_like(faults: Mapping[str, Fault], *plain_names: str) -> list[str]:
+    """Return the names of the `faults` that are one of some plain faults, or take a node out as one does.
+
+    They come in the order of `plain_names`. A fault with an aim, such as `kill@worker`, can't hit any node,
+    so it is left out.
+    """
+    names = []
+    for plain in plain_names:
+        if plain in faults:
+            names.append(plain)
+        for name, fault in faults.items():
+            can_replace_it = fault.makes_outage and fault.acts_like[:1] == (plain,)
+            if can_replace_it and name != plain and split_aim(name)[1] is None:
+                names.append(name)
+    return names
 
 
 def check_size(name: str, fault: Fault, nodes: int) -> None:

@@ -8,7 +8,8 @@ after a kill would excuse every other lost write. A failure outside the scope is
     mydb-lin-3f9a2c-with-unwritten-value    another symptom
 
 One fault can often take the place of another. A power cut also kills, and a lossy link also keeps messages
-from a node. So a bug needs a *group* of faults, which is named after its plainest member.
+from a node. So a bug needs a *group* of faults, which is named after its plainest member. A fault
+names its groups in `acts_like`, or else is a group by itself.
 
 A mark excuses a violation, never a run. It also excuses the *consequences* that the finding's runs had when
 the mark was made, such as the stale read after a second leader, but only in runs that have the finding too.
@@ -16,10 +17,13 @@ the mark was made, such as the stale read after a second leader, but only in run
 
 from __future__ import annotations
 
+from functools import cache
+from pkgutil import resolve_name
 from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.checkers.values import listed
 
+from ..plugins import registry
 from ..support.finding_ids import slug
 
 if TYPE_CHECKING:
@@ -27,16 +31,11 @@ if TYPE_CHECKING:
 
 WITH, WITHOUT = "-with-", "-without-"
 WRONG_ORDER, UNWRITTEN_VALUE = "wrong-order", "unwritten-value"
-_POWER_CUTS = ("power-cut", "blackout", "strict-power-cut", "lost-sync")
-_RESTARTS = ("kill", "stop", "upgrade", "bit-rot", "disk-error", "full-disk", "truncated-file", "wiped-disk")
-GROUPS = {
-    "power-cut": _POWER_CUTS,
-    "kill": (*_RESTARTS, *_POWER_CUTS),
-    "partition": ("partition", "lossy", "slow", "reorder", "duplicate", "lost-reply", "connection-reset"),
-    "pause": ("pause", "slow-disk"),
-    "clock-skew": ("clock-skew", "clock-jump"),
+_FAULTS_OF_ADAPTERS = {
+    "stop": "splitbrain.faults.kinds.process:Stop",
+    "upgrade": "splitbrain.servers.faults.upgrade:Upgrade",
 }
-"""Any other fault is a group by itself."""
+"""These are not registered, since only adapters of servers have them."""
 
 Need = tuple[str, ...]
 """Groups of faults, of which a bug needs at least one."""
@@ -47,8 +46,15 @@ def groups_of(faults: Iterable[str]) -> frozenset[str]:
     groups: set[str] = set()
     for fault in faults:
         name = slug(fault.rpartition(":")[2].partition("@")[0])
-        groups.update([group for group, members in GROUPS.items() if name in members] or [name])
+        groups.update(_acts_like(name) or [name])
     return frozenset(groups)
+
+
+@cache
+def _acts_like(name: str) -> tuple[str, ...]:
+    """Ask an installed fault for its groups. A stored run must not make us load a user's file."""
+    reference = registry.registered_as("faults", name) or _FAULTS_OF_ADAPTERS.get(name)
+    return tuple(resolve_name(reference).acts_like) if reference else ()
 
 
 class Failure(NamedTuple):

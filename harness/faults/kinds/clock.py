@@ -97,6 +97,8 @@ class ClockSkew(_ClockFault):
 
     name = "clock-skew"
     summary = "make clocks drift (drift, a fraction) and shift wall clocks (offset, seconds)"
+    acts_like = ("clock-skew",)
+    adds_up = True  # two drifts would exceed the system's clock bound
     by_hand = ("let the clock of {nodes} run at another rate", "correct it")
     drift: Drift | None = None
     offset: Offset | None = None
@@ -142,6 +144,7 @@ class ClockJump(_ClockFault):
 
     name = "clock-jump"
     summary = "make wall clocks jump until the fault ends (by, seconds)"
+    acts_like = ("clock-skew",)
     by_hand = ("change the wall clock of {nodes}", "set it back")
     by: Offset = 60.0
 

@@ -121,6 +121,7 @@ class LostReply(_Striking):
     name = "lost-reply"
     implied_by = "partition"  # which can begin between a request and its reply
     summary = "lose replies after their requests took effect; the connection is reset, or stays silent"
+    acts_like = ("partition",)
     by_hand = ("let requests reach {nodes}, but drop some replies and break those connections", "stop that")
     silent: bool = False
     request_bytes: Positive | None = None
@@ -145,6 +146,7 @@ class ConnectionReset(_Striking):
     name = "connection-reset"
     implied_by = "partition"
     summary = "reset connections in the middle of requests and replies"
+    acts_like = ("partition",)
     by_hand = ("reset some TCP connections of {nodes}", "stop that")
 
     def rule(self) -> dict[str, Any]:

@@ -36,6 +36,7 @@ class SlowDisk(Fault):
 
     name = "slow-disk"
     summary = "slow down each sync (delay, seconds)"
+    acts_like = ("pause",)
     by_hand = ("delay each fsync of {nodes}", "end the delay")
     asks = ("disks",)
     implied_by = "pause"
@@ -64,6 +65,7 @@ class FullDisk(ProcessFault):
 
     name = "full-disk"
     summary = "fill disks, then free the space and restart the nodes"
+    acts_like = ("kill",)
     by_hand = ("fill the disk of {nodes}", "free the space, kill it with SIGKILL and start it again")
     asks = ("full-disk",)
 
@@ -92,6 +94,7 @@ class DiskError(ProcessFault):
 
     name = "disk-error"
     summary = "fail one write, sync or rename with an error, EIO or ENOSPC, and later restart the node"
+    acts_like = ("kill",)
     by_hand = ("let one write, sync or rename of {nodes} fail", "kill it with SIGKILL and start it again")
     asks = ("full-disk",)
     overlaps = False  # a node that another fault has stopped makes no calls
@@ -126,6 +129,7 @@ class LostSync(ProcessFault):
 
     name = "lost-sync"
     summary = "make disks acknowledge syncs without doing them, then cut the power"
+    acts_like = ("power-cut", "kill")
     by_hand = ("let the disk of {nodes} ignore fsync", "cut its power and start it again")
     asks = ("disks",)
     stops_nodes = False
@@ -189,6 +193,7 @@ class BitRot(_SpoiledDisk):
 
     name = "bit-rot"
     summary = "kill nodes, corrupt a record on their disks, and restart them"
+    acts_like = ("kill",)
     by_hand = ("stop {nodes} and flip a bit in one of its files", "start it again")
     how = "bit-rot"
     file: str | None = None
@@ -200,6 +205,7 @@ class TruncatedFile(_SpoiledDisk):
 
     name = "truncated-file"
     summary = "kill nodes, truncate a file on their disks, and restart them"
+    acts_like = ("kill",)
     by_hand = ("stop {nodes} and truncate one of its files", "start it again")
     asks = ("files",)
     how = "truncate"
@@ -211,5 +217,6 @@ class WipedDisk(_SpoiledDisk):
 
     name = "wiped-disk"
     summary = "kill nodes, wipe their disks, and restart them"
+    acts_like = ("kill",)
     by_hand = ("stop {nodes} and empty its data folder", "start it again")
     how = "wipe"

@@ -43,6 +43,7 @@ class Membership(Fault):
 
     name = "membership"
     summary = "remove a server from the cluster and add it again"
+    search_weight = 3.0
     by_hand = ("remove {nodes} from the cluster and empty its data folder", "add it again")
     minimum_nodes = 2
     needs = "membership"

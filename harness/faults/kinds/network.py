@@ -105,6 +105,7 @@ class Slow(LinkFault):
 
     name = "slow"
     summary = "delay messages: delay and jitter in seconds, rate in bytes a second"
+    acts_like = ("partition",)
     by_hand = ("delay the packets of {nodes}", "end the delay")
     asks = ("delay",)
     implied_by = "partition"
@@ -130,6 +131,7 @@ class Lossy(LinkFault):
 
     name = "lossy"
     summary = "drop each message with a probability (loss)"
+    acts_like = ("partition",)
     by_hand = ("drop some packets of {nodes}", "stop dropping them")
     asks = ("loss",)
     implied_by = "partition"
@@ -168,6 +170,7 @@ class Duplicate(_Tolerable):
 
     name = "duplicate"
     summary = "deliver messages twice, each with a probability"
+    acts_like = ("partition",)
     asks = ("duplicate",)
     counter = COUNTERS["duplicate"]
 
@@ -183,6 +186,7 @@ class Reorder(_Tolerable):
 
     name = "reorder"
     summary = "reorder messages, each with a probability"
+    acts_like = ("partition",)
     asks = ("reorder",)
     counter = COUNTERS["reorder"]
 

@@ -57,6 +57,8 @@ class Partition(Fault):
 
     name = "partition"
     summary = "cut links: one-node, halves, leader-alone, majorities-ring, bridge, one-way, or as listed"
+    acts_like = ("partition",)
+    search_weight = 12.0
     by_hand = ("block the network, so that {effect}", "restore it")
     needs_true_time = False
     makes_outage = True

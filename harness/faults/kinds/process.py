@@ -57,6 +57,8 @@ class Kill(ProcessFault):
 
     name = "kill"
     summary = "SIGKILL nodes and start them again; unsynced writes survive"
+    acts_like = ("kill",)
+    search_weight = 3.0
     by_hand = ("kill {nodes} with SIGKILL", "start it again")
     makes_outage = True
     needs_true_time = False
@@ -73,6 +75,7 @@ class Stop(ProcessFault):
 
     name = "stop"
     summary = "SIGTERM one server after another, SIGKILL after its grace period, and start it again"
+    acts_like = ("kill",)
     by_hand = ("stop {nodes} with SIGTERM", "start it again")
     needs_true_time = False
 
@@ -99,6 +102,8 @@ class Pause(ProcessFault):
 
     name = "pause"
     summary = "SIGSTOP nodes, then resume them"
+    acts_like = ("pause",)
+    search_weight = 4.0
     by_hand = ("freeze {nodes} with SIGSTOP", "send SIGCONT")
     makes_outage = True
     needs_true_time = False
@@ -120,6 +125,8 @@ class PowerCut(ProcessFault):
 
     name = "power-cut"
     summary = "kill nodes and lose their latest unsynced writes; with tear, a record may be half written"
+    acts_like = ("power-cut", "kill")
+    search_weight = 6.0
     by_hand = (
         "cut the power of {nodes}: kill it with SIGKILL, and drop data that it had not synced",
         "start it again",
@@ -149,6 +156,7 @@ class StrictPowerCut(PowerCut):
     name = "strict-power-cut"
     implied_by = "power-cut"
     summary = "a power cut that also loses creations, renames and deletions whose folder was not synced"
+    search_weight = 1.0
     by_hand = (
         f"{PowerCut.by_hand[0]}, also renames and new files in folders that it had not synced",
         "start it again",
@@ -164,6 +172,7 @@ class Blackout(PowerCut):
     name = "blackout"
     implied_by = "power-cut"
     summary = "cut the power of all nodes at once"
+    search_weight = 1.0
     overlaps = False  # another fault would find every node down
 
     def draw(self, random: Random, room: Room) -> Draw:

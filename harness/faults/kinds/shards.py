@@ -25,6 +25,7 @@ class MoveShards(Fault):
 
     name = "move-shards"
     summary = "a group leaves the shard map and joins it again, so that shards move twice"
+    search_weight = 12.0
     minimum_nodes = 2
     needs = "placement"
 

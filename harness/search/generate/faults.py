@@ -43,16 +43,6 @@ STYLES = (("sequence", 5.0), ("scattered", 3.0), ("both", 2.0))
 RECIPES = ((1, 3.0), (2, 4.0), (3, 2.0), (5, 1.0))
 """Weighted numbers of recipes in a case."""
 
-SHARES = {
-    "partition": 12.0,
-    "power-cut": 6.0,
-    "kill": 3.0,
-    "pause": 4.0,
-    "membership": 3.0,
-    "move-shards": 12.0,
-}
-"""Weights of faults in recipes, 1 for others. The environment degrades network and disks too."""
-
 FAVOURED_SHAPES = {"leader-alone": 3.0, "one-way": 3.0}
 """How often partitions have these shapes; all others 1."""
 
@@ -65,9 +55,6 @@ MOST_SKIPPED = 12
 
 SLACK = 1.1
 """Time left after the last interruption of a lasting run, as a multiple of the system's patience."""
-
-ONCE = ("clock-skew",)
-"""Faults that occur at most once. Drifts add up, and two would exceed the system's clock bound."""
 
 
 class Recipe(NamedTuple):
@@ -161,11 +148,11 @@ def _aimed(space: Space, cluster: Cluster, recipe: Recipe, node: str) -> Recipe:
 
 
 def _once(space: Space, faults: list[PlannedFault]) -> list[PlannedFault]:
-    """Drop repetitions of the faults in `ONCE`."""
+    """Drop repetitions of the faults whose effects add up."""
     kept: list[PlannedFault] = []
     for fault in faults:
         repeated = any(each.fault == fault.fault for each in kept)
-        if not (repeated and space.faults[fault.fault].name in ONCE):
+        if not (repeated and space.faults[fault.fault].adds_up):
             kept.append(fault)
     return kept
 
@@ -197,7 +184,7 @@ def _entry(recipe: Recipe, own: Draws, number: int, at: float, longest: float | 
 
 def _recipe(space: Space, own: Draws, cluster: Cluster, names: list[str], waiting: float) -> Recipe:
     """Draw a recipe; with probability `waiting` it waits for effects."""
-    name = own.weighted([(each, SHARES.get(space.faults[each].name, 1.0)) for each in names])
+    name = own.weighted([(name, space.faults[name].search_weight) for name in names])
     fault = space.faults[name]
     triggered = own.sometimes(waiting)
     wild = own.sometimes(0.4)

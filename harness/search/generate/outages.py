@@ -12,6 +12,7 @@ from __future__ import annotations
 from itertools import count
 from typing import TYPE_CHECKING
 
+from ...faults.base import faults_like
 from ...faults.kinds.partition import SHAPES
 from ...faults.plan import PlannedFault
 from .distributions import draws
@@ -61,7 +62,7 @@ def _churn(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) ->
     entries, and the old leader's return.
     """
     random = draws(seed, "churn")
-    kinds = [name for name in ("partition", "pause", "kill", "power-cut") if name in space.faults]
+    kinds = faults_like(space.faults, "partition", "pause", "kill", "power-cut")
     if not space.described.leaders or not kinds or len(nodes) < 2 or not random.sometimes(CHURN_PROBABILITY):
         return []
     leader = random.choice(sorted(space.described.leaders))
@@ -148,7 +149,7 @@ def _forced_elections(
     space: Space, random: Draws, others: tuple[str, ...], at: float, until: float
 ) -> Iterator[PlannedFault]:
     """Take out the leader, or all `others` than the odd node, so that none campaigns on their return."""
-    kinds = [name for name in ("kill", "pause") if name in space.faults]
+    kinds = faults_like(space.faults, "kill", "pause")
     if not kinds:
         return
     victims: list[tuple[Target, float]] = [(others, 4.0)]

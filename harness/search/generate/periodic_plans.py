@@ -9,8 +9,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ...backends.base import CLIENTS
+from ...faults.base import faults_like
 from ...faults.plan import PlannedFault, Trigger
-from .faults import SHARES, room_of
+from .faults import room_of
 from .outages import cut_off
 from .scenarios import SETTLED
 
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
     from .space import Space
 
 ALWAYS = 15.0
-"""A change with this share in `faults.SHARES` would take part in every plan."""
+"""A change with this `search_weight` would take part in every plan."""
 
 
 def restarts(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
@@ -54,7 +55,7 @@ def crashes(space: Space, these: Draws, cluster: Cluster, duration: float) -> It
 
 def absences(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
     """Take one node after the other out for about as long as it takes to replace it."""
-    ways = [name for name in ("partition", "partition", "pause", "kill") if name in space.faults]
+    ways = faults_like(space.faults, "partition", "partition", "pause", "kill")
     victims = [_victim(these, cluster) for _ in range(these.randint(1, 3))]
     way = these.choice(ways or ["kill"])
     for number, (at, lasts) in enumerate(_times(these, duration, (0.4, 2.0), these.spread(0.05, 0.5)), 1):
@@ -65,7 +66,7 @@ def absences(space: Space, these: Draws, cluster: Cluster, duration: float) -> I
 def changes(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
     """Ask for the changes that the system supports, such as moving shards, again and again."""
     for name, fault in space.faults.items():
-        if fault.needs is None or not these.sometimes(SHARES.get(fault.name, 1.0) / ALWAYS):
+        if fault.needs is None or not these.sometimes(fault.search_weight / ALWAYS):
             continue
         for number, (at, lasts) in enumerate(_times(these, duration, (0.2, 1.2), these.spread(0.1, 0.6)), 1):
             drawn = fault.draw(these, room_of(cluster, these, wild=False, clock_bound=0.0))

@@ -21,6 +21,7 @@ from splitbrain.systems.contract import SECOND
 from splitbrain.systems.topology import Up
 
 from ...backends.sim.environment import SlowLink
+from ...faults.base import faults_like
 from ...faults.plan import PlannedFault, Trigger
 from .distributions import CROWD, TIMEOUTS
 from .faults import SLACK
@@ -49,7 +50,7 @@ def kinds_of(space: Space, seed: int) -> list[Callable[[Space, RunSpec, Draws], 
     turn = seed % PERIOD
     faults = space.faults.keys()
     can_replace = bool(system.leaders) and {"membership", "kill"} <= faults
-    if turn == 1 and system.catches_up and faults & WAYS.keys():
+    if turn == 1 and system.catches_up and faults_like(space.faults, *WAYS):
         return [_calm_end]
     if turn == 5 and "kill" in faults:
         return [_bare_majority]
@@ -86,7 +87,7 @@ class _Script:
 
     def take_out(self, node: str, at: float) -> float:
         """Keep a node away from the others for a while, and return when it is back."""
-        way = self._random.weighted([(way, 1.0) for way in WAYS if way in self._space.faults])
+        way = self._random.weighted([(way, 1.0) for way in faults_like(self._space.faults, *WAYS)])
         lasts = self._random.uniform(*ABSENT_SECONDS)
         self.add(way, at, lasts, (node,))
         return at + lasts

@@ -17,6 +17,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...faults.base import faults_like
 from ...faults.plan import Plan, PlannedFault, Trigger
 from .distributions import draws
 from .faults import possible
@@ -34,7 +35,7 @@ SETTLED = 0.9
 """Seconds after which most systems are serving."""
 
 WAYS = {"partition": 6.0, "pause": 1.0, "kill": 2.0, "power-cut": 1.0}
-"""Weighted ways to take a node out."""
+"""Weighted ways to take a node out. A fault that `acts_like` one of them gets the same weight."""
 
 VERBS = {"send": 4.0, "persist": 4.0}
 """Weights of effects as triggers, 1 for others. After a reply, no work is half done."""
@@ -56,7 +57,7 @@ class Scenario(NamedTuple):
 def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None:
     """Return the scenario of a seed, or None if its case is of another kind."""
     these = draws(seed, "scenario")
-    enough = space.vocabulary.effects and len(cluster.nodes) > 1 and WAYS.keys() & space.faults
+    enough = space.vocabulary.effects and len(cluster.nodes) > 1 and faults_like(space.faults, *WAYS)
     if kind_of(seed) != "scenario" or not enough:
         return None
     scenarios = [(_held_up, 2.0)]
@@ -97,7 +98,9 @@ class _Script:
 
     def way(self) -> str:
         """Draw a way to take a node out."""
-        return self._these.weighted([each for each in WAYS.items() if each[0] in self.space.faults])
+        faults = self.space.faults
+        ways = [(way, weight) for plain, weight in WAYS.items() for way in faults_like(faults, plain)]
+        return self._these.weighted(ways)
 
     def effect(self, nodes: Collection[str]) -> str | None:
         """Draw something that these nodes do in the course of their ordinary work."""

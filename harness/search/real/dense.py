@@ -27,6 +27,7 @@ from splitbrain.systems.external import External
 from splitbrain.systems.program import Program
 
 from ...backends.capabilities import FOREIGN, STEPS, can
+from ...faults.base import faults_like
 from ...faults.kinds.process import Blackout
 from ...faults.plan import PlannedFault, Trigger
 from ...faults.targets import split_aim
@@ -148,7 +149,8 @@ class DenseCases:
         )
 
     def _cheapest(self, nodes: int) -> str | None:
-        return next((name for name in ("kill", "pause", "partition") if self._may_have(name, 0, nodes)), None)
+        outages = faults_like(self._faults, "kill", "pause", "partition")
+        return next((name for name in outages if self._may_have(name, 0, nodes)), None)
 
     def _may_have(self, name: str, seed: int, nodes: int) -> bool:
         fault = self._faults.get(name)

@@ -26,6 +26,7 @@ class Upgrade(Fault):
 
     name = "upgrade"
     summary = "restart servers one by one on the program or image of --upgrade-to"
+    acts_like = ("kill",)
     by_hand = ("stop {nodes}", "start it on the other version")
     stops_nodes = True
     changes_version = True
