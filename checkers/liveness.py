@@ -269,7 +269,10 @@ def _untested(spans: Sequence[HealthySpan], bound: int) -> str:
             "Liveness was not tested: nothing was served, but enough nodes were healthy for at most "
             f"{_seconds(longest)}, less than the {_seconds(bound)} allowed for recovery."
         )
-    return "Liveness was not tested: clients sent too few requests while enough nodes were healthy."
+    return (
+        "Liveness was not tested: nothing was served while enough nodes were healthy, but too few requests "
+        f"were spread over the {_seconds(bound)} allowed for recovery to prove an outage."
+    )
 
 
 def _as_json(span: HealthySpan) -> dict[str, Any]:

@@ -1,7 +1,8 @@
 """Chooses the algorithm for a key: the data type's own, the register algorithms, or a general search.
 
 A model names the near-linear algorithm of its data type (`Model.fast`): a function of the key's calls, their
-kinds and a `Watch`, such as `decide` in `fast/queues.py`. This module refers to no data type by name.
+kinds and a `Watch`, such as `decide` in `fast/queues.py`. Only registers are named here: their
+algorithms fit any model whose calls read and write one value.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 `RunKeywords` is that declaration, and `OPTIONS` is the same as a table. These derive from it:
 
-    the flags of `run` and `explore`                     cli/run_flags.py
+    the flags of `run`; `explore` picks some of them     cli/run_flags.py
     the keywords of `splitbrain.run` and of `deploy`     spec/keywords.py
     the numbers in a campaign's plan                     campaign/plan.py
     the command line of a run in another process         `run_words`

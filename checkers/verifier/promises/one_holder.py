@@ -1,7 +1,7 @@
 """Verifier rule that a lock has one holder at a time, checked by replaying the history.
 
-A holder is exposed from the return of its first read. Another holder's write that begins before its own does
-spoils one of the two critical sections, and then they must not both be acknowledged.
+A client that holds the lock reads a value, and then writes it. If another holder's write begins between the
+two, both were in the critical section. That is a violation if both writes were acknowledged.
 """
 
 from __future__ import annotations
