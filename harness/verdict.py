@@ -235,7 +235,7 @@ class Verdict:
             return {"usage": USAGE, "harness": HARNESS}.get(self.error, UNKNOWN)
         if self.valid is not True:
             return INVALID if self.valid is False else UNKNOWN
-        return VALID if all(each.held for each in self.requirements) else MISSED
+        return VALID if all(requirement.held for requirement in self.requirements) else MISSED
 
     @classmethod
     def from_json(cls, document: Mapping[str, Any]) -> Verdict:
@@ -290,23 +290,23 @@ class Verdict:
             **{name: value for name, value in subject.items() if value is not None},
             "model": self.model,
             "operations": self.operations,
-            "seconds": round(sum(each.seconds for each in self.checks), 6),
+            "seconds": round(sum(check.seconds for check in self.checks), 6),
             "method": self.checks[0].method if self.checks else "none",
             "checks": [
                 {
-                    "checker": each.checker,
-                    "valid": each.valid,
-                    "method": each.method,
-                    "reason": each.reason,
-                    "seconds": round(each.seconds, 6),
-                    "certificate": self.certificates.get(each.checker),
-                    **({"cause": str(each.cause)} if each.cause else {}),
+                    "checker": check.checker,
+                    "valid": check.valid,
+                    "method": check.method,
+                    "reason": check.reason,
+                    "seconds": round(check.seconds, 6),
+                    "certificate": self.certificates.get(check.checker),
+                    **({"cause": str(check.cause)} if check.cause else {}),
                 }
-                for each in self.checks
+                for check in self.checks
             ],
-            "violations": [each.to_json() for each in self.violations],
-            "gates": [vars(each) for each in self.gates],
-            "requirements": [vars(each) for each in self.requirements],
+            "violations": [violation.to_json() for violation in self.violations],
+            "gates": [vars(gate) for gate in self.gates],
+            "requirements": [vars(requirement) for requirement in self.requirements],
             "measurements": dict(self.measurements),
             "sensitivity": self.sensitivity,
             "coverage": {**self.coverage, **old_coverage(self.sensitivity)},
@@ -381,7 +381,7 @@ def _with_clearest_first(checks: Sequence[CheckResult], *, is_of_file: bool) -> 
     ]
 
 
-def _leading_check_first(checks: Sequence[CheckResult]) -> Sequence[CheckResult]:
+def _put_leading_check_first(checks: Sequence[CheckResult]) -> Sequence[CheckResult]:
     if sum(bool(check.violations) for check in checks) <= 1:
         return checks
     from .findings.leading import leading_check
@@ -391,7 +391,7 @@ def _leading_check_first(checks: Sequence[CheckResult]) -> Sequence[CheckResult]
 
 
 def _violations_of(checks: Sequence[CheckResult]) -> list[Violation]:
-    return [violation for check in _leading_check_first(checks) for violation in check.violations]
+    return [violation for check in _put_leading_check_first(checks) for violation in check.violations]
 
 
 def _before_any_fault(
@@ -414,9 +414,9 @@ def _reason(
     if valid is True:
         # Several properties may give the same reason. Report it once.
         kept = " ".join(dict.fromkeys(check.reason for check in checks))
-        missed = ", ".join(each.requirement for each in requirements if not each.held)
+        missed = ", ".join(requirement.requirement for requirement in requirements if not requirement.held)
         return f"The run did not meet {missed}. Otherwise it is valid: {kept}" if missed else kept
-    for check in _leading_check_first(checks):
+    for check in _put_leading_check_first(checks):
         if check.valid is valid:
             return check.reason
     failed = [gate.gate for gate in gates if not gate.held]

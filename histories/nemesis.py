@@ -177,7 +177,8 @@ def ends(step: str, fault: str) -> bool:
     if verb == "stop" and not subject:
         return fault == "start" or words[0] in ENDED_BY["heal"]
     is_of_processes = not OF_PROCESSES.isdisjoint(subject)
-    if verb in ("stop", "reset") and subject and not is_of_processes and set(subject) <= set(words):
+    names_the_fault = bool(subject) and set(subject) <= set(words)
+    if verb in ("stop", "reset") and names_the_fault and not is_of_processes:
         return words[0] not in ("stop", "reset")
     for remedy in ENDED_BY.keys() & {verb, *subject}:
         harms = {*ENDED_BY[remedy], *["stop"] * (remedy == "start" and is_of_processes)}

@@ -194,20 +194,22 @@ def normalise(
     numbering = Numbering(watch)
     values, results = numbering.of_operations(history, operations)
     named = model.keys_within and not keyed
-    further = [picked(history.process, operations)] if model.by_process else []
-    further += [picked(history.key, operations)] if named else []
+    further = []
+    if model.by_process:
+        further.append(picked(history.process, operations))
+    if named:
+        further.append(picked(history.key, operations))
     kind_of, firsts = number_rows(shapes, values, results, *further)
     shapes, values, results = (picked(column, firsts) for column in (shapes, values, results))
     loose = nil_reads == "any"
     is_large = len(operations) >= COLUMNS_MIN_CALLS
-    kept = (
-        _Numbered(Fields(shapes, values, results), history.functions, numbering)
-        if model.fast and not loose
-        else None
-    )
+    kept = None
+    if model.fast and not loose:
+        kept = _Numbered(Fields(shapes, values, results), history.functions, numbering)
     described = _Described(history, model, picked(operations, firsts), shapes, loose, named, kept)
     # `vars`, because a subclass that merely inherits the flag may treat some values specially.
-    if len(firsts) > MANY_KINDS and vars(type(model)).get("symmetric") and not further:
+    is_symmetric = vars(type(model)).get("symmetric") and not further
+    if is_symmetric and len(firsts) > MANY_KINDS:
         patterns = find_patterns(shapes, values, results, numbering)
         few = described.table(patterns.firsts, initial, budget).build()
         numbers = [*map(numbering.of, few.values), NONE]  # the last is found at the place `NONE`

@@ -370,11 +370,8 @@ def _witness(
     work = MAX_VISITED_CALLS if is_first else MAX_VISITED_CALLS // MAX_REPORTED_KEYS
     kinds, state = examined.openings.of(key.calls, examined.columns.kinds if view is None else view.kinds)
     assert isinstance(key.outcome, Refutation)
-    if (
-        len(question.history) >= large
-        and key.algorithm in ("necessary-conditions", "zones")
-        and not model.fast
-    ):
+    is_refuted_by_zones = key.algorithm in ("necessary-conditions", "zones") and not model.fast
+    if is_refuted_by_zones and len(question.history) >= large:
         asked = question._replace(initial=state)
         witness = short_witness(asked, key.calls, kinds, key.outcome, key.algorithm, budget=budget, work=work)
     else:

@@ -81,7 +81,7 @@ def decide(
     watch = Watch(budget)
     fast = fast_algorithm(model.fast)
     if fast is not None and method in ("auto", "fast"):
-        outcome = _watched(fast.decide, fast.name, calls, kinds, watch)
+        outcome = _run_within_budget(fast.decide, fast.name, calls, kinds, watch)
         assert outcome is not None
         if method == "fast" or _is_last(outcome):
             return Decided(outcome, fast.name)
@@ -91,14 +91,16 @@ def decide(
         refute = partial(registers.refute, accesses=accesses)
         zones = partial(registers.decide, accesses=accesses)
         # These conditions hold with repeated values too, and most real bugs break one of them.
-        refutation = _watched(refute, "necessary-conditions", calls, kinds, watch) if accesses else None
+        refutation = (
+            _run_within_budget(refute, "necessary-conditions", calls, kinds, watch) if accesses else None
+        )
         if refutation is not None:
             return Decided(refutation, "necessary-conditions")
-        outcome = _watched(zones, "zones", calls, kinds, watch)
+        outcome = _run_within_budget(zones, "zones", calls, kinds, watch)
         assert outcome is not None
         if accesses and not _is_last(outcome):
             stale = partial(registers.refute_stale_read, accesses=accesses)
-            if refutation := _watched(stale, "necessary-conditions", calls, kinds, watch):
+            if refutation := _run_within_budget(stale, "necessary-conditions", calls, kinds, watch):
                 return Decided(refutation, "necessary-conditions")
         if method == "fast" or _is_last(outcome):
             return Decided(outcome, "zones")
@@ -110,7 +112,7 @@ def decide(
     return decided._replace(tried=[*tried, *decided.tried])
 
 
-def _watched(
+def _run_within_budget(
     algorithm: Callable[[Calls, Kinds, Watch], Outcome | None],
     name: str,
     calls: Calls,

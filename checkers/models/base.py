@@ -405,7 +405,8 @@ def changed_complaint(call: Call, mutators: tuple[str, ...]) -> str | None:
     A log that contradicts itself about what was written can be neither valid nor invalid. Many logs omit the
     value of such a completion, which is accepted.
     """
-    if call.f in mutators and call.known and call.result is not None and not same(call.result, call.value):
+    has_result = call.known and call.result is not None
+    if has_result and call.f in mutators and not same(call.result, call.value):
         return f"was invoked with {show(call.value)} and completed with {show(call.result)}"
     return None
 

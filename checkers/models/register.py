@@ -197,6 +197,19 @@ def actions_on(call: Call, key: Any) -> Call:
     return call._replace(value=chosen(call.value), result=chosen(call.result) if call.known else None)
 
 
+def _is_action(action: Any, verbs: tuple[str, ...]) -> bool:
+    is_triple = isinstance(action, (list, tuple)) and len(action) == 3
+    return is_triple and action[0] in verbs and type(action[1]) in (str, int)
+
+
+def _has_same_actions(call: Call, reads: tuple[str, ...]) -> bool:
+    """Return whether a transaction completed as it was invoked, apart from the values that it read."""
+    return len(call.value) == len(call.result) and all(
+        asked[:2] == returned[:2] and (asked[0] in reads or same(asked[2], returned[2]))
+        for asked, returned in zip(call.value, call.result, strict=True)
+    )
+
+
 def actions_complaint(call: Call, reads: tuple[str, ...], writes: tuple[str, ...]) -> str | None:
     """Return a complaint if a transaction is malformed, or completed with different actions."""
     form = f'needs a list of ["{reads[0]}", cell, value] and ["{writes[0]}", cell, value]'
@@ -204,19 +217,8 @@ def actions_complaint(call: Call, reads: tuple[str, ...], writes: tuple[str, ...
         if not isinstance(actions, (list, tuple)):
             return f"{form}, not {show(actions)}"
         for place, action in enumerate(actions):
-            if not (
-                isinstance(action, (list, tuple))
-                and len(action) == 3
-                and action[0] in reads + writes
-                and type(action[1]) in (str, int)
-            ):
+            if not _is_action(action, reads + writes):
                 return f"{form}, but its action {place} is {show(action)}"
-    if call.known and not (
-        len(call.value) == len(call.result)
-        and all(
-            asked[:2] == returned[:2] and (asked[0] in reads or same(asked[2], returned[2]))
-            for asked, returned in zip(call.value, call.result, strict=True)
-        )
-    ):
+    if call.known and not _has_same_actions(call, reads):
         return f"was invoked with {show(call.value)} and completed with {show(call.result)}"
     return None

@@ -207,7 +207,7 @@ def _kind(text: bytes) -> str:
         return _odd_note("", 0, text, 0).kind
 
 
-def _parsed(line: bytes) -> Any:
+def _parse_line(line: bytes) -> Any:
     """Return the JSON value of a line, or None."""
     try:
         return json.loads(line)  # several times slower, but it also takes NaN and lone surrogates
@@ -217,7 +217,7 @@ def _parsed(line: bytes) -> Any:
 
 def _odd_note(node: str, number: int, line: bytes, origin: int) -> NodeNote:
     """Read a line that msgspec has refused."""
-    content = _parsed(line)
+    content = _parse_line(line)
     if isinstance(content, dict):
         time = content.get("time")
         kind = content.get("kind")

@@ -76,7 +76,9 @@ class Supervisor:
         self.loop = Loop(time.monotonic_ns)
         self.nodes: dict[str, NodeProcess] = {}
         self.links: Links
-        self.pipe = JsonPipe(self.loop.selector, os.dup(0), os.dup(1), self._command, self._abandoned)
+        self.pipe = JsonPipe(
+            self.loop.selector, os.dup(0), os.dup(1), self._command, self._kill_all_and_close
+        )
         self._actions = Actions(self)
         self._children: Children | None = None
         self._log_times: LogTimes | None = None
@@ -89,7 +91,7 @@ class Supervisor:
 
     def run(self) -> None:
         """Serve until the cluster is closed or the controller is gone; nothing of it is left then."""
-        ending = dict.fromkeys((signal.SIGTERM, signal.SIGINT, signal.SIGHUP), self._abandoned)
+        ending = dict.fromkeys((signal.SIGTERM, signal.SIGINT, signal.SIGHUP), self._kill_all_and_close)
         self.loop.catch({signal.SIGCHLD: lambda: None, **ending})
         try:
             while not (self._closing and all(node.incarnation is None for node in self.nodes.values())):
@@ -147,7 +149,7 @@ class Supervisor:
     def _refuse(self, message: dict[str, Any]) -> None:
         self._refused = True
         self.pipe.write(message)
-        self._abandoned()
+        self._kill_all_and_close()
 
     def start(self, node: NodeProcess) -> None:
         """Start a node. `up` follows, or else `ended`; either completes the tickets that wait for it."""
@@ -158,7 +160,7 @@ class Supervisor:
         except OSError as error:
             self.pipe.write({"started": {"node": node.name}})
             why = f"it could not be started: {error.strerror}"
-            self._exited(node, why, "", f"{node.name} ended: {why}.")
+            self._report_exit(node, why, "", f"{node.name} ended: {why}.")
             self._actions.started(node.name, {}, f"{node.name} did not come up: {why}.")
             return
         self._guard.changed(incarnation.pid)
@@ -226,9 +228,8 @@ class Supervisor:
         self.pipe.write({"up": {"node": node.name, "pid": incarnation.pid, "client": ports["client"]}})
         node.devices.tell_disk("ready")
         self._actions.started(node.name, {"pid": incarnation.pid})
-        if not self._opened and all(
-            node.incarnation and node.incarnation.ready for node in self.nodes.values()
-        ):
+        all_are_ready = all(other.incarnation and other.incarnation.ready for other in self.nodes.values())
+        if all_are_ready and not self._opened:
             self._opened = True
             self.pipe.write({"opened": True})
 
@@ -238,9 +239,9 @@ class Supervisor:
         for pid, status in changed_children():
             for node in self.nodes.values():
                 if node.incarnation is not None and node.incarnation.pid == pid:
-                    self._changed(node, node.incarnation, status)
+                    self._handle_state_change(node, node.incarnation, status)
 
-    def _changed(self, node: NodeProcess, incarnation: Incarnation, status: int) -> None:
+    def _handle_state_change(self, node: NodeProcess, incarnation: Incarnation, status: int) -> None:
         if os.WIFSTOPPED(status) or os.WIFCONTINUED(status):
             incarnation.stopped = os.WIFSTOPPED(status)
             self._actions.advance_pauses(node)
@@ -264,7 +265,9 @@ class Supervisor:
             return
         account = node.account_of(incarnation, status)
         restarts = self._restarts(node, incarnation, status)
-        self._exited(node, *account, restarts=restarts, obeyed=status == 0, overdue=incarnation.is_overdue)
+        self._report_exit(
+            node, *account, restarts=restarts, obeyed=status == 0, overdue=incarnation.is_overdue
+        )
         if incarnation.ending is None:
             self._actions.started(node.name, {"exited": account[0]})
         self._actions.died(node, incarnation)
@@ -276,7 +279,8 @@ class Supervisor:
         is_late = (
             not self._opened and self.loop.clock() - node.first_started > node.launch["startup"] * SECOND
         )
-        if not is_covered or is_late or incarnation.failure or self._disk_failure:
+        has_outside_cause = incarnation.failure or self._disk_failure
+        if not is_covered or is_late or has_outside_cause:
             return False
         node.is_due = incarnation.ending is None
         self.loop.after(
@@ -284,7 +288,7 @@ class Supervisor:
         )
         return True
 
-    def _exited(self, node: NodeProcess, status: str, log: str, error: str, **how: bool) -> None:
+    def _report_exit(self, node: NodeProcess, status: str, log: str, error: str, **how: bool) -> None:
         """Report a node that exited by itself, or could not be started."""
         if node.devices.disk is not None:
             node.devices.disk.catch_up()
@@ -308,9 +312,9 @@ class Supervisor:
             node.incarnation.ending = "stop"
             if node.incarnation.stopped or not node.tell({"stop": True}):
                 node.signal(signal.SIGKILL)
-        self.loop.after(GRACE_SECONDS, self._abandoned)
+        self.loop.after(GRACE_SECONDS, self._kill_all_and_close)
 
-    def _abandoned(self) -> None:
+    def _kill_all_and_close(self) -> None:
         self._closing = True
         for node in self.nodes.values():
             if node.incarnation is not None:

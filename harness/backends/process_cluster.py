@@ -453,13 +453,13 @@ class ProcessCluster:
             case "ended":
                 if self.placement.addresses and what.get("error"):
                     what["error"] = what["error"].replace(HERE, f"on the host {host}", 1)
-                self._ended(what.pop("node"), what)
+                self._record_exit(what.pop("node"), what)
             case "children" if "crash" in what:
                 self.records[what["node"]].add_crash(ChildCrash(time=self.now(), **what["crash"]))
             case "children":
                 self.records[what["node"]].has_hidden_children = True
 
-    def _ended(self, node: str, how: Mapping[str, Any]) -> None:
+    def _record_exit(self, node: str, how: Mapping[str, Any]) -> None:
         life = self.records[node].update({**how, "ended": self.now()})
         if life is not None and life.restarts:
             self.note(node, RESTARTED, {"status": life.status, "reason": exits.reason(life.log)})

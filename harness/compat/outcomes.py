@@ -46,7 +46,7 @@ def with_nodes_and_ending(outcome: Outcome, spec: RunSpec, system: type[System])
         faults = (_with_effect(fault, outcome) for fault in outcome.faults)
         outcome = replace(outcome, nodes=tuple(nodes), faults=tuple(faults))
     if outcome.ending is None:
-        return replace(outcome, ending=Ending(warm=0, healed=_healed(outcome)))
+        return replace(outcome, ending=Ending(warm=0, healed=_time_of_healing(outcome)))
     return outcome
 
 
@@ -71,6 +71,6 @@ def _lives(node: str, outcome: Outcome) -> list[Life]:
     return crashes or [Life(started=0, up=0)]
 
 
-def _healed(outcome: Outcome) -> int | None:
+def _time_of_healing(outcome: Outcome) -> int | None:
     ends = [fault.cleared for fault in outcome.faults if fault.began is not None]
     return None if None in ends else max(filter(None, ends), default=0)

@@ -42,7 +42,7 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
     """
     counted = f"{tally.runs} {unit}{'' if tally.runs == 1 else 's'}"
     yield from _unrepeatable(tally, counted)
-    yield from _unserved(tally, counted)
+    yield from _doubts_about_service(tally, counted)
     if tally.interrupted or not tally.runs:
         yield Doubt(Cause.INTERRUPTED, f"The search ended early, after {counted}.")
     yield from _outages(tally, counted)
@@ -133,7 +133,7 @@ def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:
         )
 
 
-def _unserved(tally: Tally, counted: str) -> Iterator[Doubt]:
+def _doubts_about_service(tally: Tally, counted: str) -> Iterator[Doubt]:
     if tally.outcomes and not tally.outcomes["ok"]:
         yield Doubt(
             Cause.DID_NOT_SERVE,

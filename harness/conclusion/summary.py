@@ -134,7 +134,7 @@ def about_known(runs: int, *, are_further: bool = False) -> str:
 
 
 def about_cleared_outages(tally: Tally) -> str:
-    """Return the sentences that a pass owes about outages whose follow-up passed, each after a space."""
+    """Return the sentences that a pass must add about outages whose follow-up passed, each after a space."""
     told = ""
     cleared = [suspicion for suspicion in tally.suspicions.values() if suspicion.state == "cleared"]
     if harsh := [suspicion.run for suspicion in cleared if suspicion.was_calmed]:

@@ -146,9 +146,9 @@ class Nemesis:
         if isinstance(event, ActionDone):
             self._performer.deliver(event, now)
         elif isinstance(event, Triggered):
-            self._fired(event, now)
+            self._handle_trigger(event, now)
         elif isinstance(event, NodeUp):
-            self._came_up(event.node, now)
+            self._handle_node_up(event.node, now)
         elif isinstance(event, NodeExited):
             self._nodes.failed(event.node)
         elif isinstance(event, AddFault):
@@ -263,7 +263,8 @@ class Nemesis:
         last = series.last
         due = wake is not None and wake <= now
         entry = series.next_strike(now, self._served(), self._nodes.down) if due else None
-        if last is not None and last.phase is Phase.ARMED and (entry is not None or series.withdrawn):
+        is_superseded = entry is not None or series.withdrawn
+        if is_superseded and last is not None and last.phase is Phase.ARMED:
             self._disarm(last, now)
             self._log(last, "withdrawn", now)
             last.phase = Phase.OVER
@@ -281,14 +282,14 @@ class Nemesis:
 
     # Triggers: armed inside nodes; a node that meets one stops there until it is released.
 
-    def _watched(self, occurrence: Occurrence) -> Sequence[str]:
+    def _watched_nodes(self, occurrence: Occurrence) -> Sequence[str]:
         return watched(occurrence.entry.when, self._cluster) if occurrence.entry.when is not None else ()
 
     def _arm(self, occurrence: Occurrence, when: Trigger, now: int) -> None:
         """Arm a trigger on every watched node that runs; the others are armed when they are up."""
         occurrence.phase = Phase.ARMED
         self._log(occurrence, "armed", now, effect=when.effect, where=dict(when.where), node=when.node)
-        for node in self._watched(occurrence):
+        for node in self._watched_nodes(occurrence):
             if when.on_disk or node not in self._nodes.down:
                 self._arm_on(node, occurrence, now)
 
@@ -297,19 +298,16 @@ class Nemesis:
         assert when is not None
         self._submit(Arm(node, occurrence.entry.id, when.effect, when.where, 0 if again else when.skip), now)
 
-    def _came_up(self, node: str, now: int) -> None:
+    def _handle_node_up(self, node: str, now: int) -> None:
         self._nodes.came_up(node)
         for occurrence in self.status.current:
             # A process forgets its triggers when it dies; its disk does not.
-            if (
-                occurrence.phase is Phase.ARMED
-                and not occurrence.on_disk
-                and node in self._watched(occurrence)
-            ):
+            is_armed_in_process = occurrence.phase is Phase.ARMED and not occurrence.on_disk
+            if is_armed_in_process and node in self._watched_nodes(occurrence):
                 self._arm_on(node, occurrence, now)
 
     def _disarm(self, occurrence: Occurrence, now: int) -> None:
-        for node in self._watched(occurrence):
+        for node in self._watched_nodes(occurrence):
             if node != occurrence.triggered and (occurrence.on_disk or node not in self._nodes.down):
                 self._submit(Disarm(node, occurrence.entry.id), now)
 
@@ -318,7 +316,7 @@ class Nemesis:
             # A disk may hold a node that is starting, and then its restart waits for the release.
             self._performer.submit(Release(node), lambda *_outcome: None, now, at_once=on_disk)
 
-    def _fired(self, event: Triggered, now: int) -> None:
+    def _handle_trigger(self, event: Triggered, now: int) -> None:
         """Begin the fault for the first matching node. Any other node is released at once."""
         self._nodes.stopped(event.node)
         occurrence = self.status.occurrences.get(event.trigger)
@@ -472,7 +470,7 @@ class Nemesis:
     def _carry_out(
         self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int
     ) -> None:
-        """Execute a fault's actions. `_acted` is called once for each."""
+        """Execute a fault's actions. `_record_outcome` is called once for each."""
         assert occurrence.injection is not None
         occurrence.pending = len(actions)
         if not actions:
@@ -485,10 +483,10 @@ class Nemesis:
 
     def _act(self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int) -> None:
         """Execute the first action. The later ones are in no queue yet, so they hold up no other fault."""
-        acted = partial(self._acted, occurrence, actions[1:])
+        acted = partial(self._record_outcome, occurrence, actions[1:])
         self._executor.act(occurrence.entry.id, stage, actions[0], acted, now, until=occurrence.ends(now))
 
-    def _acted(
+    def _record_outcome(
         self, occurrence: Occurrence, later: Sequence[Action | Ask], seen: Observation, now: int
     ) -> None:
         """Record an action's outcome, and enter the next phase after the last one."""

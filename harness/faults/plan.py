@@ -241,7 +241,8 @@ def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
             f"{entry.id}: the trigger `{when.effect}` needs an `until` that is later than `after`."
         )
     sides = entry.parameters.keys() & {"shape", "groups", "links"}
-    if entry.target is not None or when.node != "any" or when.skip or sides:
+    chooses_nodes = entry.target is not None or when.node != "any" or bool(sides)
+    if chooses_nodes or when.skip:
         raise UsageError(
             f"{entry.id}: a fault that follows the serving node chooses its nodes by itself; leave out "
             "`target`, `node`, `skip`, and the sides of a partition."
@@ -262,13 +263,16 @@ def _check_trigger(name: str, when: Trigger, cluster: Cluster) -> None:
         raise UsageError(
             f"{name}: `until` needs a trigger on the disk or `{SERVED}`, and must be later than `after`."
         )
+    is_effect_of_node = (
+        when.effect in ("refuse", "replace log")
+        or verb in ("send", "answer", "persist")
+        or (verb == "note" and bool(kind))
+    )
     if when.on_disk:
         from_json(_DiskConditions, when.where, f"{name}: `where`")
         if kind.startswith("/"):
             raise UsageError(f"{name}: the pattern {kind!r} must be relative to the node's data folder.")
-    elif when.effect not in ("refuse", "replace log") and not (
-        verb in ("send", "answer", "persist") or (verb == "note" and kind)
-    ):
+    elif not is_effect_of_node:
         raise UsageError(
             f"{name}: a trigger waits for `send TYPE`, `answer TYPE`, `persist TYPE`, `note KIND`, `refuse` "
             f"or `replace log`, not for {when.effect!r}. On a server's disk it waits for `{ANY_POINT}`, or "

@@ -36,7 +36,7 @@ def earlier_in_run(violations: Sequence[Violation], context: Mapping[str, Any]) 
         evidence = violation.evidence
         if violation.kind == "CRASH":
             return float((evidence.get("time") or inf) / SECOND)
-        times = [ends.get(op["position"], inf) for op in _answered(violation)]
+        times = [ends.get(op["position"], inf) for op in _answered_operations(violation)]
         if violation.kind in WHOLLY_IN_NOTES:
             times += [noted.get((note["node"], note["line"])) or inf for note in evidence.get("notes", ())]
         return float(max(times, default=inf))
@@ -48,12 +48,12 @@ def earlier_in_file(violations: Sequence[Violation], history: History) -> Violat
     """Return it for a history, by the position of the first step of its nemesis."""
 
     def shown_at(violation: Violation) -> float:
-        return float(max((op["complete"] for op in _answered(violation)), default=inf))
+        return float(max((op["complete"] for op in _answered_operations(violation)), default=inf))
 
     return _earlier(violations, shown_at, history.nemesis[0]["position"] if history.nemesis else inf)
 
 
-def _answered(violation: Violation) -> list[Mapping[str, Any]]:
+def _answered_operations(violation: Violation) -> list[Mapping[str, Any]]:
     """Return the operations of a witness that got an answer. A stall's answers are not its whole story."""
     if "errors" in violation.evidence or "waiting" in violation.evidence:
         return []

@@ -222,7 +222,7 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
         )
     for name in filter(is_outage_id, nights.keys() - newest.keys()):
         found += _of_outages(index.store, nights[name], grouping.marks.mark_of(name), totals, today)
-    return sorted(found, key=lambda each: (STATES.index(each.state), -each.per_1000, each.id))
+    return sorted(found, key=lambda finding: (STATES.index(finding.state), -finding.per_1000, finding.id))
 
 
 def _of_outages(
@@ -301,21 +301,23 @@ def find(found: Sequence[Finding], name: str) -> Finding:
         UsageError: there is none, or there are several.
     """
     name = current_id(name)
-    exact = [each for each in found if name in (each.id, *each.also)]
+    exact = [finding for finding in found if name in (finding.id, *finding.also)]
     # The ID of a symptom, as an earlier release printed it, may stand for several findings today.
     exact = (
         exact or [finding for finding in found if name in (*broader_ids(finding.id), *finding.former_ids)][:1]
     )
     # Up to 0.8.0, the read of a value that nobody wrote had the ID of a stale read.
     exact = exact or [finding for finding in found if name == as_stale_read(finding.id)]
-    if alike := exact or [each for each in found if any(name in one for one in (each.id, *each.also))]:
-        first = min(alike, key=lambda each: len(each.id))
-        if all(each.id.startswith(first.id) for each in alike):  # others were split off it
+    if alike := exact or [
+        finding for finding in found if any(name in one for one in (finding.id, *finding.also))
+    ]:
+        first = min(alike, key=lambda candidate: len(candidate.id))
+        if all(candidate.id.startswith(first.id) for candidate in alike):  # others were split off it
             return first
         raise UsageError(
-            f"{name!r} is ambiguous: {' or '.join(each.id for each in alike)}; give more of the ID."
+            f"{name!r} is ambiguous: {' or '.join(candidate.id for candidate in alike)}; give more of the ID."
         )
-    known = ", ".join(each.id for each in found[:5]) or "none at all"
+    known = ", ".join(finding.id for finding in found[:5]) or "none at all"
     raise UsageError(f"There is no finding {name!r}; `splitbrain findings` lists them: {known}.")
 
 
@@ -350,29 +352,30 @@ def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[
         UsageError: something is no part of it.
     """
     finding = find(found, name)
-    paths = {each["path"] for each in runs_of(index, finding)}
+    paths = {run["path"] for run in runs_of(index, finding)}
     runs: list[str] = []
     merged: list[str] = []
-    for each in what:
-        path = each.rstrip("/").removeprefix(f"{index.store}/")
-        named = [each] if each in finding.also else [alias for alias in finding.also if each in alias]
+    for given in what:
+        path = given.rstrip("/").removeprefix(f"{index.store}/")
+        named = [given] if given in finding.also else [alias for alias in finding.also if given in alias]
         if path in paths:
             runs.append(path)
         elif len(named) == 1:
             merged += named
         else:
             raise UsageError(
-                f"{each} is neither a run that shows {finding.id} nor one finding merged with it."
+                f"{given} is neither a run that shows {finding.id} nor one finding merged with it."
             )
-    for each in merged:
-        change_remark(index.store, each, same_as=None)
+    for merged_id in merged:
+        change_remark(index.store, merged_id, same_as=None)
     if not runs:
         return merged
     remarks = read_remarks(index.store)
-    new = next(each for number in count(2) if (each := f"{finding.id}-{number}") not in remarks)
-    for each, remark in remarks.items():
+    numbered_ids = (f"{finding.id}-{number}" for number in count(2))
+    new = next(candidate for candidate in numbered_ids if candidate not in remarks)
+    for finding_id, remark in remarks.items():
         if {*runs} & {*remark.runs}:
-            change_remark(index.store, each, runs=[path for path in remark.runs if path not in runs])
+            change_remark(index.store, finding_id, runs=[path for path in remark.runs if path not in runs])
     change_remark(index.store, new, runs=runs)
     return [*merged, new]
 

@@ -118,15 +118,15 @@ NOTHING = Fingerprint("", "", "", "")
 
 def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerprint:
     """Return the finding to which a failed run belongs, from its violations as `verdict.json` has them."""
-    return _described(system, nearest(violations), violations)
+    return _describe_violation(system, nearest(violations), violations)
 
 
-def _described(
+def _describe_violation(
     system: str, violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]
 ) -> Fingerprint:
     """Return the fingerprint of one of a run's violations, with what the others add to it."""
     title = _title(violation, violations)
-    found = replace(_untitled(system, violation), title=title.text, title_rank=title.rank)
+    found = replace(_fingerprint_without_title(system, violation), title=title.text, title_rank=title.rank)
     if signature := violation.get("evidence", {}).get(SIGNATURE):
         faults = signature.get("needs", signature.get("after"))
         found = replace(found, faults=None if faults is None else tuple(faults))
@@ -143,7 +143,7 @@ def _reads_an_unwritten_value(evidence: Mapping[str, Any]) -> bool:
     return is_alone(evidence) and evidence["operations"][0].get("f") in READS
 
 
-def _untitled(system: str, violation: Mapping[str, Any]) -> Fingerprint:
+def _fingerprint_without_title(system: str, violation: Mapping[str, Any]) -> Fingerprint:
     kind = violation["kind"]
     shape = shape_of(violation, system)
     sentence = str(violation.get("summary", ""))
@@ -188,19 +188,21 @@ def all_fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> li
     """Return a fingerprint for each distinct violation of a run, that of `fingerprint` first."""
     distinct: dict[object, Fingerprint] = {}
     has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
-    ordered = _leading_first(violations)
+    ordered = _put_leading_first(violations)
     for violation in ordered:
         kind = violation["kind"]
         is_signed = _is_signed(violation)
         if distinct and is_signed and has_crashed and kind in OUTAGES:
             continue  # nobody restarts a server that has crashed
-        finding = _untitled(system, violation)
+        finding = _fingerprint_without_title(system, violation)
         # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
         blamed = finding.shape if kind == "CRASH" else blamed_in(finding.shape)
         distinction = (kind, blamed) if is_signed else finding.id
         if distinction not in distinct:
             may_follow = bool(distinct) and not is_signed and _may_cause(ordered[0], violation)
-            distinct[distinction] = replace(_described(system, violation, violations), may_follow=may_follow)
+            distinct[distinction] = replace(
+                _describe_violation(system, violation, violations), may_follow=may_follow
+            )
     return list(distinct.values())
 
 
@@ -224,9 +226,11 @@ def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
 def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
     """Title a finding by all of its witnesses. If it stands for the whole run, add what clients saw."""
     same_kind = [found for found in violations if found["kind"] == violation["kind"]]
-    shape = _untitled("", violation).shape
+    shape = _fingerprint_without_title("", violation).shape
     own = ranked_title(violation)
-    title = best_title(ranked_title(found) for found in same_kind if _untitled("", found).shape == shape)
+    title = best_title(
+        ranked_title(found) for found in same_kind if _fingerprint_without_title("", found).shape == shape
+    )
     if SIGNATURE in violation.get("evidence", {}):
         return title if title.rank > own.rank else own  # this witness is the one shown below the title
     if _distance(violation)[0] >= IN_HISTORY:
@@ -256,10 +260,10 @@ def broader_ids(finding: str) -> list[str]:
 
 def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
     """Return the violation of a run that decides its finding."""
-    return _leading_first(violations)[0]
+    return _put_leading_first(violations)[0]
 
 
-def _leading_first(violations: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
+def _put_leading_first(violations: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
     if any("seen" in violation.get("evidence", {}).get(SIGNATURE, ()) for violation in violations):
         return violations  # they are in the order of time
     return sorted(violations, key=_distance)
@@ -286,7 +290,7 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
     if notes := evidence.get("notes"):
         # Two of a kind contradict each other; how many more there are is chance.
         return " ".join(
-            kind for _, same in groupby(each["kind"] for each in notes) for kind in islice(same, 2)
+            kind for _, same in groupby(note["kind"] for note in notes) for kind in islice(same, 2)
         )
     # Which cycle proves a LIN is chance. It counts only for a system whose older IDs can't be translated.
     keeps_cycle = violation["kind"] != "LIN" or keeps_its_edges(system)

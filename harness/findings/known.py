@@ -100,12 +100,12 @@ class Marks:
         names = self.findings_of([fingerprint.failure(faults) for fingerprint in found])
         distinct: dict[str, Fingerprint] = {}
         for fingerprint, name in zip(found, names, strict=True):
-            distinct.setdefault(name, _renamed(fingerprint, name))
+            distinct.setdefault(name, _rename(fingerprint, name))
         return list(distinct.values())
 
     def applied_to(self, fingerprint: Fingerprint, faults: Iterable[str]) -> Fingerprint:
         """Return a fingerprint with the ID of its finding. `faults` are those of its run."""
-        return _renamed(fingerprint, self.finding_of(fingerprint.failure(faults)))
+        return _rename(fingerprint, self.finding_of(fingerprint.failure(faults)))
 
     def _shrunk_finding(self, failure: Failure) -> str | None:
         """Return the shrunk finding that an unshrunk failure joins, because it had the faults of that one."""
@@ -131,7 +131,7 @@ def has_lapsed(mark: Remark, gone: Night | None) -> bool:
     return marked_at < dt.datetime.fromisoformat(gone.started)
 
 
-def _renamed(fingerprint: Fingerprint, finding: str) -> Fingerprint:
+def _rename(fingerprint: Fingerprint, finding: str) -> Fingerprint:
     return fingerprint if finding == fingerprint.id else replace(fingerprint, id=finding, former_ids=())
 
 

@@ -62,10 +62,10 @@ class RecordedRun:
         """
         if self.quick:
             return self.reach
-        everyone = frozenset(each.name for each in self.members)
-        before = [each for each in self.reach if self.settled is None or each.time <= self.settled]
+        everyone = frozenset(member.name for member in self.members)
+        before = [change for change in self.reach if self.settled is None or change.time <= self.settled]
         early = [Reach(0, frozenset(), frozenset()), *before]
-        excused = [each._replace(silent=everyone) for each in early]
+        excused = [change._replace(silent=everyone) for change in early]
         if self.settled is None:
             return excused
         return [*excused, early[-1]._replace(time=self.settled), *self.reach[len(before) :]]
@@ -77,12 +77,14 @@ def check_run(
     """Check every property of the system, the clients' history first."""
     run = as_run(recorded)
     results = [
-        with_symptoms(_consistent(name, resolved, recorded.history, timeout, max_memory_mb), recorded.history)
+        with_symptoms(
+            _check_consistency(name, resolved, recorded.history, timeout, max_memory_mb), recorded.history
+        )
         for name in resolved.of_history
     ]
-    results += [_promise(promise, run, certain=recorded.certain) for promise in resolved.promises]
+    results += [_check_property(promise, run, certain=recorded.certain) for promise in resolved.promises]
     if has_assertions(run.notes) and all(result.checker != Assertions.name for result in results):
-        results.append(_promise(Assertions(), run, certain=recorded.certain))
+        results.append(_check_property(Assertions(), run, certain=recorded.certain))
     results += check_elections(resolved.system, recorded.members, recorded.notes)
     results += check_administration(run, recorded.records)
     results += check_log_growth(resolved.system, run)
@@ -102,18 +104,18 @@ def as_run(recorded: RecordedRun) -> Run:
             for record in recorded.records
             if record.began is not None
         ],
-        exits=[Exit(each.node, each.status) for each in recorded.exits],
+        exits=[Exit(crash.node, crash.status) for crash in recorded.exits],
         ended=recorded.ended,
         epoch=recorded.epoch,
         margins=recorded.margins,
         disturbances=[
-            Disturbance(each.time, frozenset(each.silent), frozenset(each.impaired))
-            for each in recorded.errors
+            Disturbance(change.time, frozenset(change.silent), frozenset(change.impaired))
+            for change in recorded.errors
         ],
     )
 
 
-def _consistent(
+def _check_consistency(
     promised: str, resolved: Resolved, history: History, timeout: float, max_memory_mb: int | None
 ) -> CheckResult:
     workload, model = resolved.workload, resolved.model
@@ -121,7 +123,7 @@ def _consistent(
     options: dict[str, Any] = {} if workload.initial is None else {"initial": workload.initial}
     if promised in CONSISTENCY and promised not in LINEARIZABLE:
         options |= {"consistency": promised, "assume": workload.assume}
-    result = _guarded(
+    result = _run_guarded(
         type(model),
         promised,
         lambda: check_history(history, model, timeout=timeout, max_memory_mb=max_memory_mb, **options),
@@ -131,9 +133,10 @@ def _consistent(
     return replace(result, checker=promised)
 
 
-def _promise(promise: Promise, run: Run, *, certain: bool) -> CheckResult:
-    result = _guarded(type(promise), promise.name, lambda: decide(promise, run))
-    if certain or result.valid is not False or any(each.kind != "LIVE" for each in result.violations):
+def _check_property(promise: Promise, run: Run, *, certain: bool) -> CheckResult:
+    result = _run_guarded(type(promise), promise.name, lambda: decide(promise, run))
+    is_only_liveness = all(violation.kind == "LIVE" for violation in result.violations)
+    if certain or result.valid is not False or not is_only_liveness:
         return result
     # On real nodes, something outside the test may have prevented progress.
     reason = (
@@ -145,7 +148,7 @@ def _promise(promise: Promise, run: Run, *, certain: bool) -> CheckResult:
     )
 
 
-def _guarded(owner: type, name: str, check: Callable[[], CheckResult]) -> CheckResult:
+def _run_guarded(owner: type, name: str, check: Callable[[], CheckResult]) -> CheckResult:
     """Run a check that may be user code. An exception makes it undecided, without affecting the others."""
     try:
         with registry.answering_for(owner):

@@ -55,20 +55,20 @@ def context_of(
     size: str = "",
 ) -> dict[str, Any]:
     """Return the context of some violations. `lines` are those of a history that has no file."""
-    evidence = [each.evidence for each in violations]
+    evidence = [violation.evidence for violation in violations]
     drawn, cited = (
-        {each["position"] for one in evidence for each in one.get(name, ())}
+        {operation["position"] for fields in evidence for operation in fields.get(name, ())}
         for name in ("operations", "cited_operations")
     )
-    places = {(each.get("node"), each.get("line")) for one in evidence for each in one.get("notes", ())}
+    places = {(note.get("node"), note.get("line")) for fields in evidence for note in fields.get("notes", ())}
     began = injection_times(faults, history)
-    every = [_fault(each, began[each.id]) for each in faults if each.id in began]
-    every += [_crash(*each) for each in crashes]
+    every = [_fault(fault, began[fault.id]) for fault in faults if fault.id in began]
+    every += [_crash(*crash) for crash in crashes]
     cited_notes = notes if notes and places else {}
     return {
         **({"mishaps": mishaps.to_json()} if mishaps and violations else {}),
         **({"size": size} if size and violations else {}),
-        "faults": sorted(every, key=lambda each: each["began"]),
+        "faults": sorted(every, key=lambda fault: fault["began"]),
         "operations": list(_operations(history, drawn, cited, lines)),
         "notes": [
             {"node": note.node, "line": note.line, "time": _seconds(note.time)}
@@ -101,7 +101,7 @@ def injection_times(faults: Sequence[FaultRecord], history: History) -> dict[str
         for line in history.nemesis
         if isinstance(value := line.get("value"), dict) and value.get("phase") == "begin"
     }
-    return {each.id: begins.get(each.id) or each.began for each in faults if each.began is not None}
+    return {fault.id: begins.get(fault.id) or fault.began for fault in faults if fault.began is not None}
 
 
 def _seconds(nanoseconds: int | None) -> float | None:
@@ -118,17 +118,17 @@ def _operations(
         for position, index in indices.items()
         if index < len(history) and history.invoke[index] == position
     ]
-    completions = {each.complete for each in operations if each.complete is not None}
+    completions = {operation.complete for operation in operations if operation.complete is not None}
     entries = entries_at(history, completions) if lines is None else {n: lines[n] for n in completions}
-    for each in operations:
-        node = None if each.complete is None else entries.get(each.complete, {}).get("node")
+    for operation in operations:
+        node = None if operation.complete is None else entries.get(operation.complete, {}).get("node")
         yield {
-            **(described(each) if each.invoke in cited else {"position": each.invoke}),
+            **(described(operation) if operation.invoke in cited else {"position": operation.invoke}),
             "node": node if isinstance(node, str) else None,
-            "time": _seconds(each.time),
-            "end_time": _seconds(each.end_time),
-            **({} if each.client is None else {"client": each.client}),
-            **({"line": each.line} if each.by_line else {}),
+            "time": _seconds(operation.time),
+            "end_time": _seconds(operation.end_time),
+            **({} if operation.client is None else {"client": operation.client}),
+            **({"line": operation.line} if operation.by_line else {}),
         }
 
 
@@ -172,7 +172,7 @@ def cut_in_words(links: Collection[tuple[str, str]]) -> str:
         clauses = []
         mentioned = set[str]()
         for sources, targets in _by_targets(links):
-            if left := [each for each in targets if each not in mentioned]:
+            if left := [target for target in targets if target not in mentioned]:
                 clauses.append(f"{listed(sources)} cut off from {listed(left)}")
             mentioned.update(sources)
         return "; ".join(clauses)

@@ -109,22 +109,21 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
     optional = OptionalSteps()
     for amend in amendments(run):
         amend(run, draft)
-    results, measurements = draft.results, draft.measurements
+    results = draft.results
     ended = why_cut_short(directory, record, results)
     draft.gates += gates_of_run(damaged, record, outcome, results, ended)
     draft.context |= _context(run, judgement, draft.violations, optional)
     passes = all(result.valid is True for result in results) and all(gate.held for gate in draft.gates)
     if passes and (excused := optional.take("The longest outage", lambda: excused_outage(judgement.facts))):
         draft.context["excused"] = excused
+    requirements = _check_requirements(record, draft.measurements)
+    of_properties = optional.take("A measurement", lambda: _measure_properties(resolved, recorded))
+    sensitivity = optional.take("The sensitivity", lambda: _sensitivity(history, resolved, results, spec))
+    coverage = optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, notes))
     return conclude(
         results,
         gates=[gate for gate in draft.gates if gate.gate not in resolved.system.skipped_gates],
-        requirements=[
-            Requirement(
-                bound.text, bound.held(measurements), measurements.get(bound.measurement.replace("-", "_"))
-            )
-            for bound in parse_requirements(record.require)
-        ],
+        requirements=requirements,
         cut_short=ended,
         not_promised=draft.not_promised,
         run=str(directory.path),
@@ -135,16 +134,23 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
             for result in results
             if result.certificate is not None
         },
-        measurements=measurements
-        | (optional.take("A measurement", lambda: _measured(resolved, recorded)) or {}),
-        sensitivity=optional.take("The sensitivity", lambda: _sensitivity(history, resolved, results, spec)),
-        coverage=optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, notes))
-        or {},
+        measurements=draft.measurements | (of_properties or {}),
+        sensitivity=sensitivity,
+        coverage=coverage or {},
         remarks=ranked_remarks(run, draft, judgement, optional),
         context=draft.context,
         trace=outcome.trace,
         replay=_replay_command(directory, spec),
     )
+
+
+def _check_requirements(record: RunRecord, measurements: Mapping[str, Any]) -> list[Requirement]:
+    """Compare the measurements with the bounds of `--require`."""
+    requirements = []
+    for bound in parse_requirements(record.require):
+        observed = measurements.get(bound.measurement.replace("-", "_"))
+        requirements.append(Requirement(bound.text, bound.held(measurements), observed))
+    return requirements
 
 
 def judge_and_keep(directory: RunDirectory) -> Verdict:
@@ -236,10 +242,10 @@ def _read(
 
 
 def _draft(run: StoredRun, judgement: Judgement, edited: str) -> Draft:
-    results = _in_context(judgement, run)
+    results = _add_context(judgement, run)
     windows = [(fault.began, fault.ended) for fault in run.outcome.faults if fault.began is not None]
     return Draft(
-        results=[_void(result, edited) for result in results] if edited else results,
+        results=[_void_violation(result, edited) for result in results] if edited else results,
         gates=[*judgement.gates],
         measurements=measure(run.history, windows),
         not_promised=not_promised(run.resolved.system, run.spec.faults),
@@ -266,7 +272,7 @@ def _context(
     return context | ({"strike": strike} if strike else {})
 
 
-def _in_context(judgement: Judgement, run: StoredRun) -> list[CheckResult]:
+def _add_context(judgement: Judgement, run: StoredRun) -> list[CheckResult]:
     """Return the results of the checks, with what only the run knows: its logs, nodes and faults."""
     facts = judgement.facts
     outcome = run.outcome
@@ -322,7 +328,7 @@ def _sensitivity(
         return None
 
 
-def _measured(resolved: Resolved, recorded: RecordedRun) -> dict[str, float]:
+def _measure_properties(resolved: Resolved, recorded: RecordedRun) -> dict[str, float]:
     run = as_run(recorded)
     measured: dict[str, float] = {}
     for promise in resolved.promises:
@@ -332,7 +338,7 @@ def _measured(resolved: Resolved, recorded: RecordedRun) -> dict[str, float]:
     return measured
 
 
-def _void(result: CheckResult, edited: str) -> CheckResult:
+def _void_violation(result: CheckResult, edited: str) -> CheckResult:
     """Void a violation whose evidence is in an edited file."""
     if result.valid is not False:
         return result

@@ -124,7 +124,7 @@ def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callab
     began = origin / SECOND
     checker = LiveChecker(resolved, resolved.members(spec), timeout=CHECK_TIMEOUT_SECONDS)
     origins = {node: host.origin for host in clocks for node in host.nodes}
-    lines = _appended(directory / "history.jsonl")
+    lines = _follow_lines(directory / "history.jsonl")
 
     def look() -> str | None:
         checker.add(next(lines))
@@ -135,7 +135,7 @@ def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callab
     return look
 
 
-def _appended(path: Path) -> Iterator[Sequence[dict[str, Any]]]:
+def _follow_lines(path: Path) -> Iterator[Sequence[dict[str, Any]]]:
     """Repeatedly yield the complete lines appended to a file since the previous yield."""
     rest = b""
     with path.open("rb") as file:
@@ -163,11 +163,13 @@ class LiveChecker:
         # Isolation levels have no incremental check, so the whole prefix is checked each time.
         weaker = self._stream is None and resolved.model is not None and resolved.model.dependencies
         self._levels = [
-            each for each in resolved.of_history if (weaker or has_predicates) and each in CONSISTENCY
+            promise
+            for promise in resolved.of_history
+            if (weaker or has_predicates) and promise in CONSISTENCY
         ]
         self._model = resolved.model
         self._promises = [
-            each for each in resolved.promises if type(each).check_so_far is not Promise.check_so_far
+            promise for promise in resolved.promises if type(promise).check_so_far is not Promise.check_so_far
         ]
         self._lines: list[Mapping[str, Any]] = []
         self._members = members
@@ -196,11 +198,11 @@ class LiveChecker:
                 return result.violations[0].summary
         if not self._promises:
             return None
-        return self._broken_promise(
+        return self._find_violated_property(
             Run(self._members, build_history(self._lines), notes(), margins=margins or {})
         )
 
-    def _broken_promise(self, run: Run) -> str | None:
+    def _find_violated_property(self, run: Run) -> str | None:
         for promise in self._promises:
             try:
                 with registry.answering_for(type(promise)):

@@ -83,7 +83,7 @@ def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict
     outcomes = _outcomes(history)
     ok = sum(counts["ok"] for counts in outcomes.values())
     final = sum(outcomes[f]["ok"] for f in FINAL_READS if f in outcomes)
-    asked = len(history) - _aborted(history)
+    asked = len(history) - _count_aborts(history)
     recoveries = _recoveries(starts, ends, windows)
     found = [recovery[edge] for recovery in recoveries for edge in ("begin", "end")]
     known = [seconds for seconds in found if seconds is not None]
@@ -149,7 +149,7 @@ def _outcomes(history: History) -> dict[str, dict[str, int]]:
     return {function: counts for function, counts in sorted(outcomes.items()) if any(counts.values())}
 
 
-def _aborted(history: History) -> int:
+def _count_aborts(history: History) -> int:
     """Count the operations that the system aborted. An abort is an answer, not an outage."""
     return sum(
         history.status[index] == FAIL and was_decided(error) for index, error in history.errors.items()

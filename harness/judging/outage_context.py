@@ -48,10 +48,10 @@ def _were_refused_at_once(facts: Facts) -> bool:
 
     Those of a node that has not served since its restart don't count: it may still be reading its files.
     """
-    owed = [(Span(span.start, span.end), span.nodes) for span in owed_spans(facts)]
+    must_serve_in = [(Span(span.start, span.end), span.nodes) for span in owed_spans(facts)]
     failures = [
         attempt
-        for span, nodes in [(facts.before_faults, facts.nodes.keys()), *owed]
+        for span, nodes in [(facts.before_faults, facts.nodes.keys()), *must_serve_in]
         for attempt in counted_in(facts, span, nodes)
         if not attempt.served
     ]

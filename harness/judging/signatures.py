@@ -44,13 +44,17 @@ def read_shrunk(directory: RunDirectory) -> dict[str, Any]:
 def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]) -> str | None:
     """Return the shape of a violation that is new, but stands behind one with a known shape."""
     first = nearest(violations)
-    alike = [each for each in violations if each["kind"] == first["kind"] and each["evidence"].get(SIGNATURE)]
+    alike = [
+        violation
+        for violation in violations
+        if violation["kind"] == first["kind"] and violation["evidence"].get(SIGNATURE)
+    ]
     if not alike or grouped_shape(alike[0]) not in known:
         return None
     # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
     blamed = {"", *map(blamed_in, known)}
-    new = (each for each in alike if blamed_in(grouped_shape(each)) not in blamed)
-    return min((each["evidence"][SIGNATURE]["shape"] for each in new), key=len, default=None)
+    new = (other for other in alike if blamed_in(grouped_shape(other)) not in blamed)
+    return min((other["evidence"][SIGNATURE]["shape"] for other in new), key=len, default=None)
 
 
 def signed(
@@ -73,7 +77,8 @@ def signed(
         if violation.kind == "CRASH" and "status" in evidence:
             violations.append(with_shrunk(_crash(violation, signature), known))
             continue
-        if first_fault is None or (seen is not None and seen < first_fault and _is_whole_story(evidence)):
+        came_before_faults = first_fault is not None and seen is not None and seen < first_fault
+        if first_fault is None or (came_before_faults and _is_whole_story(evidence)):
             signature["needs"] = []
         violations.append(with_shrunk(replace(violation, evidence={**evidence, SIGNATURE: signature}), known))
     # The reason of an isolation check says which levels its first anomaly rules out.

@@ -40,17 +40,17 @@ def gates_of_run(
             if outcome.wrong_program
             else []
         ),
-        *_seeded(record.spec.bugs, results),
+        *_check_seeded_bug(record.spec.bugs, results),
         Gate("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end"),
         _complete(damaged, record),
     ]
 
 
-def _seeded(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[Gate]:
+def _check_seeded_bug(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[Gate]:
     """Fail a sanity check if the run missed its seeded bug, so that it is not reported as valid."""
     if not bugs:
         return []
-    found = any(each.valid is False for each in results)
+    found = any(result.valid is False for result in results)
     sentence = f"{' and '.join(bugs)} {'was found' if found else 'was not found; try another --seed'}"
     return [Gate("seeded-bug-found", held=found, observed=sentence)]
 

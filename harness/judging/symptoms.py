@@ -36,10 +36,12 @@ def with_symptoms(result: CheckResult, history: History) -> CheckResult:
     if not keys:
         return result
     operations = [op for op in history if op.key in keys and op.status != "fail"]
-    return replace(result, violations=tuple(_named(violation, operations) for violation in result.violations))
+    return replace(
+        result, violations=tuple(_name_symptom(violation, operations) for violation in result.violations)
+    )
 
 
-def _named(violation: Violation, operations: Sequence[Operation]) -> Violation:
+def _name_symptom(violation: Violation, operations: Sequence[Operation]) -> Violation:
     evidence = violation.evidence
     on_key = [op for op in operations if op.key == evidence.get("key")]
     blamed = next((op for op in on_key if op.invoke == evidence.get("stuck")), None)
@@ -52,7 +54,7 @@ def _named(violation: Violation, operations: Sequence[Operation]) -> Violation:
 def _symptom(blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int]) -> str:
     writes = [op for op in on_key if op.f not in READS and op.applied and op is not blamed]
     # Only these had certainly taken effect. A value that any other can have written proves nothing.
-    earlier = {op.invoke: op for op in writes if op.invoke in in_witness or _returned_before(op, blamed)}
+    earlier = {op.invoke: op for op in writes if op.invoke in in_witness or _has_returned_before(op, blamed)}
     uncertain = [op for op in writes if op.invoke not in earlier and op.f not in ("append", "add")]
     later = [op for op in on_key if op.invoke > blamed.invoke and _shows_the_value(op)][:MAX_LATER_ANSWERS]
     later = [op for op in later if not any(_is_in(write, _found(op)) for write in uncertain)]
@@ -64,8 +66,8 @@ def _symptom(blamed: Operation, on_key: Sequence[Operation], in_witness: Collect
     missed = [op for op in list(earlier.values())[-MAX_EARLIER_WRITES:] if not _is_in(op, old)]
     if any(_is_in(write, _found(op)) for op in later for write in missed):
         return STALE_READ
-    further = [op for op in writes if op.status == "ok" and not _returned_before(op, blamed)]
-    overwritten = min((op.complete or inf for op in further if _returned_before(blamed, op)), default=inf)
+    further = [op for op in writes if op.status == "ok" and not _has_returned_before(op, blamed)]
+    overwritten = min((op.complete or inf for op in further if _has_returned_before(blamed, op)), default=inf)
     agreeing = [op for op in later if _found(op) == old]
     # A key is empty again after a delete, or after the next loss of everything.
     if old is not None and any(op.invoke > overwritten for op in agreeing):
@@ -74,7 +76,7 @@ def _symptom(blamed: Operation, on_key: Sequence[Operation], in_witness: Collect
     return LOST_WRITE if is_confirmed or blamed.f == "cas" or not further else MISSED_WRITE
 
 
-def _returned_before(first: Operation, second: Operation) -> bool:
+def _has_returned_before(first: Operation, second: Operation) -> bool:
     return first.status == "ok" and (first.complete or inf) < second.invoke
 
 

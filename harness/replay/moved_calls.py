@@ -79,7 +79,7 @@ class Aims:
 
     def plan_for(self, aim: Aim) -> Plan:
         """Return the recorded plan with another aim."""
-        faults = (_aimed(fault, aim) if fault in self._moving else fault for fault in self._plan.faults)
+        faults = (_aim_fault(fault, aim) if fault in self._moving else fault for fault in self._plan.faults)
         return replace(self._plan, faults=tuple(faults))
 
 
@@ -95,7 +95,7 @@ def _fits(trigger: Trigger | None, call: DiskPoint) -> bool:
     return bool(is_made) and fnmatchcase(call.effect, effect) and fnmatchcase(call.follows, follows)
 
 
-def _aimed(fault: PlannedFault, aim: Aim) -> PlannedFault:
+def _aim_fault(fault: PlannedFault, aim: Aim) -> PlannedFault:
     assert fault.when is not None
     where = {**fault.when.where, "follows": aim.follows, "phase": aim.phase}
     where.pop("besides", None)

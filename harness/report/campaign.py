@@ -73,36 +73,42 @@ def render_campaign(
     """
     summary = typed(CampaignSummary, summary)
     width = terminal_width() if width is None else width
-    quiet = [each for each in summary.findings if not each.is_failing]
-    findings = [each for each in summary.findings if each.is_failing and (verbose or each.wanting)]
+    quiet = [finding for finding in summary.findings if not finding.is_failing]
+    findings = [
+        finding for finding in summary.findings if finding.is_failing and (verbose or finding.wanting)
+    ]
     shown = findings[: MAX_FINDINGS if verbose else MAX_BRIEF_FINDINGS]
-    evidence = [_finding(each, width, with_story=each is shown[0] and each.wanting) for each in shown]
+    evidence = [
+        _finding(finding, width, with_story=finding is shown[0] and finding.wanting) for finding in shown
+    ]
     if len(findings) > len(shown):
         evidence.append([f"The report has {plural(len(findings) - len(shown), 'more finding')}."])
     evidence += [
         [
-            each.heading,
-            f"    {each.id}  {printable(each.told)}",
-            *wrap(each.replayed, width, "    "),
+            finding.heading,
+            f"    {finding.id}  {printable(finding.told)}",
+            *wrap(finding.replayed, width, "    "),
         ]
-        for each in quiet
+        for finding in quiet
     ]
     tested = [
-        line for each in _limits(summary, verbose=verbose) for line in wrap(each, width - len(GAP), rest=GAP)
+        line
+        for sentence in _limits(summary, verbose=verbose)
+        for line in wrap(sentence, width - len(GAP), rest=GAP)
     ]
     head = headline(summary, width, colour=colour)
     sections = [head, *evidence, tested] if evidence else [[*head, *indented(tested)]]
     if verbose:
-        rows = [_test(each) for each in [*summary.tests, *summary.canaries]]
+        rows = [_test(test) for test in [*summary.tests, *summary.canaries]]
         sections.append([render_table(rows, list(rows[0]), width=width)])
         sections.append(wrap(f"Runs under each fault: {_by_fault(summary.coverage)}.", width, rest=GAP))
     commands = [f"report: {summary.folder}/report.html"]
     commands += [f"settle: {command}" for command in summary.settle]
     commands += [f"outage: {outage.run}" for outage in summary.cleared_outages[:MAX_BRIEF_LIMITS]]
     commands += [
-        f"changed since the campaign before: {changes_file(Path(summary.folder), each.system)}"
-        for each in summary.systems
-        if each.changed and shown
+        f"changed since the campaign before: {changes_file(Path(summary.folder), system.system)}"
+        for system in summary.systems
+        if system.changed and shown
     ]
     if summary.findings:
         first = ["show", shown[0].id] if shown else []
@@ -112,21 +118,21 @@ def render_campaign(
 
 def _limits(summary: CampaignSummary, *, verbose: bool) -> Iterator[str]:
     """Say what was tested, and what limits the verdict unless its reason says so."""
-    faults = {each.fault for each in summary.coverage} - {"none"}
+    faults = {coverage.fault for coverage in summary.coverage} - {"none"}
     under = f"under {plural(len(faults), 'kind')} of fault" if faults else "without faults"
     yield f"Made {plural(summary.runs, 'run')} of {plural(len(summary.tests), 'test')}, {under}."
     if share := summary.under_faults:
         yield f"Real runs spent {100 * share:.0f} % of their time under faults."
     if canaries := summary.canaries:
-        detected = sum(bool(each.convicted) for each in canaries)
+        detected = sum(bool(canary.convicted) for canary in canaries)
         yield (
             f"Canaries (bugs that are planted to prove that the campaign can find one): {detected} of "
             f"{len(canaries)} detected."
         )
     if verbose or summary.valid is not False:
         yield from left_out(summary)
-    bounds = [each.told for each in summary.bounds if verbose or each.state != "kept"]
-    limits = [each for each in (*bounds, *summary.doubts) if each not in summary.reason]
+    bounds = [bound.told for bound in summary.bounds if verbose or bound.state != "kept"]
+    limits = [sentence for sentence in (*bounds, *summary.doubts) if sentence not in summary.reason]
     yield from limits[: None if verbose else MAX_BRIEF_LIMITS]
     if verbose:
         yield from (f"{name}: {extent}" for name, extent in looked(summary.tests))
@@ -196,21 +202,24 @@ def render_campaign_junit(summary: CampaignSummary | Json) -> str:
     """
     summary = typed(CampaignSummary, summary)
     coverage = [
-        (f"runs of {each.system} on {each.on}, {each.workload}, under {each.fault}", each.runs)
-        for each in summary.coverage
+        (
+            f"runs of {coverage.system} on {coverage.on}, {coverage.workload}, under {coverage.fault}",
+            coverage.runs,
+        )
+        for coverage in summary.coverage
     ]
-    cases = [*map(_finding_case, summary.findings), *(JunitCase(*each) for each in _cases(summary))]
+    cases = [*map(_finding_case, summary.findings), *(JunitCase(*case) for case in _cases(summary))]
     properties = [("campaign", summary.campaign), *coverage]
     properties += [(what(test), _runs_in_words(test)) for test in summary.tests]
     name = Path(summary.plan).stem
-    return render_suites(Suite(name, _told_apart(cases), summary.seconds, properties))
+    return render_suites(Suite(name, _number_duplicates(cases), summary.seconds, properties))
 
 
 def _runs_in_words(test: CountedTest) -> str:
     return plural(test.runs, "run") + (", barely searched" if test.too_few else "")
 
 
-def _told_apart(cases: Sequence[JunitCase]) -> list[JunitCase]:
+def _number_duplicates(cases: Sequence[JunitCase]) -> list[JunitCase]:
     """Number the cases that repeat a name, since GitLab keeps only one of those."""
     seen: Counter[tuple[str, str]] = Counter()
     distinct = []
@@ -282,16 +291,16 @@ def render_dry_run(dry_run: Outline | Json) -> str:
     width = terminal_width()
     rows = [
         {
-            "test": what(each),
-            "share of the time": f"{each.share:.0%}",
-            "most runs": f"{each.runs or 'no limit'}",
+            "test": what(test),
+            "share of the time": f"{test.share:.0%}",
+            "most runs": f"{test.runs or 'no limit'}",
         }
-        for each in dry_run.tests
+        for test in dry_run.tests
     ]
     head = f"{dry_run.plan} has {plural(len(rows), 'test')}, and no mistake. Nothing was run."
     sentences = [
-        f"To show that it can find bugs, it would also test a system with a deliberate bug: {what(each)}."
-        for each in dry_run.canaries
+        f"To show that it can find bugs, it would also test a system with a deliberate bug: {what(canary)}."
+        for canary in dry_run.canaries
     ]
     sentences += (
         [f"The campaign would first replay the findings {', '.join(dry_run.replays)}."]
@@ -299,7 +308,7 @@ def render_dry_run(dry_run: Outline | Json) -> str:
         else []
     )
     sentences += [f"The campaign would resume {dry_run.resumes}."] if dry_run.resumes else []
-    lines = [line for each in (*sentences, *dry_run.warnings) for line in wrap(each, width, rest=GAP)]
+    lines = [line for sentence in (*sentences, *dry_run.warnings) for line in wrap(sentence, width, rest=GAP)]
     return joined([[head], [render_table(rows, list(rows[0]), width=width)], lines])
 
 

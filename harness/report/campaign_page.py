@@ -53,7 +53,7 @@ def render_campaign_page(summary: CampaignSummary | Json, *, served: bool = Fals
         still_open=[row for row in others if row.finding.state in OPEN_STATES],
         expected=[row for row in others if row.finding.state not in OPEN_STATES],
         bounds=summary.bounds,
-        measured=_measured,
+        measured=_format_measurement,
         tests=[*summary.tests, *summary.canaries],
         what=what,
         looked=list(looked(summary.tests)),
@@ -78,5 +78,5 @@ def _row(finding: SummarisedFinding, store: str) -> FindingRow:
     )
 
 
-def _measured(value: float | None) -> str:
+def _format_measurement(value: float | None) -> str:
     return "" if value is None else f"{value:,.4g}"

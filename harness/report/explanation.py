@@ -76,8 +76,8 @@ def render_explanation(
     width = terminal_width() if width is None else width
     tested = [*what_was_tested(verdict, width, verbose=False), *limits(verdict, width, verbose=False)]
     if verdict.violations:
-        evidence = [each.evidence for each in verdict.violations]
-        cites = any(each.operations or each.cited_operations for each in evidence)
+        evidence = [violation.evidence for violation in verdict.violations]
+        cites = any(fields.operations or fields.cited_operations for fields in evidence)
         if cites and not (history is not None and history.by_line):
             tested += wrap(POSITIONS, width)
         sections = every_violation(verdict, headline(verdict, width, colour=colour), width)
@@ -110,11 +110,15 @@ def further_cycles(verdict: StoredVerdict | Json, history: History, width: int) 
 
 def _proof_lines(verdict: StoredVerdict, width: int) -> list[str]:
     """Return the commands that re-check a run's verdict; for a file, how to get its certificate."""
-    proofs = [each.certificate for each in verdict.checks if each.certificate and each.valid == verdict.valid]
+    proofs = [
+        check.certificate for check in verdict.checks if check.certificate and check.valid == verdict.valid
+    ]
     if not verdict.run or not proofs or where_the_proof_is(verdict) == OWN_MODEL:
         return wrap(where_the_proof_is(verdict), width)
     run = str(verdict.run)
-    return [f"verify: splitbrain verify {shlex.quote(f'{run}/{each}')} {shlex.quote(run)}" for each in proofs]
+    return [
+        f"verify: splitbrain verify {shlex.quote(f'{run}/{proof}')} {shlex.quote(run)}" for proof in proofs
+    ]
 
 
 def where_the_proof_is(verdict: StoredVerdict | Json) -> str:
@@ -125,7 +129,7 @@ def where_the_proof_is(verdict: StoredVerdict | Json) -> str:
     if verdict.model not in ("", *MODELS, *WORKLOADS, PREDICATES):
         return OWN_MODEL
     if verdict.run and certificates:
-        paths = " and ".join(f"{file}/{each}" for each in certificates)
+        paths = " and ".join(f"{file}/{certificate}" for certificate in certificates)
         return f"Certificates for `splitbrain verify`: {paths}."
     if certificates:
         command = shlex.join(["splitbrain", "verify", certificates[0], str(file)])

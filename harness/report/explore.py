@@ -65,7 +65,7 @@ def render_campaign(
     width = terminal_width()
     head = headline(verdict, width)
     inner = width - len(GAP)
-    limits = [*_searched(verdict, inner), *_undecided(verdict.undecided, inner)]
+    limits = [*_searched(verdict, inner), *_describe_undecided(verdict.undecided, inner)]
     if verdict.unrepeated:
         limits += wrap(f"Violations that did not repeat: {_seeds(verdict.unrepeated)}.", inner)
     if verbose or not verdict.violations:
@@ -74,7 +74,7 @@ def render_campaign(
         limits += wrap(verdict.longest_outage, inner)
     coverage = render_coverage(verdict.coverage, table=table) if verbose or table else []
     if not verdict.violations:
-        files = [each.file for each in verdict.undecided.seeds if each.file]
+        files = [run.file for run in verdict.undecided.seeds if run.file]
         commands = [command_line("repeat", "replay", file) for file in files[: None if verbose else 1]]
         if verdict.runs and not commands:
             unused = verdict.first_seed + verdict.runs
@@ -85,13 +85,13 @@ def render_campaign(
         return joined([[*head, *indented(limits)], coverage, commands])
     worst, *others = verdict.violations
     found = wrap(f"Found with {_seeds(worst.seeds, worst.runs)}.", width)
-    for each in others:
+    for other in others:
         sentence = (
-            f"Also found with {_seeds(each.seeds, each.runs)}: {title_of(each.to_json())}. {each.summary}"
+            f"Also found with {_seeds(other.seeds, other.runs)}: {title_of(other.to_json())}. {other.summary}"
         )
         found += wrap(sentence, width, rest=GAP)
-        if each.file not in (None, worst.file):
-            found.append(f"{GAP}splitbrain replay {shlex.quote(each.file)}")
+        if other.file not in (None, worst.file):
+            found.append(f"{GAP}splitbrain replay {shlex.quote(other.file)}")
     for known in verdict.known:
         found += wrap(f"Known: {known.finding}, in {plural(known.runs, 'run')}.", width, rest=GAP)
     return with_found(head, worst, first, [[*found, *limits], coverage, _commands(worst.file)], width)
@@ -108,18 +108,18 @@ def render_crashes(verdict: CrashSearch | Json, first: StoredVerdict | Json | No
         return joined([[*head, f"{GAP}{tried}"]])
     rows = [
         {
-            "node": each.crash.node,
-            "right after": f"{each.crash.after} {each.crash.ordinal}",
-            "by": "power cut" if each.crash.power else "kill",
-            "violation": each.kind,
+            "node": violation.crash.node,
+            "right after": f"{violation.crash.after} {violation.crash.ordinal}",
+            "by": "power cut" if violation.crash.power else "kill",
+            "violation": violation.kind,
         }
-        for each in verdict.violations[:MAX_POINTS_NAMED]
+        for violation in verdict.violations[:MAX_POINTS_NAMED]
     ]
     left = len(verdict.violations) - len(rows)
     points = render_table(rows, list(rows[0])).split("\n")
     points += [f"and {plural(left, 'more point')}"] if left else []
     file, *others = verdict.files.values()
-    commands = [*_commands(file), *(command_line("repeat", "replay", each) for each in others)]
+    commands = [*_commands(file), *(command_line("repeat", "replay", other) for other in others)]
     return with_found(head, verdict.violations[0], first, [[*points, tried], commands], width)
 
 
@@ -195,12 +195,12 @@ def _states(extent: Extent) -> str:
     )
 
 
-def _undecided(undecided: Undecided, width: int) -> list[str]:
+def _describe_undecided(undecided: Undecided, width: int) -> list[str]:
     """Name the runs without a verdict, with the commonest reason."""
     if not undecided.runs:
         return []
-    reasons = [each.reason for each in undecided.seeds]
-    seeds = _seeds([each.seed for each in undecided.seeds], undecided.runs)
+    reasons = [run.reason for run in undecided.seeds]
+    seeds = _seeds([run.seed for run in undecided.seeds], undecided.runs)
     commonest = max(reasons, key=reasons.count)
     return wrap(f"{plural(undecided.runs, 'run')} had no verdict ({seeds}): {commonest}", width)
 
@@ -208,7 +208,7 @@ def _undecided(undecided: Undecided, width: int) -> list[str]:
 def _milestones(verdict: SimulatedSearch, width: int, *, verbose: bool) -> list[str]:
     counts = verdict.milestones
     missed = [f"No run saw {article(name)}." for name, count in counts.items() if not count]
-    sentences = [each for each in missed if each not in verdict.reason]
+    sentences = [sentence for sentence in missed if sentence not in verdict.reason]
     if verbose and any(counts.values()):
         seen = ", ".join(f"{name} in {plural(count, 'run')}" for name, count in counts.items() if count)
         sentences.append(f"Seen: {seen}.")

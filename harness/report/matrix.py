@@ -22,10 +22,10 @@ def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
     """Return a matrix in the shape of `verdict.py`. `verbose` adds the coverage of each system."""
     matrix = typed(Matrix, matrix)
     width = terminal_width()
-    alarms = [each for each in matrix.controls if each.kinds or each.trouble]
+    alarms = [control for control in matrix.controls if control.kinds or control.trouble]
     cells = [(bug, cell) for bug in matrix.bugs for cell in bug.cells if cell.tries]
-    rows = [_row(*each) for each in cells]
-    reached = [_reached(system, coverage) for system, coverage in matrix.coverage.items()]
+    rows = [_row(*cell) for cell in cells]
+    reached = [_describe_reach(system, coverage) for system, coverage in matrix.coverage.items()]
     reached.sort(key=lambda row: row["never reached"] == "-")
     limits = []
     if not matrix.controls:
@@ -35,7 +35,7 @@ def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
         limits = [title, render_table(reached, list(reached[0]))]
     elif gaps := [row["system"] for row in reached if row["never reached"] != "-"]:
         limits = wrap(f"Some steps of the protocol of {listed(gaps)} never ran; --verbose lists them.", width)
-    commands = [f"repeat: {each.replay}" for each in alarms if each.replay]
+    commands = [f"repeat: {alarm.replay}" for alarm in alarms if alarm.replay]
     for bug in [bug for bug, cell in cells if cell.result == "survived"][:1]:
         seeded = (word for name in bug.bugs for word in ("--bug", name))
         commands.append(command_line("next", "explore", bug.system, *seeded, "--time-limit", RETRY_SECONDS))
@@ -43,7 +43,7 @@ def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
         [
             [
                 *headline(matrix, width),
-                *(line for each in alarms for line in wrap(tell_control(each), width, GAP)),
+                *(line for alarm in alarms for line in wrap(tell_control(alarm), width, GAP)),
             ],
             [render_table(rows, list(rows[0]))] if rows else [],
             legend((kind for _, cell in cells for kind in cell.kinds), width),
@@ -53,7 +53,7 @@ def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
     )
 
 
-def _reached(system: str, coverage: RuleCoverage) -> dict[str, str]:
+def _describe_reach(system: str, coverage: RuleCoverage) -> dict[str, str]:
     """Return how much of a system its controls reached."""
     row = {"system": system}
     for kind, names in (("milestones", coverage.milestones.keys()), ("rules", coverage.rules.keys())):

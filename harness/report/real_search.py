@@ -66,15 +66,15 @@ def render_search(
     verdict = typed(RealSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
-    undecided, reports = _undecided(verdict.undecided.reasons, width)
-    for sentence in (*_cleared(verdict.suspicions), *verdict.remarks):
+    undecided, reports = _describe_undecided(verdict.undecided.reasons, width)
+    for sentence in (*_describe_cleared_outages(verdict.suspicions), *verdict.remarks):
         undecided += wrap(sentence, width, GAP) if sentence not in verdict.reason else ()
-    to_settle = [each.settle for each in verdict.suspicions if each.settle]
+    to_settle = [suspicion.settle for suspicion in verdict.suspicions if suspicion.settle]
     reports += [f"settle: {command}" for command in to_settle[:MAX_SEEDS_LISTED]]
     outages = [outage.run for outage in verdict.suspicions if outage.state == "cleared"]
     reports += [f"outage: {run}" for run in outages[:MAX_SEEDS_LISTED] if run]
     if not verdict.violations:
-        sentences = _covered(verdict)
+        sentences = _describe_coverage(verdict)
         if cut_off := verdict.cut_off:
             sentences.append(
                 f"Not counted: {plural(cut_off, 'run')} that had not finished when the time was up."
@@ -100,7 +100,7 @@ def render_search(
     )
 
 
-def _cleared(suspicions: Sequence[Suspicion]) -> list[str]:
+def _describe_cleared_outages(suspicions: Sequence[Suspicion]) -> list[str]:
     """Tell of the outages that a follow-up has cleared."""
     cleared = [suspicion for suspicion in suspicions if suspicion.state == "cleared"]
     if not cleared:
@@ -112,7 +112,7 @@ def _cleared(suspicions: Sequence[Suspicion]) -> list[str]:
     return [sentence]
 
 
-def _undecided(reasons: Sequence[UndecidedGroup], width: int) -> tuple[list[str], list[str]]:
+def _describe_undecided(reasons: Sequence[UndecidedGroup], width: int) -> tuple[list[str], list[str]]:
     """Return a paragraph for each reason why runs decided nothing, and where a run of each is."""
     lines = []
     places = []
@@ -151,7 +151,7 @@ def _brief(text: str) -> str:
     return printable(shorten(" ".join(text.split()), MAX_SUMMARY_CHARS))
 
 
-def _covered(verdict: RealSearch) -> list[str]:
+def _describe_coverage(verdict: RealSearch) -> list[str]:
     coverage = verdict.coverage
     if not coverage.workloads:
         return []

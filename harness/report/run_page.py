@@ -95,13 +95,13 @@ def report_page(directory: RunDirectory) -> str:
     stored = None
     with suppress(OSError):
         sources = (directory.path / "verdict.json", *shrunk_runs(directory.path))
-        if all(target.stat().st_mtime >= each.stat().st_mtime for each in sources):
+        if all(target.stat().st_mtime >= source.stat().st_mtime for source in sources):
             stored = target.read_text(encoding="utf-8")
     # The commands of a stored page name the place at which its run lay then.
-    if stored is not None and (
-        "splitbrain replay" not in stored or f"<h1>{escape(str(directory.path))}</h1>" in stored
-    ):
-        return stored
+    if stored is not None:
+        has_moved = f"<h1>{escape(str(directory.path))}</h1>" not in stored
+        if not (has_moved and "splitbrain replay" in stored):
+            return stored
     try:
         page = render_run_page(directory, kept_verdict(directory))
     except UsageError:  # such as code that is not allowed here
@@ -187,12 +187,12 @@ def render_run_page(directory: RunDirectory, verdict: StoredVerdict | Json) -> s
         commands=list(
             _commands(directory, spec, verdict, real_only=not resolved or can(resolved.system, FOREIGN))
         ),
-        gates=sorted(gates, key=lambda each: each.held),
+        gates=sorted(gates, key=lambda gate: gate.held),
         gates_failed=failed,
         gates_told=f"{len(failed)} of {plural(len(gates), 'sanity check')} failed: {', '.join(failed)}"
         if failed
         else f"All {plural(len(gates), 'sanity check')} passed",
-        remarks=[printable(str(each)) for each in verdict.remarks],
+        remarks=[printable(str(remark)) for remark in verdict.remarks],
         faults=list(
             _faults(
                 _as_judged(faults, verdict) if spec.endpoints else faults,
@@ -221,7 +221,10 @@ def with_stored_context(
     """Return a stored verdict with its `context`, which earlier releases didn't store."""
     if verdict.context.faults is not None:
         return verdict
-    violations = [Violation(each.kind, each.summary, each.fields or {}) for each in verdict.violations]
+    violations = [
+        Violation(violation.kind, violation.summary, violation.fields or {})
+        for violation in verdict.violations
+    ]
     return replace(
         verdict, context=typed(Context, context_of(violations, history, notes=notes, faults=faults))
     )
@@ -229,13 +232,13 @@ def with_stored_context(
 
 def violation_time(verdict: StoredVerdict) -> int | None:
     """Return when the violation that a report shows first was seen, in nanoseconds."""
-    moments = (witness_of(each, verdict.context).moment for each in verdict.violations)
-    return next((round(each * SECOND) for each in moments if each is not None), None)
+    moments = (witness_of(violation, verdict.context).moment for violation in verdict.violations)
+    return next((round(moment * SECOND) for moment in moments if moment is not None), None)
 
 
 def _proof(directory: RunDirectory, verdict: StoredVerdict) -> dict[str, Any] | None:
     """Return the order that proves a valid history, if it was kept."""
-    path = next((each.certificate for each in verdict.checks if each.certificate), None)
+    path = next((check.certificate for check in verdict.checks if check.certificate), None)
     if path is None or verdict.valid is not True:
         return None
     try:
@@ -254,7 +257,9 @@ def _facts(record: RunRecord) -> Iterator[tuple[str, str]]:
     else:
         yield "where", f"{plural(len(spec.members), 'node')} on {spec.on}"
     programs = record.outcome.programs if record.outcome else ()
-    for path, version, image in dict.fromkeys((each.path, each.version, each.image) for each in programs):
+    for path, version, image in dict.fromkeys(
+        (program.path, program.version, program.image) for program in programs
+    ):
         yield "server", path + (f" ({version})" if version else "") + (f" in {image}" if image else "")
     yield "workload", f"{spec.workload}, {plural(spec.concurrency, 'client')}"
     yield "faults", ", ".join(sorted(spec.faults)) or "none"

@@ -93,9 +93,9 @@ def _with_first_reason(verdict: StoredVerdict) -> StoredVerdict:
         return verdict
     reason = str(verdict.reason)
     (first, *others) = verdict.checks
-    for further_reason in {each.reason for each in others} - {first.reason, ""}:
+    for further_reason in {other.reason for other in others} - {first.reason, ""}:
         reason = reason.replace(f" {further_reason}", "")
-    names = [str(each.checker) for each in others if each.valid is True]
+    names = [str(other.checker) for other in others if other.valid is True]
     if "crash" in names:
         names.remove("crash")
         reason += " No node crashed by itself."
@@ -166,7 +166,7 @@ def indented(lines: Iterable[str]) -> list[str]:
 def headline(verdict: Conclusion | Json, width: int, *, colour: bool | None = None) -> list[str]:
     """Return the verdict's word and its reason."""
     verdict = typed(Conclusion, verdict)
-    missed = any(not each.held for each in verdict.requirements)
+    missed = any(not requirement.held for requirement in verdict.requirements)
     word = "MISSED" if missed and verdict.valid is True else WORDS.get(verdict.valid, "UNKNOWN")
     reason = str(verdict.reason) + _other_findings(verdict)
     lines = list(_with_offers(reason, verdict.offers, width, f"{word}  "))
@@ -224,7 +224,7 @@ def every_violation(verdict: StoredVerdict, head: Sequence[str], width: int) -> 
     from .witness.view import witness_of
 
     violations = verdict.violations
-    firsts = list({each.kind: each for each in reversed(violations)}.values())
+    firsts = list({violation.kind: violation for violation in reversed(violations)}.values())
     firsts.sort(key=violations.index)
     for violation in firsts:
         witness = witness_of(violation, verdict.context)
@@ -234,11 +234,11 @@ def every_violation(verdict: StoredVerdict, head: Sequence[str], width: int) -> 
             title = [*head, *([] if is_in_reason else indented(title))]
         yield [*title, *(wrap(witness.where, width, GAP) if witness.where else [])]
         yield indented(render_witness(witness, width - len(GAP)))
-    others = [each for each in violations if not any(each is first for first in firsts)]
+    others = [violation for violation in violations if not any(violation is first for first in firsts)]
     if others:
         lines = [f"{plural(len(others), 'more violation')} of the same kinds; --json has their evidence:"]
-        for each in others[:MAX_LISTED_VIOLATIONS]:
-            lines += wrap(str(each.summary), width, f"{GAP}- ")
+        for other in others[:MAX_LISTED_VIOLATIONS]:
+            lines += wrap(str(other.summary), width, f"{GAP}- ")
         unlisted = len(others) - MAX_LISTED_VIOLATIONS
         yield [*lines, *([f"{GAP}and {unlisted:,} more"] if unlisted > 0 else [])]
 
@@ -247,10 +247,10 @@ def _other_violations(violations: Sequence[StoredViolation], width: int) -> list
     """Count the violations after the first, and quote one of each other kind."""
     if len(violations) == 1:
         return []
-    kinds = Counter(str(each.kind) for each in violations)
+    kinds = Counter(str(violation.kind) for violation in violations)
     lines = []
     for kind in list(kinds)[1 : 1 + MAX_OTHER_KINDS]:
-        summary = next(str(each.summary) for each in violations if str(each.kind) == kind)
+        summary = next(str(violation.summary) for violation in violations if str(violation.kind) == kind)
         lines += wrap(f"Also: {summary}", width, rest=GAP)
     which = " of this kind" if len(kinds) == 1 else ""
     return [*lines, *wrap(f"--verbose shows {plural(len(violations) - 1, 'more violation')}{which}.", width)]
@@ -270,7 +270,7 @@ def what_was_tested(verdict: StoredVerdict, width: int, *, verbose: bool) -> lis
         kinds = _counted(counts)
         sentence += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
     gates = verdict.gates
-    passed = gates and all(each.held for each in gates) and (verbose or verdict.valid is not False)
+    passed = gates and all(gate.held for gate in gates) and (verbose or verdict.valid is not False)
     summary = f"The test itself passed all {plural(len(gates), 'sanity check')}." if passed else ""
     if faults is not None:
         lines = _with_reach(f"{sentence}.", summary, verdict, width - len(GAP), verbose=verbose)
@@ -321,9 +321,14 @@ def limits(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str
     if verbose or verdict.valid is not False:
         yield from _undecided_checks(verdict, width)
         yield from _failed_sanity_checks(verdict, width)
-    for each in verdict.requirements:
-        figure = "not measured" if each.observed is None else f"measured: {number(each.observed)}"
-        yield from wrap(f"Required {each.requirement}: {'met' if each.held else 'missed'} ({figure}).", width)
+    for requirement in verdict.requirements:
+        figure = (
+            "not measured" if requirement.observed is None else f"measured: {number(requirement.observed)}"
+        )
+        yield from wrap(
+            f"Required {requirement.requirement}: {'met' if requirement.held else 'missed'} ({figure}).",
+            width,
+        )
     if verbose and (gates := verdict.gates):
         from .sanity_checks import availability_limit
 
@@ -331,7 +336,10 @@ def limits(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str
             yield from wrap(excused, width)
     score = verdict.sensitivity
     asked = verbose or verdict.file is not None
-    if score and (asked or (verdict.valid is True and (score.share or 0.0) < LOW_SENSITIVITY_SHARE)):
+    is_weak_pass = (
+        verdict.valid is True and score is not None and (score.share or 0.0) < LOW_SENSITIVITY_SHARE
+    )
+    if score and (asked or is_weak_pass):
         from .measurements import sensitivity_lines
 
         yield from sensitivity_lines(score, width, details=asked)

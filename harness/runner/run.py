@@ -164,11 +164,11 @@ def _perform(
         outcome = session.drive(watch)
         session.hold_for_inspection()
     except UsageError:
-        if not (prepared.spec.plan.known_to_start and (crashed := _crashed_while_forming(session.backend))):
+        if not (prepared.spec.plan.known_to_start and (crashed := _outcome_of_early_crash(session.backend))):
             raise
         return crashed
     except OSError as error:
-        raise _aborted(directory, error) from error
+        raise _abort_error(directory, error) from error
     finally:
         session.stop_nodes()
     return session.complete(outcome)
@@ -327,7 +327,7 @@ class _Session:
         return self._run.crash.summary if self._run and self._run.crash else self._violation()
 
 
-def _aborted(directory: RunDirectory, error: OSError) -> Exception:
+def _abort_error(directory: RunDirectory, error: OSError) -> Exception:
     if error.errno in NO_ROOM:
         return UndecidedError(
             f"The run in {directory.path} was aborted: {error.strerror}. Free some space and run it "
@@ -336,7 +336,7 @@ def _aborted(directory: RunDirectory, error: OSError) -> Exception:
     return HarnessError(f"The run in {directory.path} was aborted: {error}.")
 
 
-def _crashed_while_forming(backend: ProcessCluster) -> Outcome | None:
+def _outcome_of_early_crash(backend: ProcessCluster) -> Outcome | None:
     """Return the outcome of a run that never began, if that is because a server came up and then crashed.
 
     An exit before it listens may be a server's answer to a setting that a search has chosen.

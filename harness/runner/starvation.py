@@ -108,12 +108,12 @@ class Starvation:
     def reason(self, longest_stall: int = 0) -> str:
         """Return how a machine was starved, or "". `longest_stall` is that of the controller's loop."""
         if longest_stall > MAX_STALL:
-            return _stalled(longest_stall)
+            return _describe_stall(longest_stall)
         # A scheduler favours a process that has slept, so a sample may get a core while others wait.
-        if self._own_loads and (
-            shortage := _shortage(self._own_loads) or self._holdups.reason(STARVED_SHARE_WAITING)
-        ):
-            return shortage
+        if self._own_loads:
+            shortage = _shortage(self._own_loads) or self._holdups.reason(STARVED_SHARE_WAITING)
+            if shortage:
+                return shortage
         for host, loads in self._host_loads.items():
             if self._host_stalls[host] > MAX_STALL:
                 return f"the host {host} did not answer for {self._host_stalls[host] / SECOND:.0f} s"
@@ -136,7 +136,7 @@ class Holdups:
     def reason(self, share: float = BUSY_SHARE_WAITING) -> str:
         """Return how it was held up, or "". It may have waited for a core for a `share` of its time."""
         if self._longest_stall > MAX_STALL:
-            return _stalled(self._longest_stall)
+            return _describe_stall(self._longest_stall)
         worked, waited = (now - before for now, before in zip(_scheduled(), self._before, strict=True))
         if waited > max(SECOND, share * (worked + waited)):
             return f"splitbrain waited for a core for {waited / (worked + waited):.0%} of its working time"
@@ -152,7 +152,7 @@ def _scheduled() -> tuple[int, int]:
     return worked, waited
 
 
-def _stalled(nanoseconds: int) -> str:
+def _describe_stall(nanoseconds: int) -> str:
     return f"splitbrain itself did not run for {nanoseconds / SECOND:.0f} s"
 
 

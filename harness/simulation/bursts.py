@@ -26,13 +26,13 @@ class Bursty(Generator):
         now = context.time
         paced = self.paced
         if isinstance(paced, Paced):
-            current = [each.interval for each in self.bursts if each.at <= now < each.at + each.lasts]
+            current = [burst.interval for burst in self.bursts if burst.at <= now < burst.at + burst.lasts]
             interval = min(current, default=self.interval)
             if interval != paced.interval:
                 paced = replace(paced, interval=interval, due=now)
         answer, paced = paced.op(context)
         if isinstance(answer, Pending):
-            wakes = [each.at for each in self.bursts if each.at > now]
+            wakes = [burst.at for burst in self.bursts if burst.at > now]
             answer = Pending(min(wakes if answer.until is None else [answer.until, *wakes], default=None))
         return answer, Bursty(paced, self.interval, self.bursts)
 

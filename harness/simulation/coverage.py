@@ -90,7 +90,7 @@ def _by_workload(table: Table) -> dict[str, dict[str, dict[str, int]]]:
     found: dict[str, dict[str, dict[str, int]]] = {}
     for name, counts in sorted(table.items()):
         found[name] = {}
-        for under, count in sorted(counts.items(), key=lambda each: (each[0].fault != NO_FAULT, each[0])):
+        for under, count in sorted(counts.items(), key=lambda item: (item[0].fault != NO_FAULT, item[0])):
             found[name].setdefault(under.workload, {})[under.fault] = count
     return found
 
@@ -119,9 +119,9 @@ def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
 
     Such a note reaches no milestone. `series` are all notes of its node.
     """
-    at_first = takewhile(lambda each: each.time == series[0].time, series)
-    return any((each.kind, each.fields) == (note.kind, note.fields) for each in at_first) and any(
-        each.kind == "started" and each.time == note.time for each in series
+    at_first = takewhile(lambda other: other.time == series[0].time, series)
+    return any((other.kind, other.fields) == (note.kind, note.fields) for other in at_first) and any(
+        other.kind == "started" and other.time == note.time for other in series
     )
 
 
@@ -160,9 +160,9 @@ class Meter:
         self._tables: dict[tuple[str, ...], Counter[str]] = {}
         self._table = self._switch()
         self._changes: list[tuple[int, tuple[str, ...]]] = [(0, ())]
-        self.classes = {role: self._metered(node) for role, node in classes.items()}
+        self.classes = {role: self._add_meters(node) for role, node in classes.items()}
 
-    def _metered(self, node: type[BaseNode]) -> type[BaseNode]:
+    def _add_meters(self, node: type[BaseNode]) -> type[BaseNode]:
         rules = rules_of(node)
         self._rules |= dict.fromkeys(rules.values())
         counted = {name: self._counted(shown, getattr(node, name)) for name, shown in rules.items()}
@@ -177,7 +177,7 @@ class Meter:
         if line["phase"] == "begin":
             self._on = (*self._on, fault)
         elif line["phase"] in ("off", "abandoned"):
-            self._on = tuple(each for each in self._on if each != fault)
+            self._on = tuple(other for other in self._on if other != fault)
         else:
             return
         self._table = self._switch()

@@ -29,7 +29,7 @@ def spelled_out(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
 
 def without_chases(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
     """Return the case with the timed strikes of a run in place of its chases."""
-    others = [each for each in case.plan.faults if each.when is None or not each.when.is_of_chase]
+    others = [fault for fault in case.plan.faults if fault.when is None or not fault.when.is_of_chase]
     return case if len(others) == len(case.plan.faults) else with_faults(case, [*others, *outcome.strikes])
 
 
@@ -53,8 +53,8 @@ def with_faults(case: RunSpec, faults: Iterable[PlannedFault]) -> RunSpec:
 
 def with_incidents(case: RunSpec, incidents: Sequence[PlannedFault | CrashPoint]) -> RunSpec:
     """Return the case with these planned faults and crash points."""
-    points = tuple(each for each in incidents if isinstance(each, CrashPoint))
-    faults = [each for each in incidents if not isinstance(each, CrashPoint)]
+    points = tuple(incident for incident in incidents if isinstance(incident, CrashPoint))
+    faults = [incident for incident in incidents if not isinstance(incident, CrashPoint)]
     return replace(with_faults(case, faults), crash_points=points)
 
 
@@ -105,11 +105,11 @@ def cut_off(case: RunSpec, end: int, *, patient: bool) -> RunSpec:
         case.plan,
         duration=seconds,
         recovery=case.plan.recovery if patient else 0.0,
-        faults=tuple(each for each in case.plan.faults if each.instant < seconds),
+        faults=tuple(fault for fault in case.plan.faults if fault.instant < seconds),
     )
     operations = case.operations
     if operations is not None and not patient:
-        operations = tuple(each for each in operations if each.at < end)
+        operations = tuple(operation for operation in operations if operation.at < end)
     return replace(case, plan=plan, patience=case.patience if patient else 0.0, operations=operations)
 
 
@@ -130,15 +130,16 @@ def without_nodes(case: RunSpec, gone: Sequence[str]) -> RunSpec:
 
 def used_threads(case: RunSpec) -> list[int]:
     """Return the threads that have operations, in order of their numbers."""
-    return sorted({each.thread for each in case.operations or ()})
+    return sorted({operation.thread for operation in case.operations or ()})
 
 
 def on_threads(case: RunSpec, numbers: Mapping[int, int]) -> RunSpec:
     """Return the case with its operations on other threads, and no more threads than that takes."""
     operations = tuple(
-        replace(each, thread=numbers.get(each.thread, each.thread)) for each in case.operations or ()
+        replace(operation, thread=numbers.get(operation.thread, operation.thread))
+        for operation in case.operations or ()
     )
-    concurrency = max((each.thread for each in operations), default=0) + 1
+    concurrency = max((operation.thread for operation in operations), default=0) + 1
     return replace(case, operations=operations, concurrency=concurrency)
 
 
@@ -170,14 +171,14 @@ def plain_values(case: RunSpec) -> RunSpec:
     keys: dict[str, Any] = {}
     values: dict[str, Any] = {}
     operations = []
-    for each in case.operations or ():
-        key = each.key
+    for operation in case.operations or ():
+        key = operation.key
         if isinstance(key, str | int):
             key = keys.setdefault(repr(key), f"k{len(keys)}" if isinstance(key, str) else len(keys))
-        value = each.value
-        pair = each.f == "cas" and isinstance(value, list | tuple)
+        value = operation.value
+        pair = operation.f == "cas" and isinstance(value, list | tuple)
         value = [_plain(one, values) for one in value] if pair else _plain(value, values)
-        operations.append(replace(each, key=key, value=value))
+        operations.append(replace(operation, key=key, value=value))
     return with_operations(case, operations)
 
 
@@ -190,8 +191,8 @@ def _plain(value: Any, values: dict[str, Any]) -> Any:
 
 def moments(case: RunSpec) -> list[int]:
     """Return the times at which operations and timed faults begin, each once, in order."""
-    times = {each.at for each in case.operations or ()}
-    times.update(round(each.instant * SECOND) for each in case.plan.faults)
+    times = {operation.at for operation in case.operations or ()}
+    times.update(round(fault.instant * SECOND) for fault in case.plan.faults)
     return sorted(times)
 
 
@@ -212,4 +213,6 @@ def moved_up(case: RunSpec, start: int, by: int) -> RunSpec:
     duration = max(round(case.plan.duration - by / SECOND, 6), 0.001)
     shorter = replace(case, plan=replace(case.plan, duration=duration))
     shorter = with_faults(shorter, [earlier(fault) for fault in case.plan.faults])
-    return with_operations(shorter, [replace(each, at=moved(each.at)) for each in case.operations or ()])
+    return with_operations(
+        shorter, [replace(operation, at=moved(operation.at)) for operation in case.operations or ()]
+    )

@@ -77,7 +77,7 @@ def changing_lines(run: Callable[[], object], places: Sequence[Place]) -> dict[P
 
 def modules_of(classes: Iterable[type[BaseNode]]) -> list[str]:
     """Return the modules that define the node classes and their bases, and their sibling modules."""
-    own = {base.__module__ for each in classes for base in each.__mro__}
+    own = {base.__module__ for node_class in classes for base in node_class.__mro__}
     own = {name for name in own if name in sys.modules and name not in {"abc", "builtins"}}
     packages = {name.rpartition(".")[0] for name in own if "." in name}
     beside = {name for name in list(sys.modules) if name.rpartition(".")[0] in packages}

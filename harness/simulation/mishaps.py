@@ -30,19 +30,21 @@ def longest_usual_delay(delays: Sequence[int]) -> int:
 
 def mishaps_of(entries: Sequence[TraceEntry]) -> Mishaps | None:
     """Return the mishaps in a whole trace, or None if there are none."""
-    sent = {each.message: each.time for each in entries if each.kind == "send"}
-    arrivals = [each for each in entries if each.kind == "receive" and each.message in sent]
-    usual = longest_usual_delay([each.time - sent[each.message] for each in arrivals])
+    sent = {entry.message: entry.time for entry in entries if entry.kind == "send"}
+    arrivals = [entry for entry in entries if entry.kind == "receive" and entry.message in sent]
+    usual = longest_usual_delay([arrival.time - sent[arrival.message] for arrival in arrivals])
     late: dict[tuple[str, int], LateMessage] = {}
     seen = set()
-    for each in arrivals:
-        delay = each.time - sent[each.message]
-        place = (each.node, each.time // MOMENT_NS)
+    for arrival in arrivals:
+        delay = arrival.time - sent[arrival.message]
+        place = (arrival.node, arrival.time // MOMENT_NS)
         if delay > (late[place].delay if place in late else usual):
-            kind = str(each.fields.get("type"))
-            late[place] = LateMessage(each.time, each.node, each.peer, kind, delay, each.message in seen)
-        seen.add(each.message)
-    losses = (each.time for each in entries if each.kind == "lost" and each.fields == "loss")
-    copies = (each.time for each in entries if each.kind == "copy")
+            kind = str(arrival.fields.get("type"))
+            late[place] = LateMessage(
+                arrival.time, arrival.node, arrival.peer, kind, delay, arrival.message in seen
+            )
+        seen.add(arrival.message)
+    losses = (entry.time for entry in entries if entry.kind == "lost" and entry.fields == "loss")
+    copies = (entry.time for entry in entries if entry.kind == "copy")
     found = Mishaps(next(losses, None), next(copies, None), tuple(late.values()))
     return None if found == Mishaps() else found

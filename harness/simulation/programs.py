@@ -37,7 +37,7 @@ def _python_script(command: Sequence[object]) -> tuple[Path, tuple[str, ...], bo
     """Return the script of a command, its arguments, and whether `-u` is on; None if it is not Python."""
     program, *arguments = map(str, command)
     if PYTHON.fullmatch(Path(program).name) or program == sys.executable:
-        at = next((at for at, each in enumerate(arguments) if not each.startswith("-")), None)
+        at = next((at for at, argument in enumerate(arguments) if not argument.startswith("-")), None)
         if at is None or not Path(arguments[at]).is_file():
             return None
         return Path(arguments[at]).absolute(), tuple(arguments[at + 1 :]), "-u" in arguments[:at]
@@ -47,7 +47,7 @@ def _python_script(command: Sequence[object]) -> tuple[Path, tuple[str, ...], bo
     except OSError:
         return None
     words = os.fsdecode(first[2:]).split() if first.startswith(b"#!") else []
-    if not any(PYTHON.fullmatch(Path(each).name) for each in words):
+    if not any(PYTHON.fullmatch(Path(word).name) for word in words):
         return None
     return Path(program).absolute(), tuple(arguments), "-u" in words
 

@@ -70,7 +70,9 @@ def ignoring(guess: Guess, path: str, functions: Iterable[str]) -> Choice:
     """Return the options that ignore a field in some functions, and leave it its roles in the others."""
     name = guess.table.short_name(path)
     return Choice(
-        ignored=tuple(f"{each}:{name}" for each in functions) if guess.reading.roles.get(path) else (name,)
+        ignored=tuple(f"{function}:{name}" for function in functions)
+        if guess.reading.roles.get(path)
+        else (name,)
     )
 
 
@@ -170,7 +172,7 @@ def _is_identifier(guess: Guess, path: str) -> bool:
 def _may_be_time(guess: Guess, path: str) -> bool:
     if not guess.has_events or guess.reading.fields("time"):
         return False
-    return all(type(each) in NUMBER for each in guess.table.stamps(path)) and not _repeats(guess, path)
+    return all(type(stamp) in NUMBER for stamp in guess.table.stamps(path)) and not _repeats(guess, path)
 
 
 def _may_be_client(guess: Guess, path: str) -> bool:
@@ -199,16 +201,18 @@ def _meanings_of_words(
     if len(doubtful) > MAX_OFFERED_WORDS or len(used) > MAX_WORDS:
         return
     for kind, word in sorted(
-        groups, key=lambda each: (each[0] == "cas" and each[1] in YES, len(groups[each]), each)
+        groups, key=lambda group: (group[0] == "cas" and group[1] in YES, len(groups[group]), group)
     ):
         marked = groups[kind, word]
         has_values = kind == "read" and any(guess.value_of("result", call) for call in marked)
-        is_omitted = not word and not any((kind, each) in groups for each in YES)
+        is_omitted = not word and not any((kind, yes) in groups for yes in YES)
         if word not in doubtful or has_values or is_omitted:
             continue
         # Neither a flag that is always true marks a failure, nor a word that every write has.
-        is_shared = not any(each == kind and other != word for each, other in groups)
-        if not is_shared or word in NO or (word not in YES and (kind != "write" or len(marked) < writes)):
+        is_shared = not any(other_kind == kind and other != word for other_kind, other in groups)
+        is_on_every_write = kind == "write" and len(marked) >= writes
+        may_mean_failure = word in NO or not (word in YES or is_on_every_write)
+        if not is_shared or may_mean_failure:
             for meaning in (refusal_of(guess, marked[0].function), "info"):
                 yield alternative_for(guess, path, word, meaning, marked)
         elif kind == "cas":
@@ -254,13 +258,14 @@ def alternative_for(
 def ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:
     """Ask whether a number that comes with each lock, and mostly rises, is a fencing token."""
     for path in guess.free(None, function):
-        numbers = [each for each in guess.answered(path, calls) if each is not None]
-        if len(numbers) < 2 or not all(type(each) is int for each in numbers):
+        numbers = [answer for answer in guess.answered(path, calls) if answer is not None]
+        if len(numbers) < 2 or not all(type(number) is int for number in numbers):
             continue
         rises = sum(one < other for one, other in pairwise(numbers)) >= MOSTLY * max(
             len(numbers) - 1, MAX_WORDS
         )
-        if vocabulary.TOKEN.fits(path) or (rises and not BOOKKEEPING.fits(path) and path != "index"):
+        is_bookkeeping = BOOKKEEPING.fits(path) or path == "index"
+        if vocabulary.TOKEN.fits(path) or (rises and not is_bookkeeping):
             name = guess.table.short_name(path)
             alternative = Alternative(f"{name} is a fencing token", Choice(fields=(("result", name),)))
             guess.questions.append(Question(path, Choice(ignored=(name,)), (alternative,)))
@@ -272,9 +277,8 @@ def ask_for_wrapped_result(guess: Guess, function: str, calls: Sequence[GuessedC
     for path in guess.reading.fields("result", function):
         if path in guess.stated or not writes or not guess.table.holds_only_objects(path):
             continue
-        written = tokens(
-            each for call in writes if type(each := guess.value_of("argument", call)) in (str, int)
-        )
+        arguments = (guess.value_of("argument", call) for call in writes)
+        written = tokens(value for value in arguments if type(value) in (str, int))
         inner = (part for part in guess.table.paths if part.startswith(f"{path}."))
         found = {
             part: tokens(guess.answered(part, calls))

@@ -135,7 +135,7 @@ def parse_reading(text: str) -> Reading:
 def _paths(fields: Mapping[str, Any], prefix: str = "") -> Iterator[tuple[str, Any]]:
     """Yield each field with its roles. TOML makes tables of a path that is written without quotes."""
     for name, roles in fields.items():
-        if isinstance(roles, dict) and any(isinstance(each, dict) for each in roles.values()):
+        if isinstance(roles, dict) and any(isinstance(role, dict) for role in roles.values()):
             yield from _paths(roles, f"{prefix}{name}.")
         else:
             yield prefix + name, roles
@@ -180,7 +180,7 @@ def _fields(log: Log) -> Iterator[str]:
     for path in table.paths:
         roles = reading.roles.get(path)
         if not roles and (
-            table.holds_only_objects(path) or any(path.startswith(f"{each}.") for each in claimed)
+            table.holds_only_objects(path) or any(path.startswith(f"{parent}.") for parent in claimed)
         ):
             continue
         having = log.functions_with(path)
@@ -252,14 +252,14 @@ def _outcomes(log: Log) -> Iterator[str]:
         yield f"{mark}[outcomes.{_key(path)}]"
         rest = {ANY: "error"}
         shown = (
-            {word: each for word, each in words.items() if each != rest} | {ANY: rest}
+            {word: meaning for word, meaning in words.items() if meaning != rest} | {ANY: rest}
             if len(words) > MAX_WORDS
             else words
         )
         for word, meanings in shown.items():
             having = log.functions_with(path, word)
-            by_function = meanings if ANY in meanings else {each: meanings.get(each, "ok") for each in having}
-            is_result = any(log.reading.role(path, each) in ("result", "value") for each in having)
+            by_function = meanings if ANY in meanings else {f: meanings.get(f, "ok") for f in having}
+            is_result = any(log.reading.role(path, f) in ("result", "value") for f in having)
             text = _value(meanings if is_result or not by_function else by_function, may_merge=not is_result)
             yield f"{mark}{_key(word)} = {text}"
 
@@ -289,4 +289,4 @@ def _key(name: str) -> str:
 def _text(text: str) -> str:
     """Return a TOML string. Characters that a terminal would act on are escaped."""
     quoted = json.dumps(text, ensure_ascii=False)
-    return "".join(each if each.isprintable() else f"\\U{ord(each):08x}" for each in quoted)
+    return "".join(char if char.isprintable() else f"\\U{ord(char):08x}" for char in quoted)

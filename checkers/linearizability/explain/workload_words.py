@@ -109,7 +109,7 @@ def _who(operation: Operation) -> str:
     return f"({operation.by}, {operation.place})"
 
 
-def _ended_before(first: Operation, second: Operation) -> bool:
+def _has_ended_before(first: Operation, second: Operation) -> bool:
     return first.status != "info" and first.complete is not None and first.complete < second.invoke
 
 
@@ -117,7 +117,7 @@ def _two_decisions(answer: Operation, before: Sequence[Operation], of_key: str) 
     told = (other for other in before if other.status == "ok" and other.result is not ANYTHING)
     other = next((other for other in told if not same(other.result, answer.result)), None)
     if other is not None:
-        which = "a later one" if _ended_before(other, answer) else "another"
+        which = "a later one" if _has_ended_before(other, answer) else "another"
         return Retold(
             f"One client was told that {show(other.result)} was chosen as the value{of_key} {_who(other)}, "
             f"and {which} that {show(answer.result)} was {_who(answer)}.",
@@ -149,7 +149,7 @@ def _wrong_total(read: Operation, before: Sequence[Operation], opening: Any, of_
         return None
     reads = (other for other in before if other.f == "read" and other.status == "ok")
     earlier = next(
-        (other for other in reads if _ended_before(other, read) and _has_total(other.result)), None
+        (other for other in reads if _has_ended_before(other, read) and _has_total(other.result)), None
     )
     right = opening if earlier is None else earlier.result
     if not _has_total(right) or _total(right) == _total(read.result):
@@ -165,7 +165,9 @@ def _wrong_total(read: Operation, before: Sequence[Operation], opening: Any, of_
     half = _half_transfer(by_account(right), by_account(read.result), surplus, transfers)
     if half is None:
         is_complete = len(before) < MAX_OPERATIONS
-        if is_complete and (accounts := _unexplained(by_account(right), by_account(read.result), transfers)):
+        if is_complete and (
+            accounts := _name_unexplained_accounts(by_account(right), by_account(read.result), transfers)
+        ):
             summary += f" No choice of the transfers explains the balance of {listed(accounts, 'or')}."
         return Retold(summary, "wrong total", steps)
     transfer = half.transfer
@@ -187,12 +189,12 @@ def _transfers_between(earlier: Operation | None, read: Operation, before: Seque
     """Sort the transfers by what they can have done between two reads, or from the start until a read."""
     transfers = Transfers([], [], [])
     for transfer in (operation for operation in before if operation.f == "transfer"):
-        is_after_earlier = earlier is None or _ended_before(earlier, transfer)
+        is_after_earlier = earlier is None or _has_ended_before(earlier, transfer)
         if transfer.status == "fail":
             transfers.refused.append(transfer)
-        elif is_after_earlier and _ended_before(transfer, read):
+        elif is_after_earlier and _has_ended_before(transfer, read):
             transfers.certain.append(transfer)
-        elif earlier is None or not _ended_before(transfer, earlier):
+        elif earlier is None or not _has_ended_before(transfer, earlier):
             transfers.optional.append(transfer)
     return transfers
 
@@ -204,16 +206,16 @@ def _half_transfer(old: Balances, new: Balances, surplus: float, transfers: Tran
         half = (str(suspect.value["to" if surplus > 0 else "from"]), surplus)
         applied = [transfer for transfer in transfers.certain if transfer is not suspect]
         others = [transfer for transfer in transfers.optional if transfer is not suspect][:MAX_OPTIONAL]
-        base = _moved(old, [half, *_moves(applied)])
+        base = _amounts_moved(old, [half, *_moves(applied)])
         subsets = chain.from_iterable(combinations(others, size) for size in range(len(others) + 1))
-        if any(_moved(base, list(_moves(subset))) == new for subset in subsets):
+        if any(_amounts_moved(base, list(_moves(subset))) == new for subset in subsets):
             return HalfTransfer(suspect, is_shown=True)
     return HalfTransfer(suspects[0], is_shown=False) if len(suspects) == 1 else None
 
 
-def _unexplained(old: Balances, new: Balances, transfers: Transfers) -> list[str]:
+def _name_unexplained_accounts(old: Balances, new: Balances, transfers: Transfers) -> list[str]:
     """Name the accounts whose new balance is impossible even if each is looked at alone."""
-    base = _moved(old, list(_moves(transfers.certain)))
+    base = _amounts_moved(old, list(_moves(transfers.certain)))
     accounts = []
     for account in sorted({*base, *new}):
         amounts = [amount for moved, amount in _moves(transfers.optional) if moved == account]
@@ -231,7 +233,7 @@ def _moves(transfers: Sequence[Operation]) -> Iterator[tuple[str, float]]:
         yield str(transfer.value["to"]), transfer.value["amount"]
 
 
-def _moved(balances: Balances, moves: Sequence[tuple[str, float]]) -> dict[str, float]:
+def _amounts_moved(balances: Balances, moves: Sequence[tuple[str, float]]) -> dict[str, float]:
     after = dict(balances)
     for account, amount in moves:
         after[account] = plus(after.get(account, 0), amount)

@@ -143,7 +143,7 @@ class Walk:
             mask = configuration & self.full
             state, used = self.nodes[node] if self.supply.size else (node, 0)
             taken = [opening.call for bit, opening in self.open.by_bit.items() if mask & bit]
-            yield Configuration(self.transitions.states[state], taken, self._crashed(used))
+            yield Configuration(self.transitions.states[state], taken, self._crashed_calls_in(used))
 
     def _invoke_until(self, position: int) -> None:
         invokes = self.calls.invokes
@@ -193,7 +193,7 @@ class Walk:
                     self._known = Known(call, states[0])
             if count <= MAX_EXPLAINED_CALLS:
                 few = len(survivors) <= MAX_KEPT_CONFIGURATIONS
-                self.passed.append((call, survivors) if few else self._passed(call, survivors))
+                self.passed.append((call, survivors) if few else self._describe_passed(call, survivors))
         return Linearization(unwind(next(iter(self.alive.values()))))
 
     def _extend_with_crashed(
@@ -364,7 +364,9 @@ class Walk:
             stuck=stuck,
             states=self._states(self.alive),
             open=self.open.calls(),
-            passed=tuple(step if isinstance(step, Passed) else self._passed(*step) for step in self.passed),
+            passed=tuple(
+                step if isinstance(step, Passed) else self._describe_passed(*step) for step in self.passed
+            ),
             order=unwind(next(iter(self.alive.values()))),
             known=self._known,
         )
@@ -379,15 +381,15 @@ class Walk:
             return (states[numbers[0]],)
         return tuple(states[number] for number in dict.fromkeys(numbers))
 
-    def _passed(self, call: int, alive: Iterable[int]) -> Passed:
+    def _describe_passed(self, call: int, alive: Iterable[int]) -> Passed:
         """Describe the configurations that were alive just after a return."""
         needed = -1 if self.supply.size else 0
         if needed:
             for configuration in alive:
                 needed &= self.nodes[configuration >> self.width].used
-        return Passed(call, self._states(alive), tuple(sorted(self._crashed(needed))))
+        return Passed(call, self._states(alive), tuple(sorted(self._crashed_calls_in(needed))))
 
-    def _crashed(self, used: int) -> list[int]:
+    def _crashed_calls_in(self, used: int) -> list[int]:
         """Return the crashed calls whose bits are set in `used`."""
         if not used:
             return []

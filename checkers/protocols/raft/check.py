@@ -257,7 +257,7 @@ def state_machine_safety(facts: Facts) -> Iterator[Violation]:
         story.append("The nodes' notes don't show whether their logs already differed at an earlier index.")
     yield violation(
         "SMS",
-        _differing(index, first, second),
+        _describe_difference(index, first, second),
         [
             (note, f"{_WAYS.get(note.kind, note.kind)} at index {index}: digest {digest}")
             for digest, note in ((one, first), (two, second))
@@ -266,7 +266,7 @@ def state_machine_safety(facts: Facts) -> Iterator[Violation]:
     )
 
 
-def _differing(index: int, one: NodeNote, two: NodeNote) -> str:
+def _describe_difference(index: int, one: NodeNote, two: NodeNote) -> str:
     """Describe two notes that state different prefixes up to an index."""
     if one.kind == two.kind == "applied":
         if one.node == two.node:

@@ -106,7 +106,7 @@ class Hosts(Placement):
             clock=cluster.clock,
             patience=self._patience,
             heard=self._heard,
-            ended=self._ended,
+            ended=self._record_lost_host,
             wants_sudo=has_project or not NEED_PRIVILEGES.isdisjoint(cluster.needs),
         )
         while self._logins.advance():
@@ -196,7 +196,7 @@ class Hosts(Placement):
         (kind, what), *_ = message.items()
         match kind:
             case "host":
-                self._arrived(host, what["identity"])
+                self._admit_agent(host, what["identity"])
             case "reserved":
                 self._ports.update(what)
             case "deploying":
@@ -217,7 +217,7 @@ class Hosts(Placement):
             case _:
                 self.cluster.heard(host, message)
 
-    def _arrived(self, host: str, identity: tuple[str, str]) -> None:
+    def _admit_agent(self, host: str, identity: tuple[str, str]) -> None:
         """Send a new agent its ports, unless its host already has an agent."""
         remote = self._remotes[host]
         failure = self._met.meet(remote.host, identity)
@@ -243,7 +243,7 @@ class Hosts(Placement):
                 else:  # a hole takes no room
                     out.truncate(out.tell() + len(piece))
 
-    def _ended(self, host: str, why: str = "") -> None:
+    def _record_lost_host(self, host: str, why: str = "") -> None:
         """Record that a host is gone, so its pending orders will get no answer."""
         if self.agents.pop(host, None) is None:
             return
@@ -269,7 +269,7 @@ class Hosts(Placement):
             if now - self._lease_began.get(name, now) > timeout:
                 self._remotes[name].failure = no_response("agent", timeout / SECOND)
                 self._remotes[name].close()
-                self._ended(name, f"it did not respond for {timeout / SECOND:.0f} s")
+                self._record_lost_host(name, f"it did not respond for {timeout / SECOND:.0f} s")
         lost = {name: remote for name, remote in self._remotes.items() if name not in self.agents}
         if is_starting and lost:
             raise refuse(

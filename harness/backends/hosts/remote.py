@@ -139,7 +139,7 @@ class Remote:
 
     def ask(self, step: str, order: Mapping[str, Any]) -> None:
         """Give the agent's depot an order. `step` is pending until `answer` has come."""
-        self._reached(step)
+        self._begin_step(step)
         self._was_asked = True
         self.pipe.write({"supply": order})
         if self.ended:
@@ -155,9 +155,9 @@ class Remote:
             self._start_python(message)
         elif message.keys() & {"supplying", "supplied"}:
             self.answer = message.get("supplied", self.answer)
-            self._reached("" if "supplied" in message else self.step)
+            self._begin_step("" if "supplied" in message else self.step)
         elif "booted" in message:
-            self._reached("upload")
+            self._begin_step("upload")
             if not message["booted"]["have"]:
                 self.pipe.send(self._logins.archive)
             if self._logins.first is not None:
@@ -169,14 +169,14 @@ class Remote:
             )
         elif "garbage" not in message:  # garbage is output of a login script
             if "host" in message:
-                self._reached("ports")
+                self._begin_step("ports")
             elif LAST.intersection(message):
-                self._reached("")
+                self._begin_step("")
             self._logins.heard(self.host.name, message)
 
     def _start_python(self, message: Mapping[str, Any]) -> None:
         """Answer the login's shell, which may have to be sent a Python, or to start it again under sudo."""
-        self._reached("python")
+        self._begin_step("python")
         if "python" in message:
             self._bootstrap(sudo=self._logins.wants_sudo and self.host.is_remote)
         elif "again" in message:
@@ -193,7 +193,7 @@ class Remote:
             self._lacks_python(f"it is for {here}, and the host is {message['bare'] or 'unknown'}")
 
     def _offer_python(self) -> None:
-        self._reached("python")  # it is not the host that takes long
+        self._begin_step("python")  # it is not the host that takes long
         if self._logins.python.done():
             self._awaits_python = False
             try:
@@ -208,7 +208,7 @@ class Remote:
         why = f"it has no Python 3.11, and this machine's can't be uploaded: {obstacle}"
         self.failure = HostFailure("python", why, ADVICE["python"])
 
-    def _reached(self, step: str) -> None:
+    def _begin_step(self, step: str) -> None:
         self.step = step
         self._since = self._logins.clock()
 

@@ -56,8 +56,10 @@ def nothing_succeeded(history: History) -> list[str]:
 def stopped_serving(history: History) -> list[str]:
     """Return a remark on when the last operation succeeded, if service never resumed."""
     last = max((op.end_time or 0 for op in history if op.status == "ok"), default=None)
-    later = [op for op in history if last is not None and (op.time or 0) > last]
-    if last is None or not later or (later[-1].time or 0) - last < SECOND:
+    if last is None:
+        return []
+    later = [op for op in history if (op.time or 0) > last]
+    if not later or (later[-1].time or 0) - last < SECOND:
         return []
     error = next((error for error, _ in commonest_errors(op.error for op in later)), "none")
     after = f"None of the {len(later):,} later operations succeeded; the most frequent error: {error}."

@@ -36,7 +36,7 @@ def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tupl
     alike: dict[tuple[str, str], list[DiskPoint]] = {}
     for point in seen:
         alike.setdefault((point.effect, point.follows), []).append(point)
-    hits = Counter((by["effect"], by["where"]["follows"]) for each in records if (by := point_of(each)))
+    hits = Counter((by["effect"], by["where"]["follows"]) for fault in records if (by := point_of(fault)))
     return tuple(
         DiskPoint(
             *key,
@@ -78,11 +78,15 @@ def suspects(
         lost = set(map(repr, evidence["lost"]))
         adds = [op.invoke for op in history if op.f in ("add", "enqueue") and repr(op.value) in lost]
         positions = {*adds[-1:], evidence["stuck"]} if adds else positions
-    times = [each.time for each in history if each.invoke in positions and each.time is not None]
+    times = [
+        operation.time
+        for operation in history
+        if operation.invoke in positions and operation.time is not None
+    ]
     # A property may cite only the start of the story, such as the submission of a job that gets lost.
     is_start = len(times) == 1 and not evidence.get("operations")
     seen = inf if is_start else max(times, default=evidence.get("time") or inf)
-    last = max((each.began or 0 for each in records), default=0)
+    last = max((fault.began or 0 for fault in records), default=0)
 
     def distance(record: FaultRecord) -> tuple[float, ...]:
         began = record.began or 0
@@ -94,7 +98,7 @@ def suspects(
             gaps.append(0)  # unlike a kill, it does its harm for as long as it is on
         return min(gaps, default=inf), record.error is None, began > seen, abs(min(seen, last) - began)
 
-    return sorted((each for each in records if each.began is not None), key=distance)
+    return sorted((fault for fault in records if fault.began is not None), key=distance)
 
 
 def remarks_on_strikes(
@@ -104,7 +108,7 @@ def remarks_on_strikes(
     history: History,
 ) -> list[str]:
     """Return sentences on the crash points of a run, and on the strikes before its first violation."""
-    strikes = [each for each in records if each.began is not None and _is_at_the_disk(each, points)]
+    strikes = [fault for fault in records if fault.began is not None and _is_at_the_disk(fault, points)]
     if not strikes:
         return []
     times = "once" if len(strikes) == 1 else f"{len(strikes):,} times"
@@ -143,7 +147,9 @@ def faults_before(
         seen = inf
     began = injection_times(records, history)
     earlier = []
-    for record in sorted((each for each in records if each.id in began), key=lambda each: began[each.id]):
+    for record in sorted(
+        (fault for fault in records if fault.id in began), key=lambda fault: began[fault.id]
+    ):
         if began[record.id] > seen:
             break
         earlier.append(record)
@@ -206,9 +212,9 @@ def _describe_strike(record: FaultRecord, time: int) -> str:
 
 def remarks_on_exits(excused: Sequence[NodeGaveUp]) -> list[str]:
     """Return a sentence for each node and kind of bad disk on which it stopped, with the last reason."""
-    counts = Counter((each.node, each.disk) for each in excused)
+    counts = Counter((excuse.node, excuse.disk) for excuse in excused)
     remarks = []
-    for key, last in {(each.node, each.disk): each for each in excused}.items():
+    for key, last in {(excuse.node, excuse.disk): excuse for excuse in excused}.items():
         times = f" {counts[key]:,} times" if counts[key] > 1 else ""
         last_words = f": {last.reason[:REASON_CHARACTERS].removesuffix('.')}" if last.reason else ""
         remarks.append(

@@ -33,11 +33,11 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
     outage = _longest_outage(attempts, facts.now, facts.recovery) if facts.had_faults else None
     if outage is None:
         return None
-    length, sentence = _described(outage, _reason(facts, outage))
+    length, sentence = _describe_outage(outage, _reason(facts, outage))
     return {"seconds": length, "sentence": sentence}
 
 
-def _described(outage: Span, reason: str) -> tuple[float, str]:
+def _describe_outage(outage: Span, reason: str) -> tuple[float, str]:
     length = outage.end - outage.start
     when = f"{seconds(length)}, from {seconds(outage.start)} on"
     return round(length / SECOND, 3), f"The longest outage lasted {when}. It was excused because {reason}."
@@ -63,7 +63,7 @@ def _longest_outage(attempts: Iterable[tuple[int, int, bool]], now: int, recover
 
 
 def _reason(facts: Facts, outage: Span) -> str:
-    """Say what kept the system from owing service in the greatest part of an outage."""
+    """Say why the system did not have to serve in the greatest part of an outage."""
     if facts.is_safety_only:
         return "the run tested only safety, under a load or settings that the system need not keep up with"
     system = facts.system

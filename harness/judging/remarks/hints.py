@@ -76,7 +76,7 @@ def other_size(spec: RunSpec, system: type[System]) -> str:
         return ""
     sizes = []
     for name, role in system.roles.items():
-        count = sum(each.role == name for each in spec.members)
+        count = sum(member.role == name for member in spec.members)
         usual = role.count * role.groups
         noun = f"`{name}` node" if len(system.roles) > 1 else "node"
         if count != usual:

@@ -92,7 +92,7 @@ def _needs_peers(fault: str) -> bool:
 def exposure(facts: Facts) -> dict[str, int]:
     """Count the operations that a fault met, and the acknowledged writes that one could still have lost."""
     windows = sorted(
-        (facts.injection_of(each) or 0, each.cleared or facts.now) for each in effective_faults(facts)
+        (facts.injection_of(fault) or 0, fault.cleared or facts.now) for fault in effective_faults(facts)
     )
     starts = [start for start, _ in windows]
     latest_ends = [*accumulate((end for _, end in windows), max)]

@@ -44,11 +44,11 @@ def _difference(programs: Sequence[ServerProgram]) -> str:
             files[name][digest].append(program)
     for by_digest in (servers, *files.values()):
         if len(by_digest) > 1:
-            return "; ".join(_described(digest, alike) for digest, alike in by_digest.items())
+            return "; ".join(_describe_program(digest, alike) for digest, alike in by_digest.items())
     return ""
 
 
-def _described(digest: str, programs: Sequence[ServerProgram]) -> str:
+def _describe_program(digest: str, programs: Sequence[ServerProgram]) -> str:
     first = programs[0]
     path = next((path for path, found in first.executed.items() if found == digest), first.path)
     details = ", ".join(filter(None, (first.version, f"sha256 {digest[:DIGEST_CHARACTERS]}")))

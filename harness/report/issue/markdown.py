@@ -117,8 +117,8 @@ def render_issue(material: Material) -> str:
     witness = witness_of(material.violation, context)
     sections = {
         "Version and configuration": _configuration(material),
-        "Expected": _expected(material),
-        "What happened": _happened(material, witness),
+        "Expected": _describe_expected(material),
+        "What happened": _describe_what_happened(material, witness),
         "Steps to reproduce": _replay_steps(material) if material.is_simulated else _steps(material, witness),
         "How often": map(text, material.recurrence),
         "Logs": _logs(material),
@@ -226,7 +226,7 @@ def _configuration(material: Material) -> Iterator[str]:
         yield f"Once all nodes listen, the adapter forms the cluster:\n\n{block(material.forming)}"
 
 
-def _expected(material: Material) -> Iterator[str]:
+def _describe_expected(material: Material) -> Iterator[str]:
     kind = material.violation.kind
     failed = [check.checker for check in material.verdict.checks if check.valid is False]
     summaries = material.record.summaries
@@ -247,7 +247,7 @@ def _expected(material: Material) -> Iterator[str]:
         yield text(f"The test's description of the system does not claim that. {BEYOND_THE_MODEL}{beyond}")
 
 
-def _happened(material: Material, witness: WitnessView) -> Iterator[str]:
+def _describe_what_happened(material: Material, witness: WitnessView) -> Iterator[str]:
     if events := [*witness.operations, *witness.cited][-MAX_OPERATIONS:]:
         yield (
             "Times are seconds since the clients began. The sentences below name an operation by its "

@@ -152,7 +152,7 @@ def tell(
     by_log = {log: log.lines_around(moment) for log in logs}
     logged = sorted((line for lines in by_log.values() for line in lines), key=_TIME)
     closeness = _closeness(evidence, witness)
-    during = _logged_between(logged, first, last, closeness)
+    during = _log_lines_between(logged, first, last, closeness)
     calm_until = min((fault.began for fault in faults), default=moment)
     news = without_routine(during, logged, calm_until, len(context.faults or ()), closeness)
     chosen = most_telling(news, logged, max(MIN_LOG_ROWS, ROWS - len(rows)), closeness, [*map(_TIME, rows)])
@@ -188,7 +188,7 @@ def _fault_rows(faults: Sequence[FaultWindow], last: float) -> Iterator[Row]:
             yield Row(fault.ended, "", f"{fault.text} ends", "fault")
 
 
-def _logged_between(
+def _log_lines_between(
     logged: Sequence[LogLine], first: float, last: float, closeness: Callable[[LogLine], int]
 ) -> list[LogLine]:
     """Return the lines of a span. A node that was only behind applies the write a moment later."""

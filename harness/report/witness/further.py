@@ -75,7 +75,7 @@ class PrefixView(NamedTuple):
 
 
 def _model(verdict: StoredVerdict) -> Model | None:
-    return next((each() for each in BUILT_IN if each.name == verdict.model), None)
+    return next((built_in() for built_in in BUILT_IN if built_in.name == verdict.model), None)
 
 
 def _at(history: History, position: int) -> Operation:
@@ -99,7 +99,8 @@ def prefix_of(
     model = _model(verdict)
     cut = evidence.furthest or evidence.cut
     stuck = cut.stuck if cut else evidence.stuck
-    if violation.kind != "LIN" or stuck is None or evidence.anomaly is not None or not history:
+    is_about_an_order = violation.kind == "LIN" and evidence.anomaly is None
+    if not is_about_an_order or stuck is None or not history:
         return None
     prefix = None
     if model is not None and not model.dependencies:
@@ -111,15 +112,15 @@ def prefix_of(
         return PrefixView(
             f"key {show(evidence.key)}" if history.keyed else "the history",
             len(prefix.steps),
-            [_row(history, each, show(state)) for each, state in prefix.steps[-STEPS_SHOWN:]],
+            [_row(history, call, show(state)) for call, state in prefix.steps[-STEPS_SHOWN:]],
             printable(show(prefix.state)),
-            [_row(history, each, why) for each, why in prefix.illegal],
-            [_row(history, each, show(state)) for each, state in prefix.optional[-OPTIONAL_SHOWN:]],
+            [_row(history, call, why) for call, why in prefix.illegal],
+            [_row(history, call, show(state)) for call, state in prefix.optional[-OPTIONAL_SHOWN:]],
         )
     if cut is None or cut.order is None:
         return None
     # A user's model is not run for a page, so this is how far its search of the witness came.
-    steps = [_row(history, _at(history, each), "") for each in cut.order[-STEPS_SHOWN:]]
+    steps = [_row(history, _at(history, call), "") for call in cut.order[-STEPS_SHOWN:]]
     illegal = _row(history, _at(history, stuck), f"the model refuses it in the state {cut.words}")
     return PrefixView("the operations above", cut.order_in_all, steps, printable(cut.words), [illegal])
 
@@ -158,10 +159,10 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
     forgotten = set[int]()
     for _ in range(MAX_ROUNDS):
         fresh = set[int]()
-        for each in found:
-            members = {bisect_left(history.invoke, operation.position) for operation in each.operations}
+        for anomaly in found:
+            members = {bisect_left(history.invoke, operation.position) for operation in anomaly.operations}
             is_new = any(history.status[index] == OK for index in members - forgotten - fresh)
-            counts[str(each.anomaly)] += is_new or not forgotten
+            counts[str(anomaly.anomaly)] += is_new or not forgotten
             fresh |= members
         if fresh <= forgotten or model is None or not model.dependencies or level not in levels.LEVELS:
             break
@@ -197,7 +198,7 @@ def _without_reads(history: History, indices: Collection[int]) -> History:
         if status[index] == OK:
             status[index] = INFO
             results[index] = None
-    versions = {index: each for index, each in history.versions.items() if index not in indices}
+    versions = {index: version for index, version in history.versions.items() if index not in indices}
     return replace(history, status=status, results=results, versions=versions)
 
 
@@ -219,9 +220,11 @@ def lost_rows(violations: Sequence[StoredViolation], history: History) -> tuple[
             read = _at(history, evidence.stuck)
             key = history.key[read.index]
             lost = set(map(freeze, evidence.lost))
-            for each in _final_reads(history, read):
-                for element in lost.difference(map(freeze, each.result) if each.index != read.index else ()):
-                    lacking.setdefault((key, element), []).append(each)
+            for final_read in _final_reads(history, read):
+                for element in lost.difference(
+                    map(freeze, final_read.result) if final_read.index != read.index else ()
+                ):
+                    lacking.setdefault((key, element), []).append(final_read)
     if not lacking:
         return [], 0
     adds: dict[Any, Operation] = {}
@@ -240,8 +243,8 @@ def lost_rows(violations: Sequence[StoredViolation], history: History) -> tuple[
     )
     rows = (
         _lost_row(history, node, run, readers)
-        for (node, readers), group in groupby(placed, key=lambda each: (each[0], each[2]))
-        for run in _runs([history[each[3]] for each in group])
+        for (node, readers), group in groupby(placed, key=lambda placement: (placement[0], placement[2]))
+        for run in _runs([history[placement[3]] for placement in group])
     )
     return list(islice(rows, MAX_LOST_ROWS)), len(adds)
 
@@ -249,8 +252,8 @@ def lost_rows(violations: Sequence[StoredViolation], history: History) -> tuple[
 def _final_reads(history: History, read: Operation) -> list[Operation]:
     """Return a read that lacks elements, and the other final reads of its key: a checker names only one."""
     others = (history[index] for index in sorted(history.final - {read.index}))
-    alike = (each for each in others if (each.f, each.key, each.status) == (read.f, read.key, "ok"))
-    return [read, *(each for each in alike if isinstance(each.result, list))]
+    alike = (other for other in others if (other.f, other.key, other.status) == (read.f, read.key, "ok"))
+    return [read, *(other for other in alike if isinstance(other.result, list))]
 
 
 def _runs(adds: Sequence[Operation]) -> Iterator[list[Operation]]:
@@ -264,8 +267,8 @@ def _runs(adds: Sequence[Operation]) -> Iterator[list[Operation]]:
 
 
 def _lost_row(history: History, node: str, adds: Sequence[Operation], readers: str) -> LostRow:
-    moments = dict.fromkeys(time_text(history, each.time) or each.place for each in (adds[0], adds[-1]))
-    elements = value_text([each.value for each in adds])[1:-1]
+    moments = dict.fromkeys(time_text(history, add.time) or add.place for add in (adds[0], adds[-1]))
+    elements = value_text([add.value for add in adds])[1:-1]
     lacking = readers if readers.count(",") < STEPS_SHOWN else plural(readers.count(",") + 1, "reader")
     return LostRow(printable(node), " to ".join(moments), len(adds), printable(elements), printable(lacking))
 
@@ -275,11 +278,11 @@ def _nodes(history: History, operations: Sequence[Operation]) -> dict[int, str]:
     nodes = {}
     for operation in operations:
         unread = history.unread.get(operation.index, {}).values()
-        named = (each for each in unread if isinstance(each, str) and ADDRESS.fullmatch(each))
+        named = (element for element in unread if isinstance(element, str) and ADDRESS.fullmatch(element))
         nodes[operation.index] = next(named, operation.by)
     if (lines := history.lines) is None:
         return nodes
-    wanted = {lines[each.complete or each.invoke]: each.index for each in operations}
+    wanted = {lines[operation.complete or operation.invoke]: operation.index for operation in operations}
     with suppress(OSError, HistoryError):  # a history doesn't keep the field `node`, and its file may be gone
         source = files_of(Path(history.source))[0]
         if source.is_file():

@@ -76,7 +76,7 @@ def render_page(
     verdict = typed(StoredVerdict, verdict)
     parts = common_parts(verdict, history, proof, with_charts=True)
     hint = where_the_proof_is(verdict) if verdict.valid != "unknown" else ""
-    remarks = [printable(each) for each in dict.fromkeys([*history.notes, *verdict.remarks])]
+    remarks = [printable(remark) for remark in dict.fromkeys([*history.notes, *verdict.remarks])]
     return render("witness.html", **parts, proof=hint, remarks=remarks, facts=list(_facts(verdict, history)))
 
 
@@ -94,12 +94,14 @@ def common_parts(
     """
     violations = list(verdict.violations)
     lost, lost_in_all = lost_rows(violations, history)
-    losses = [each for each in violations if each.evidence.lost is not None]
+    losses = [violation for violation in violations if violation.evidence.lost is not None]
     if lost:  # the table has them all
-        violations = [each for each in violations if not any(each is loss for loss in losses[1:])]
+        violations = [
+            violation for violation in violations if not any(violation is loss for loss in losses[1:])
+        ]
     anomalies = anomalies_of(verdict, history)
     violations += anomalies.further if anomalies else ()
-    kinds = [each.kind for each in violations]
+    kinds = [violation.kind for violation in violations]
     firsts = {kinds.index(kind) for kind in set(kinds)}
     chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]
     sections = [section_of(violations[number], verdict.context, f"v{number + 1}") for number in chosen]
@@ -161,7 +163,7 @@ def _charts(data: Mapping[str, Any], history: History, sections: Sequence[Sectio
     """Return the data of the charts as a run has them, if the history has times in a known unit."""
     if data["time"] is None or data["ticks"] or len(history) < MIN_CHARTED:
         return {}
-    last = max(history.time[-1], *(each for each in history.end_time if each != LAST))
+    last = max(history.time[-1], *(end for end in history.end_time if end != LAST))
     ended = max(1, (last - origin_of(history)) // MICROSECOND)
     if ended > MAX_CHARTED_SECONDS * 10**6:  # its clock did not begin with the test
         return {}
@@ -195,15 +197,15 @@ def _facts(verdict: StoredVerdict, history: History) -> Iterator[tuple[str, str]
 def section_of(violation: StoredViolation, context: Context, name: str) -> Section:
     """Return what `violation.html` needs of a violation. `name` tells its picture from others on the page."""
     witness = witness_of(violation, context)
-    labels = {each.position: each.label for each in witness.operations}
-    graph = bool(witness.operations) and all(each.steps for each in witness.operations)
-    cited = [each for each in witness.cited if each.position is not None]
+    labels = {operation.position: operation.label for operation in witness.operations}
+    graph = bool(witness.operations) and all(operation.steps for operation in witness.operations)
+    cited = [operation for operation in witness.cited if operation.position is not None]
     return Section(
         witness=witness,
         graph=graph,
         figure=(draw_graph if graph else draw_bars)(witness, name) if witness.operations else "",
         orders=draw_orders(orders_graph(violation)),
-        operations=[_row(each, witness, labels) for each in witness.operations or cited],
+        operations=[_row(operation, witness, labels) for operation in witness.operations or cited],
     )
 
 

@@ -141,9 +141,17 @@ class WitnessView(NamedTuple):
         """
         from splitbrain.checkers.linearizability.explain.evidence import witness_graph
 
-        operations = [{"position": each.position, "event": each} for each in self.operations]
+        operations = [{"position": operation.position, "event": operation} for operation in self.operations]
         edges, cycle = (
-            [{"from": each.source, "to": each.target, "why": each.why, "text": each.text} for each in some]
+            [
+                {
+                    "from": operation.source,
+                    "to": operation.target,
+                    "why": operation.why,
+                    "text": operation.text,
+                }
+                for operation in some
+            ]
             for some in (self.edges, self.cycle)
         )
         graph = witness_graph({"operations": operations, "edges": edges, "circle": cycle})
@@ -161,13 +169,13 @@ class WitnessView(NamedTuple):
     @property
     def blamed(self) -> WitnessEvent | None:
         """The operation that no order explains."""
-        return next((each for each in self.operations if each.blamed), None)
+        return next((operation for operation in self.operations if operation.blamed), None)
 
     @property
     def closest_faults(self) -> list[FaultWindow]:
         """The faults by relevance: those on the witness's nodes first, and of these the latest."""
-        nodes = {each.node for each in (*self.operations, *self.cited)}
-        return sorted(self.faults, key=lambda each: (nodes.isdisjoint(each.nodes), -each.began))
+        nodes = {operation.node for operation in (*self.operations, *self.cited)}
+        return sorted(self.faults, key=lambda fault: (nodes.isdisjoint(fault.nodes), -fault.began))
 
 
 def witness_of(violation: StoredViolation | Json, context: Context | Json | None = None) -> WitnessView:
@@ -183,7 +191,7 @@ def witness_of(violation: StoredViolation | Json, context: Context | Json | None
     cycle = [_edge(edge) for edge in evidence.circle]
     mentioned = tokens_of([summary, *story, *(edge.text for edge in edges)])
     is_blameless = evidence.is_of_stall or any(edge.why in DEPENDENCIES for edge in cycle)
-    blamed = None if is_blameless else _blamed(evidence)
+    blamed = None if is_blameless else _find_blamed(evidence)
     operations, cited = _events(evidence, shown, context, mentioned)
     operations = [event._replace(blamed=event.position == blamed) for event in operations]
     events = [*operations, *cited] or _crash(evidence)
@@ -278,15 +286,20 @@ def _with_telling_times(
     operations: list[WitnessEvent], cited: list[WitnessEvent], *, is_exact: bool
 ) -> list[list[WitnessEvent]]:
     """Give the events of a file enough decimals to tell their times apart."""
-    if not is_exact and all((each.end_time or each.time or 0.0) < 0.0005 for each in operations):
+    if not is_exact and all(
+        (operation.end_time or operation.time or 0.0) < 0.0005 for operation in operations
+    ):
         # The file's time stamps are probably not nanoseconds.
-        return [[each._replace(time=None, end_time=None) for each in some] for some in (operations, cited)]
-    times = {each.time for each in (*operations, *cited) if each.time is not None}
-    decimals = 3 if len({round(each, 3) for each in times}) == len(times) else 6
-    return [[each._replace(decimals=decimals) for each in some] for some in (operations, cited)]
+        return [
+            [operation._replace(time=None, end_time=None) for operation in some]
+            for some in (operations, cited)
+        ]
+    times = {operation.time for operation in (*operations, *cited) if operation.time is not None}
+    decimals = 3 if len({round(time, 3) for time in times}) == len(times) else 6
+    return [[operation._replace(decimals=decimals) for operation in some] for some in (operations, cited)]
 
 
-def _blamed(evidence: Evidence) -> int | None:
+def _find_blamed(evidence: Evidence) -> int | None:
     """Return the operation that the checker names, or else the last one that observed something."""
     for named in (evidence, evidence.cut):
         if named is not None and named.stuck is not None:
