@@ -13,7 +13,7 @@ from ..judging.judge_run import judge_run
 from ..judging.outage_context import has_outage, is_about_service
 from ..judging.second_runs import SecondRun
 from ..store.run_journals import OUTAGE_KINDS
-from ..verdict import GATE_CAUSES, Cause, conclude, ordered_violations
+from ..verdict import GATE_CAUSES, Cause, Gate, conclude, ordered_violations
 from .patient_clients import only_slow
 
 if TYPE_CHECKING:
@@ -39,7 +39,8 @@ class Assessment:
 
     checks: Sequence[CheckResult]
     judgement: Judgement | None = field(default=None, compare=False, repr=False)
-    is_cleared: bool = False
+    failed_gates: Sequence[Gate] = ()
+    """Those on service. A case that lists a few operations can't be held to them."""
 
     @property
     def valid(self) -> Valid:
@@ -50,13 +51,12 @@ class Assessment:
     def outage(self) -> str:
         """A sentence on what did not serve, or "". A crash or a proved outage explains any silence."""
         judgement = self.judgement
-        if judgement is None or self.is_cleared or not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds):
+        if judgement is None or not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds):
             return ""
-        gates = [gate for gate in judgement.gates if gate.gate not in (*GATE_CAUSES, *POOLED_GATES)]
-        checks = [check for check in judgement.checks if check.valid is not False]
-        if not has_outage(replace(judgement, gates=gates), interrupted=False):
+        checks = [check for check in self.checks if check.valid is not False]
+        if not has_outage(replace(judgement, checks=checks, gates=[*self.failed_gates]), interrupted=False):
             return ""
-        return conclude(checks, gates=gates).reason
+        return conclude(checks, gates=self.failed_gates).reason
 
     @property
     def doubts(self) -> dict[str, str]:
@@ -70,7 +70,7 @@ class Assessment:
     def without_outage(self) -> Assessment:
         """Return what is left when a follow-up has cleared the outage."""
         checks = [check for check in self.checks if not is_about_service(check)]
-        return replace(self, checks=checks, is_cleared=True)
+        return replace(self, checks=checks, failed_gates=())
 
     @property
     def violations(self) -> list[Violation]:
@@ -99,4 +99,6 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
     if slow := only_slow(outcome, resolved, judgement.checks):
         judgement = judge_run(replace(run, second_run=SecondRun(only_slow=slow)), timeout=CHECK_TIMEOUT)
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
-    return Assessment([*aborted, *judgement.checks], judgement)
+    failed = [gate for gate in judgement.gates if not gate.held and gate.gate not in (*GATE_CAUSES, *POOLED_GATES)]
+    is_script = outcome.case.operations is not None
+    return Assessment([*aborted, *judgement.checks], judgement, () if is_script else failed)
