@@ -98,7 +98,7 @@ def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict
         "p99": _percentile(latencies, 99),
         "max": _percentile(latencies, 100),
         "availability": round(ok / asked, 6) if asked else None,
-        "served": _served(completions, first, last),
+        "served": _share_of_time_served(completions, first, last),
         "longest_outage": _longest_outage(completions, first, last),
         "recovery": max(known) if known and has_recovered else None,
         "recoveries": [
@@ -156,7 +156,7 @@ def _count_aborts(history: History) -> int:
     )
 
 
-def _served(completions: Sequence[int], first: int, last: int) -> float | None:
+def _share_of_time_served(completions: Sequence[int], first: int, last: int) -> float | None:
     slices = -(-(last - first) // SLICE)
     if not slices:
         return None

@@ -65,7 +65,7 @@ def render_campaign(
     width = terminal_width()
     head = headline(verdict, width)
     inner = width - len(GAP)
-    limits = [*_searched(verdict, inner), *_describe_undecided(verdict.undecided, inner)]
+    limits = [*_describe_search(verdict, inner), *_describe_undecided(verdict.undecided, inner)]
     if verdict.unrepeated:
         limits += wrap(f"Violations that did not repeat: {_seeds(verdict.unrepeated)}.", inner)
     if verbose or not verdict.violations:
@@ -147,7 +147,7 @@ def _commands(file: str | None) -> list[str]:
     ]
 
 
-def _searched(verdict: SimulatedSearch, width: int) -> list[str]:
+def _describe_search(verdict: SimulatedSearch, width: int) -> list[str]:
     seconds = verdict.virtual_hours * 3600
     simulated = f"{seconds / 3600:,.1f} hours" if seconds >= 3600 else f"{seconds:,.0f} s"
     runs, first = verdict.runs, verdict.first_seed

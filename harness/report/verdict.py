@@ -256,7 +256,7 @@ def _other_violations(violations: Sequence[StoredViolation], width: int) -> list
     return [*lines, *wrap(f"--verbose shows {plural(len(violations) - 1, 'more violation')}{which}.", width)]
 
 
-def _counted(counts: Mapping[str, int]) -> str:
+def _format_count(counts: Mapping[str, int]) -> str:
     return ", ".join(f"{count:,} {name}" if len(counts) > 1 else name for name, count in counts.items())
 
 
@@ -267,7 +267,7 @@ def what_was_tested(verdict: StoredVerdict, width: int, *, verbose: bool) -> lis
     sentence += f" against the model {verdict.model}" if verdict.model else ""
     if (faults := verdict.context.faults) is not None:
         counts = Counter(fault.fault for fault in faults)
-        kinds = _counted(counts)
+        kinds = _format_count(counts)
         sentence += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
     gates = verdict.gates
     passed = gates and all(gate.held for gate in gates) and (verbose or verdict.valid is not False)

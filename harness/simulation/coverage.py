@@ -165,7 +165,7 @@ class Meter:
     def _add_meters(self, node: type[BaseNode]) -> type[BaseNode]:
         rules = rules_of(node)
         self._rules |= dict.fromkeys(rules.values())
-        counted = {name: self._counted(shown, getattr(node, name)) for name, shown in rules.items()}
+        counted = {name: self._count_calls(shown, getattr(node, name)) for name, shown in rules.items()}
         if issubclass(node, Node) and compacts_its_log(node):
             # A subclass with record handlers of its own would otherwise keep its whole log.
             counted["compact_state"] = node.compact_state
@@ -212,7 +212,7 @@ class Meter:
     def _switch(self) -> Counter[str]:
         return self._tables.setdefault(self._names(), Counter())
 
-    def _counted(self, name: str, rule: Callable[..., Any]) -> Callable[..., Any]:
+    def _count_calls(self, name: str, rule: Callable[..., Any]) -> Callable[..., Any]:
         @wraps(rule)
         def counted(*arguments: Any, **options: Any) -> Any:
             self._table[name] += 1
