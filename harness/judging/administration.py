@@ -7,6 +7,7 @@ first note until the first note of a higher one. A system without such notes is 
 
 from __future__ import annotations
 
+from collections import defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.protocols.notes import cited_notes
@@ -53,19 +54,19 @@ class Version(NamedTuple):
 
 def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckResult]:
     """Return the result, if any request was confirmed and the nodes have noted what it changes."""
-    confirmed = [
-        seen for fault in faults for seen in fault.evidence if "answered_at" in seen.get("outcome", ())
-    ]
+    actions = [action for fault in faults for action in fault.evidence]
+    confirmed = [action for action in actions if "answered_at" in action.get("outcome", ())]
     results: list[Violation | None] = []
     for changed in SETS:
-        requests = [seen for seen in confirmed if seen["body"].get("type") in (changed.add, changed.remove)]
-        for node in dict.fromkeys(seen["outcome"]["node"] for seen in requests):
-            versions = _versions(run, changed, node)
-            results += [
-                _refute(seen["body"], seen["outcome"], changed, versions)
-                for seen in requests
-                if versions and seen["outcome"]["node"] == node
-            ]
+        requests_by_node = defaultdict(list)
+        for action in confirmed:
+            if action["body"].get("type") in (changed.add, changed.remove):
+                requests_by_node[action["outcome"]["node"]].append(action)
+        for node, requests in requests_by_node.items():
+            if versions := _versions(run, changed, node):
+                results += [
+                    _refute(action["body"], action["outcome"], changed, versions) for action in requests
+                ]
     if not results:
         return []
     violations = [violation for violation in results if violation]
@@ -95,7 +96,8 @@ def _refute(
     """Return the violation if no version that may have been in force agrees with a confirmation."""
     element = request.get(changed.argument)
     adds = request["type"] == changed.add
-    oldest = max((version.number for version in versions if version.latest < outcome["asked_at"]), default=0)
+    before_the_request = [version.number for version in versions if version.latest < outcome["asked_at"]]
+    oldest = max(before_the_request, default=0)
     possible = [
         version
         for version in versions

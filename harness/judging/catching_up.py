@@ -81,7 +81,9 @@ def check_catching_up(
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.DID_NOT_SERVE)]
     summary = _describe(proven, fields)
     reached = proven.standstill.reached
-    cited = [(proven.ahead, "its peer is this far"), *([(reached, "it gets no further")] if reached else [])]
+    cited = [(proven.ahead, "its peer is this far")]
+    if reached:
+        cited.append((reached, "it gets no further"))
     evidence = {"notes": cited_notes(cited), "time": proven.start + patience}
     return [CheckResult(CHECK, False, "notes", summary, [Violation(KIND, summary, evidence)])]
 
@@ -120,10 +122,12 @@ def _standstills(
     run: Run, node: str, fields: Mapping[str, str], calm: Sequence[tuple[int, int]], patience: int
 ) -> Iterator[Standstill]:
     """Yield the calm spans of at least `patience` in which a node made no headway."""
-    since = position = most_received = 0
+    since = 0  # the time of its last headway
+    position = 0
+    most_received = 0  # the bytes of a snapshot, since its last position
     reached = None
 
-    def until(time: int) -> Iterator[Standstill]:
+    def standstills_until(time: int) -> Iterator[Standstill]:
         for start, end in calm:
             if min(end, time) - max(start, since) >= patience:
                 yield Standstill(node, max(start, since), min(end, time), position, reached)
@@ -138,12 +142,12 @@ def _standstills(
         else:
             most_received = 0
         if note.time - since >= patience:
-            yield from until(note.time)
+            yield from standstills_until(note.time)
         since = note.time
         if note.kind in fields and _position(note, fields) > position:
             position = _position(note, fields)
             reached = note
-    yield from until(run.ended)
+    yield from standstills_until(run.ended)
 
 
 def _as_stall(run: Run, still: Standstill, fields: Mapping[str, str], patience: int) -> Stall | None:

@@ -56,27 +56,35 @@ def context_of(
 ) -> dict[str, Any]:
     """Return the context of some violations. `lines` are those of a history that has no file."""
     evidence = [violation.evidence for violation in violations]
-    drawn, cited = (
-        {operation["position"] for fields in evidence for operation in fields.get(name, ())}
-        for name in ("operations", "cited_operations")
-    )
-    places = {(note.get("node"), note.get("line")) for fields in evidence for note in fields.get("notes", ())}
+    drawn = {op["position"] for fields in evidence for op in fields.get("operations", ())}
+    cited = {op["position"] for fields in evidence for op in fields.get("cited_operations", ())}
     began = injection_times(faults, history)
-    every = [_fault(fault, began[fault.id]) for fault in faults if fault.id in began]
-    every += [_crash(*crash) for crash in crashes]
-    cited_notes = notes if notes and places else {}
-    return {
-        **({"mishaps": mishaps.to_json()} if mishaps and violations else {}),
-        **({"size": size} if size and violations else {}),
-        "faults": sorted(every, key=lambda fault: fault["began"]),
-        "operations": list(_operations(history, drawn, cited, lines)),
-        "notes": [
-            {"node": note.node, "line": note.line, "time": _seconds(note.time)}
-            for of_node in cited_notes.values()
-            for note in of_node
-            if (note.node, note.line) in places
-        ],
-    }
+    fault_entries = [_describe_fault(fault, began[fault.id]) for fault in faults if fault.id in began]
+    fault_entries += [_describe_crash(point, time) for point, time in crashes]
+    context: dict[str, Any] = {}
+    if violations and mishaps:
+        context["mishaps"] = mishaps.to_json()
+    if violations and size:
+        context["size"] = size
+    context["faults"] = sorted(fault_entries, key=lambda fault: fault["began"])
+    context["operations"] = list(_describe_operations(history, drawn, cited, lines))
+    context["notes"] = _describe_notes(evidence, notes or {})
+    return context
+
+
+def _describe_notes(
+    evidence: Sequence[Mapping[str, Any]], notes: Mapping[str, Sequence[NodeNote]]
+) -> list[dict[str, Any]]:
+    """Return node, line and time of each note in the evidence."""
+    places = {(note.get("node"), note.get("line")) for fields in evidence for note in fields.get("notes", ())}
+    if not places:
+        return []  # without reading the notes, of which a long run has millions
+    return [
+        {"node": note.node, "line": note.line, "time": _seconds(note.time)}
+        for node_notes in notes.values()
+        for note in node_notes
+        if (note.node, note.line) in places
+    ]
 
 
 def first_seen(violation: Mapping[str, Any], context: Mapping[str, Any]) -> float | None:
@@ -108,7 +116,7 @@ def _seconds(nanoseconds: int | None) -> float | None:
     return None if nanoseconds is None else round(nanoseconds / 1e9, 6)
 
 
-def _operations(
+def _describe_operations(
     history: History, drawn: set[int], cited: set[int], lines: Sequence[Mapping[str, Any]] | None
 ) -> Iterator[dict[str, Any]]:
     """Yield node and times of each operation; the evidence has only the position of a cited one."""
@@ -122,14 +130,16 @@ def _operations(
     entries = entries_at(history, completions) if lines is None else {n: lines[n] for n in completions}
     for operation in operations:
         node = None if operation.complete is None else entries.get(operation.complete, {}).get("node")
-        yield {
-            **(described(operation) if operation.invoke in cited else {"position": operation.invoke}),
-            "node": node if isinstance(node, str) else None,
-            "time": _seconds(operation.time),
-            "end_time": _seconds(operation.end_time),
-            **({} if operation.client is None else {"client": operation.client}),
-            **({"line": operation.line} if operation.by_line else {}),
-        }
+        is_cited = operation.invoke in cited
+        fields: dict[str, Any] = dict(described(operation)) if is_cited else {"position": operation.invoke}
+        fields["node"] = node if isinstance(node, str) else None
+        fields["time"] = _seconds(operation.time)
+        fields["end_time"] = _seconds(operation.end_time)
+        if operation.client is not None:
+            fields["client"] = operation.client
+        if operation.by_line:
+            fields["line"] = operation.line
+        yield fields
 
 
 def entries_at(
@@ -151,19 +161,23 @@ def entries_at(
     return entries
 
 
-def _fault(record: FaultRecord, began: int) -> dict[str, Any]:
-    cut = set(record.impaired) - set(record.strained)
-    return {
+def _describe_fault(record: FaultRecord, began: int) -> dict[str, Any]:
+    fields: dict[str, Any] = {
         "id": record.id,
         "fault": record.fault,
         "nodes": list(record.nodes),
         "down": list(record.silent),
-        "effect": cut_in_words(cut) if cut and not record.silent else ", ".join(record.nodes),
-        **({"cut": sorted(map(list, cut))} if cut and not record.silent else {}),
-        "began": _seconds(began),
-        "ended": _seconds(record.cleared),
-        **({} if record.took_effect else {"took_effect": False}),
+        "effect": ", ".join(record.nodes),
     }
+    cut_links = set(record.impaired) - set(record.strained)
+    if cut_links and not record.silent:
+        fields["effect"] = cut_in_words(cut_links)
+        fields["cut"] = sorted(map(list, cut_links))
+    fields["began"] = _seconds(began)
+    fields["ended"] = _seconds(record.cleared)
+    if not record.took_effect:
+        fields["took_effect"] = False
+    return fields
 
 
 def cut_in_words(links: Collection[tuple[str, str]]) -> str:
@@ -194,7 +208,7 @@ def _by_targets(links: Iterable[tuple[str, str]]) -> list[tuple[list[str], tuple
     )
 
 
-def _crash(point: CrashPoint, time: int) -> dict[str, Any]:
+def _describe_crash(point: CrashPoint, time: int) -> dict[str, Any]:
     return {
         "id": None,
         "fault": "power-cut" if point.power else "kill",

@@ -74,15 +74,14 @@ def remarks_on_elections(
         return []
     terms = _terms(system, members, notes)
     if system.one_leader_per_term:
-        return (
-            []
-            if terms
-            else [Caveat("Not tested: whether a term had two leaders, because no leader named its term.")]
-        )
+        if terms:
+            return []
+        return [Caveat("Not tested: whether a term had two leaders, because no leader named its term.")]
     # Before 0.9.0, a leader that named no term was recorded with the term 1.
-    if all(term.number == 1 for term in terms) or (shared := _first_with_two_leaders(terms)) is None:
+    if all(term.number == 1 for term in terms):
         return []
-    return [Alarm(f"{shared.sentence} {ADVICE}")]
+    shared = _first_with_two_leaders(terms)
+    return [] if shared is None else [Alarm(f"{shared.sentence} {ADVICE}")]
 
 
 def _terms(

@@ -25,7 +25,9 @@ def outage_context(judgement: Judgement, *, interrupted: bool) -> dict[str, Any]
     """Return the fields `outage` and `busy` of a verdict's context (`context.py`), where they apply."""
     facts = judgement.facts
     ending = facts.ending
-    context: dict[str, Any] = {"busy": busy} if (busy := ending.starved or ending.busy) else {}
+    context: dict[str, Any] = {}
+    if busy := ending.starved or ending.busy:
+        context["busy"] = busy
     if has_outage(judgement, interrupted=interrupted):
         context["outage"] = {"during": faults_with_an_outage(judgement)}
         if _were_refused_at_once(facts):
@@ -77,8 +79,8 @@ def has_outage(judgement: Judgement, *, interrupted: bool) -> bool:
 
 def is_about_service(check: CheckResult) -> bool:
     """Return whether a check is undecided because something did not serve."""
-    return check.valid == "unknown" and (
-        check.checker in CHECKS_OF_SERVICE
-        or check.cause in (Cause.DID_NOT_SERVE, Cause.BUSY_MACHINE)
-        or (check.checker in RESTING_ON_SILENCE and bool(check.cause))
-    )
+    if check.valid != "unknown":
+        return False
+    blames_an_outage = check.cause in (Cause.DID_NOT_SERVE, Cause.BUSY_MACHINE)
+    is_excused_silence = check.checker in RESTING_ON_SILENCE and bool(check.cause)
+    return check.checker in CHECKS_OF_SERVICE or blames_an_outage or is_excused_silence

@@ -65,22 +65,10 @@ def signed(
         return result
     shrunk = read_shrunk(directory)
     injected = injection_times(faults, history)
-    first_fault = min(injected.values(), default=None)
     violations = []
     for violation in result.violations:
-        evidence = violation.evidence
-        known = shrunk.get(violation.kind, {})
-        signature: dict[str, Any] = {"shape": _shape(evidence)}
-        if (seen := _seen(evidence, history)) is not None:
-            signature["seen"] = seen
-            signature |= _faults_before(seen, faults, injected) if _is_whole_story(evidence) else {}
-        if violation.kind == "CRASH" and "status" in evidence:
-            violations.append(with_shrunk(_crash(violation, signature), known))
-            continue
-        came_before_faults = first_fault is not None and seen is not None and seen < first_fault
-        if first_fault is None or (came_before_faults and _is_whole_story(evidence)):
-            signature["needs"] = []
-        violations.append(with_shrunk(replace(violation, evidence={**evidence, SIGNATURE: signature}), known))
+        with_signature = _sign(violation, history, faults, injected)
+        violations.append(with_shrunk(with_signature, shrunk.get(violation.kind, {})))
     # The reason of an isolation check says which levels its first anomaly rules out.
     if not any("anomaly" in violation.evidence for violation in violations):
         violations.sort(key=_rank_in_time)
@@ -91,6 +79,31 @@ def signed(
     return replace(result, violations=violations, reason=reason)
 
 
+def _sign(
+    violation: Violation, history: History, faults: Sequence[FaultRecord], injected: Mapping[str, int]
+) -> Violation:
+    """Add a signature to a violation. `injected` has the time at which each fault began."""
+    evidence = violation.evidence
+    signature: dict[str, Any] = {"shape": _shape(evidence)}
+    seen = _time_seen(evidence, history)
+    if seen is not None:
+        signature["seen"] = seen
+        if _is_whole_story(evidence):
+            signature["after"] = sorted(
+                {fault.fault for fault in faults if injected.get(fault.id, inf) <= seen}
+            )
+    if _is_exit(violation):
+        return _sign_crash(violation, signature)
+    came_before_faults = seen is not None and seen < min(injected.values(), default=inf)
+    if not injected or (came_before_faults and _is_whole_story(evidence)):
+        signature["needs"] = []
+    return replace(violation, evidence={**evidence, SIGNATURE: signature})
+
+
+def _is_exit(violation: Violation) -> bool:
+    return violation.kind == "CRASH" and "status" in violation.evidence
+
+
 def with_shrunk(violation: Violation, known: Mapping[str, Any]) -> Violation:
     """Add what `shrink` has found out about its kind to the signature of a violation, if it has one."""
     if SIGNATURE not in violation.evidence:
@@ -98,13 +111,9 @@ def with_shrunk(violation: Violation, known: Mapping[str, Any]) -> Violation:
     signature = dict(violation.evidence[SIGNATURE])
     if known.get("harmful_files") is not None:
         signature["files"] = known["harmful_files"]
-    if known.get("needs") is not None and not (violation.kind == "CRASH" and "status" in violation.evidence):
+    if known.get("needs") is not None and not _is_exit(violation):
         signature.setdefault("needs", known["needs"])
     return replace(violation, evidence={**violation.evidence, SIGNATURE: signature})
-
-
-def _faults_before(seen: int, faults: Sequence[FaultRecord], injected: Mapping[str, int]) -> dict[str, Any]:
-    return {"after": sorted({fault.fault for fault in faults if injected.get(fault.id, inf) <= seen})}
 
 
 def first_in_time(results: Sequence[CheckResult]) -> list[CheckResult]:
@@ -119,7 +128,7 @@ def _rank_in_time(violation: Violation) -> tuple[bool, float]:
     return "errors" in violation.evidence, violation.evidence[SIGNATURE].get("seen", inf)
 
 
-def _crash(violation: Violation, signature: Mapping[str, Any]) -> Violation:
+def _sign_crash(violation: Violation, signature: Mapping[str, Any]) -> Violation:
     node, status = violation.evidence["node"], violation.evidence["status"]
     cause = cause_of(status, violation.evidence.get("log", ""))
     summary = violation.summary
@@ -155,7 +164,7 @@ def _outcome(operation: Mapping[str, Any]) -> str:
     return f"{f} nothing" if f not in WRITES and operation.get("result") is None else str(f)
 
 
-def _seen(evidence: Mapping[str, Any], history: History) -> int | None:
+def _time_seen(evidence: Mapping[str, Any], history: History) -> int | None:
     """Return the time by which the operations of a violation had ended, or else the time that it states."""
     operations = _operations(evidence)
     indices = [bisect_left(history.invoke, operation["position"]) for operation in operations]

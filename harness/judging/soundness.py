@@ -33,17 +33,13 @@ def gates_of_run(
     cut_short: str,
 ) -> list[Gate]:
     """Return the sanity checks that are about the run, not about its system. `damaged` is its `damage`."""
-    return [
-        *_repetition(outcome),
-        *(
-            [Gate("built-program-ran", held=False, observed=outcome.wrong_program.removesuffix("."))]
-            if outcome.wrong_program
-            else []
-        ),
-        *_check_seeded_bug(record.spec.bugs, results),
-        Gate("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end"),
-        _complete(damaged, record),
-    ]
+    gates = _check_repetition(outcome)
+    if outcome.wrong_program:
+        gates.append(Gate("built-program-ran", held=False, observed=outcome.wrong_program.removesuffix(".")))
+    gates += _check_seeded_bug(record.spec.bugs, results)
+    gates.append(Gate("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end"))
+    gates.append(_check_files(damaged, record))
+    return gates
 
 
 def _check_seeded_bug(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[Gate]:
@@ -55,7 +51,7 @@ def _check_seeded_bug(bugs: Sequence[str], results: Sequence[CheckResult]) -> li
     return [Gate("seeded-bug-found", held=found, observed=sentence)]
 
 
-def _repetition(outcome: Outcome) -> list[Gate]:
+def _check_repetition(outcome: Outcome) -> list[Gate]:
     """Check that repeating a simulated run in another process gave the same trace."""
     if outcome.trace is None or outcome.interrupted:
         return []
@@ -63,7 +59,7 @@ def _repetition(outcome: Outcome) -> list[Gate]:
     return [Gate("trace-repeats", held=divergence is None, observed=divergence or outcome.trace)]
 
 
-def _complete(damaged: list[str], record: RunRecord) -> Gate:
+def _check_files(damaged: list[str], record: RunRecord) -> Gate:
     """Check the run's files against its record. An unfinished run can't be checked."""
     files = len(record.outcome.files) if record.outcome else 0
     return Gate("files-complete", held=not damaged, observed=damaged or f"{files} files")

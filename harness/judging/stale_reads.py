@@ -45,11 +45,17 @@ def stale_reads(history: History) -> Iterator[Operation]:
             end = write.complete if write.status == "ok" and write.complete else inf
             of_key[key].append((end, write.invoke))
             of_value[key, freeze(value)].append((write.invoke, end))
-    last_begin = {key: _Latest(pairs) for key, pairs in of_key.items()}
-    last_end = {written: _Latest(pairs) for written, pairs in of_value.items()}
+    latest_begin = {key: _Latest(pairs) for key, pairs in of_key.items()}
+    latest_end = {written: _Latest(pairs) for written, pairs in of_value.items()}
     for read in history:
-        if read.f in READS and read.status == "ok" and read.result is not None:
-            key = history.key[read.index]
-            sources = last_end.get((key, freeze(read.result)))
-            if sources and 0 <= sources.before(read.complete or inf) < last_begin[key].before(read.invoke):
-                yield read
+        if read.f not in READS or read.status != "ok" or read.result is None:
+            continue
+        key = history.key[read.index]
+        sources = latest_end.get((key, freeze(read.result)))
+        if sources is None:
+            continue
+        # Of the writes that it can have seen, the last to end; of those that it must see, the last to begin.
+        source_ended = sources.before(read.complete or inf)
+        overwrite_began = latest_begin[key].before(read.invoke)
+        if 0 <= source_ended < overwrite_began:
+            yield read

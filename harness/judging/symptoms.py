@@ -52,28 +52,49 @@ def _name_symptom(violation: Violation, operations: Sequence[Operation]) -> Viol
 
 
 def _symptom(blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int]) -> str:
+    """Return the symptom of the operation that missed a write, by the rules at the top of this module."""
     writes = [op for op in on_key if op.f not in READS and op.applied and op is not blamed]
     # Only these had certainly taken effect. A value that any other can have written proves nothing.
     earlier = {op.invoke: op for op in writes if op.invoke in in_witness or _has_returned_before(op, blamed)}
     uncertain = [op for op in writes if op.invoke not in earlier and op.f not in ("append", "add")]
-    later = [op for op in on_key if op.invoke > blamed.invoke and _shows_the_value(op)][:MAX_LATER_ANSWERS]
-    later = [op for op in later if not any(_is_in(write, _found(op)) for write in uncertain)]
+    later_answers = _later_answers(blamed, on_key, uncertain)
     if not _shows_the_value(blamed):  # a refused cas shows only that its expected value was not there
-        return STALE_READ if any(_found(op) == _pair(blamed)[0] for op in later) else MISSED_WRITE
-    old = _found(blamed)
-    if isinstance(old, int) and old and not any(_is_in(write, old) for write in writes):
+        expected = _pair(blamed)[0]
+        return STALE_READ if any(_found(op) == expected for op in later_answers) else MISSED_WRITE
+
+    old_value = _found(blamed)
+    is_nonzero_number = isinstance(old_value, int) and old_value != 0
+    if is_nonzero_number and not any(_is_in(write, old_value) for write in writes):
         return UNWRITTEN
-    missed = [op for op in list(earlier.values())[-MAX_EARLIER_WRITES:] if not _is_in(op, old)]
-    if any(_is_in(write, _found(op)) for op in later for write in missed):
+
+    recent_writes = list(earlier.values())[-MAX_EARLIER_WRITES:]
+    missed_writes = [write for write in recent_writes if not _is_in(write, old_value)]
+    if any(_is_in(write, _found(op)) for op in later_answers for write in missed_writes):
         return STALE_READ
-    further = [op for op in writes if op.status == "ok" and not _has_returned_before(op, blamed)]
-    overwritten = min((op.complete or inf for op in further if _has_returned_before(blamed, op)), default=inf)
-    agreeing = [op for op in later if _found(op) == old]
+
+    further_writes = [op for op in writes if op.status == "ok" and not _has_returned_before(op, blamed)]
+    overwrites = [op for op in further_writes if _has_returned_before(blamed, op)]
+    overwritten_at = min((op.complete or inf for op in overwrites), default=inf)
+    agreeing = [op for op in later_answers if _found(op) == old_value]
     # A key is empty again after a delete, or after the next loss of everything.
-    if old is not None and any(op.invoke > overwritten for op in agreeing):
+    if old_value is not None and any(op.invoke > overwritten_at for op in agreeing):
         return STALE_READ
-    is_confirmed = any(op.process != blamed.process and op.invoke < overwritten for op in agreeing)
-    return LOST_WRITE if is_confirmed or blamed.f == "cas" or not further else MISSED_WRITE
+
+    another_client_agrees = any(
+        op.process != blamed.process and op.invoke < overwritten_at for op in agreeing
+    )
+    key_ended_with_it = not further_writes
+    if another_client_agrees or blamed.f == "cas" or key_ended_with_it:
+        return LOST_WRITE
+    return MISSED_WRITE
+
+
+def _later_answers(
+    blamed: Operation, on_key: Sequence[Operation], uncertain: Sequence[Operation]
+) -> list[Operation]:
+    """Return the next operations that show the key's value, unless an `uncertain` write explains that."""
+    later = [op for op in on_key if op.invoke > blamed.invoke and _shows_the_value(op)][:MAX_LATER_ANSWERS]
+    return [op for op in later if not any(_is_in(write, _found(op)) for write in uncertain)]
 
 
 def _has_returned_before(first: Operation, second: Operation) -> bool:

@@ -33,7 +33,9 @@ class Bursty(Generator):
         answer, paced = paced.op(context)
         if isinstance(answer, Pending):
             wakes = [burst.at for burst in self.bursts if burst.at > now]
-            answer = Pending(min(wakes if answer.until is None else [answer.until, *wakes], default=None))
+            if answer.until is not None:
+                wakes.append(answer.until)
+            answer = Pending(min(wakes, default=None))
         return answer, Bursty(paced, self.interval, self.bursts)
 
     def update(self, context: Context, event: Event) -> Generator:

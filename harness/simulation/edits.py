@@ -67,13 +67,17 @@ def without_faults(case: RunSpec, groups: Collection[str]) -> RunSpec:
     def stays(*faults: str) -> bool:
         return groups_of(faults).isdisjoint(groups)
 
-    faults = [
-        entry if stays(entry.fault) else replace(entry, fault="kill", parameters={})
-        for entry in case.plan.faults
-        if stays("kill" if entry.fault == "power-cut" else entry.fault)
-    ]
-    points = [replace(point, power=point.power and stays("power-cut")) for point in case.crash_points]
-    case = replace(with_faults(case, faults), crash_points=tuple(points) if stays("kill") else ())
+    faults = []
+    for entry in case.plan.faults:
+        if entry.fault != "power-cut":
+            if stays(entry.fault):
+                faults.append(entry)
+        elif stays("kill"):
+            faults.append(entry if stays("power-cut") else replace(entry, fault="kill", parameters={}))
+    points = []
+    if stays("kill"):
+        points = [replace(point, power=point.power and stays("power-cut")) for point in case.crash_points]
+    case = replace(with_faults(case, faults), crash_points=tuple(points))
     if not stays("partition"):
         network = replace(case.environment.network, loss=0.0, duplicate=0.0, reorder=0.0, adversary=UNSET)
         case = replace(case, environment=replace(case.environment, network=network), overrides=())
@@ -100,7 +104,7 @@ def cut_off(case: RunSpec, end: int, *, patient: bool) -> RunSpec:
 
     Unless `patient`, the run does not wait for the system to recover either.
     """
-    seconds = -(-end // 1_000_000) / 1_000
+    seconds = -(-end // 1_000_000) / 1_000  # rounded up to a millisecond
     plan = replace(
         case.plan,
         duration=seconds,
@@ -116,7 +120,7 @@ def cut_off(case: RunSpec, end: int, *, patient: bool) -> RunSpec:
 def without_nodes(case: RunSpec, gone: Sequence[str]) -> RunSpec:
     """Return the case without these nodes; the others keep their names."""
     kept = [name for name in case.names if name not in gone]
-    faults = [_without(fault, gone) for fault in case.plan.faults]
+    faults = [_remove_nodes(fault, gone) for fault in case.plan.faults]
     rates = {name: rate for name, rate in case.environment.rates.items() if name in kept}
     smaller = replace(
         case,
@@ -143,7 +147,7 @@ def on_threads(case: RunSpec, numbers: Mapping[int, int]) -> RunSpec:
     return replace(case, operations=operations, concurrency=concurrency)
 
 
-def _without(fault: PlannedFault, gone: Sequence[str]) -> PlannedFault | None:
+def _remove_nodes(fault: PlannedFault, gone: Sequence[str]) -> PlannedFault | None:
     """Return a fault without some nodes; None if nothing is left of it."""
     target = fault.target
     if isinstance(target, tuple):
@@ -176,13 +180,13 @@ def plain_values(case: RunSpec) -> RunSpec:
         if isinstance(key, str | int):
             key = keys.setdefault(repr(key), f"k{len(keys)}" if isinstance(key, str) else len(keys))
         value = operation.value
-        pair = operation.f == "cas" and isinstance(value, list | tuple)
-        value = [_plain(one, values) for one in value] if pair else _plain(value, values)
+        is_pair = operation.f == "cas" and isinstance(value, list | tuple)
+        value = [_renumber(half, values) for half in value] if is_pair else _renumber(value, values)
         operations.append(replace(operation, key=key, value=value))
     return with_operations(case, operations)
 
 
-def _plain(value: Any, values: dict[str, Any]) -> Any:
+def _renumber(value: Any, values: dict[str, Any]) -> Any:
     if isinstance(value, bool) or not isinstance(value, int | str):
         return value
     number = len(values) + 1
@@ -199,10 +203,10 @@ def moments(case: RunSpec) -> list[int]:
 def moved_up(case: RunSpec, start: int, by: int) -> RunSpec:
     """Return the case with everything from `start` on moved `by` nanoseconds earlier."""
 
-    def moved(time: int) -> int:
+    def move_time(time: int) -> int:
         return time - by if time >= start else time
 
-    def earlier(fault: PlannedFault) -> PlannedFault:
+    def move_fault(fault: PlannedFault) -> PlannedFault:
         if round(fault.instant * SECOND) < start:
             return fault
         seconds = round(fault.instant - by / SECOND, 6)
@@ -212,7 +216,7 @@ def moved_up(case: RunSpec, start: int, by: int) -> RunSpec:
 
     duration = max(round(case.plan.duration - by / SECOND, 6), 0.001)
     shorter = replace(case, plan=replace(case.plan, duration=duration))
-    shorter = with_faults(shorter, [earlier(fault) for fault in case.plan.faults])
+    shorter = with_faults(shorter, [move_fault(fault) for fault in case.plan.faults])
     return with_operations(
-        shorter, [replace(operation, at=moved(operation.at)) for operation in case.operations or ()]
+        shorter, [replace(operation, at=move_time(operation.at)) for operation in case.operations or ()]
     )

@@ -35,32 +35,32 @@ class Place(NamedTuple):
 def changed_by(run: Callable[[], object], classes: Iterable[type[BaseNode]]) -> list[Place]:
     """Call `run`, and return the globals of the nodes' modules that it changed."""
     modules = modules_of(classes)
-    before = {place: _print_of(value) for place, value in _held(modules)}
+    before = {place: _fingerprint(value) for place, value in _global_data(modules)}
     run()
-    return [place for place, value in _held(modules) if before.get(place, b"") != _print_of(value)]
+    return [place for place, value in _global_data(modules) if before.get(place, b"") != _fingerprint(value)]
 
 
 def changing_lines(run: Callable[[], object], places: Sequence[Place]) -> dict[Place, str]:
     """Call `run`, and return the line that first changed each place, as "file.py line 7"."""
     modules = sorted({place.module for place in places})
     files = {getattr(sys.modules[name], "__file__", None) for name in modules}
-    prints = {place: _print_of(value) for place, value in _held(modules) if place in places}
+    fingerprints = {place: _fingerprint(value) for place, value in _global_data(modules) if place in places}
     found: dict[Place, str] = {}
 
-    def look(file: str, line: int) -> None:
-        for place, value in _held(modules):
-            if place in prints and place not in found and _print_of(value) != prints[place]:
+    def record_changes(file: str, line: int) -> None:
+        for place, value in _global_data(modules):
+            if place in fingerprints and place not in found and _fingerprint(value) != fingerprints[place]:
                 found[place] = f"{Path(file).name} line {line}"
 
     def enter(frame: FrameType, _event: str, _argument: Any) -> Callable[..., Any] | None:
         file = frame.f_code.co_filename
         last = frame.f_lineno
-        if file not in files or len(found) == len(prints):
+        if file not in files or len(found) == len(fingerprints):
             return None
 
         def step(inner: FrameType, _event: str, _argument: Any) -> Callable[..., Any]:
             nonlocal last
-            look(file, last)
+            record_changes(file, last)
             last = inner.f_lineno
             return step
 
@@ -84,7 +84,7 @@ def modules_of(classes: Iterable[type[BaseNode]]) -> list[str]:
     return sorted(name for name in own | beside if not name.startswith(OURS))
 
 
-def _held(modules: Iterable[str]) -> Iterator[tuple[Place, Any]]:
+def _global_data(modules: Iterable[str]) -> Iterator[tuple[Place, Any]]:
     """Yield the data, as opposed to code, that modules hold."""
     for module in modules:
         yield from _values(module, "", dict(vars(sys.modules[module])))
@@ -103,7 +103,7 @@ def _values(module: str, prefix: str, names: Mapping[str, Any]) -> Iterator[tupl
             yield Place(module, f"{prefix}{name}"), value
 
 
-def _print_of(value: Any) -> bytes:
+def _fingerprint(value: Any) -> bytes:
     """Return a fingerprint of a value, or of its type if it can't be pickled."""
     try:
         return pickle.dumps(value, pickle.HIGHEST_PROTOCOL)

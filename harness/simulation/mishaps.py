@@ -38,11 +38,11 @@ def mishaps_of(entries: Sequence[TraceEntry]) -> Mishaps | None:
     for arrival in arrivals:
         delay = arrival.time - sent[arrival.message]
         place = (arrival.node, arrival.time // MOMENT_NS)
-        if delay > (late[place].delay if place in late else usual):
+        longest_so_far = late[place].delay if place in late else usual
+        if delay > longest_so_far:
             kind = str(arrival.fields.get("type"))
-            late[place] = LateMessage(
-                arrival.time, arrival.node, arrival.peer, kind, delay, arrival.message in seen
-            )
+            is_copy = arrival.message in seen
+            late[place] = LateMessage(arrival.time, arrival.node, arrival.peer, kind, delay, is_copy)
         seen.add(arrival.message)
     losses = (entry.time for entry in entries if entry.kind == "lost" and entry.fields == "loss")
     copies = (entry.time for entry in entries if entry.kind == "copy")

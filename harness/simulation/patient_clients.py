@@ -67,9 +67,8 @@ def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bo
     if "from" in evidence:  # nothing at all was served, so one answer refutes that
         return any(map(is_answered, attempts.invoked_during(patient_from, FOREVER)))
     # The watcher is called a few times a second, so the first of these clients may not be patient yet.
-    tried = attempts.invoked_during(
-        patient_from + PROGRESS_INTERVAL, patient_from + PROGRESS_INTERVAL + recovery
-    )
+    all_patient_from = patient_from + PROGRESS_INTERVAL
+    tried = attempts.invoked_during(all_patient_from, all_patient_from + recovery)
     concerned = [attempt for attempt in tried if _is_concerned(attempt, evidence)]
     return bool(concerned) and all(map(is_answered, concerned))
 

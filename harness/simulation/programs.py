@@ -120,11 +120,13 @@ def simulated_classes(case: RunSpec, resolved: Resolved) -> Mapping[str, type[Ba
 def _maelstrom_node(node: type[BaseNode], case: RunSpec, resolved: Resolved) -> type[BaseNode]:
     script, arguments, unbuffered = _script_of(node)
     system = resolved.system
+    if can(system, SUPERVISED):
+        arguments = (*arguments, *case.settings.get("args", ()))
     attributes = {
         "__module__": parts.MaelstromNode.__module__,
         "source": script.parent,
         "script": script,
-        "arguments": (*arguments, *(case.settings.get("args", ()) if can(system, SUPERVISED) else ())),
+        "arguments": arguments,
         "unbuffered": unbuffered,
         "setup_requests": parts.setup_requests(resolved, case),
     }

@@ -78,13 +78,14 @@ def seldom_succeeded(history: History) -> list[str]:
             failed[op.f].append(op)
     if not any(status == "ok" for _, status in ended):
         return []
-    problems = {
-        f: f"More {f} calls had an unknown outcome than succeeded" if ended[f, "ok"] else f"No {f} succeeded"
-        for f in sorted(failed)
-        if not ended[f, "ok"] or ended[f, "info"] > ended[f, "ok"]
-    }
-    return [
-        f"{problem}. The most frequent error, {count:,} times: {error}."
-        for f, problem in problems.items()
-        for error, count in commonest_errors(op.error for op in failed[f])[:1]
-    ]
+    remarks = []
+    for f, operations in sorted(failed.items()):
+        if not ended[f, "ok"]:
+            problem = f"No {f} succeeded"
+        elif ended[f, "info"] > ended[f, "ok"]:
+            problem = f"More {f} calls had an unknown outcome than succeeded"
+        else:
+            continue
+        for error, count in commonest_errors(op.error for op in operations)[:1]:
+            remarks.append(f"{problem}. The most frequent error, {count:,} times: {error}.")
+    return remarks

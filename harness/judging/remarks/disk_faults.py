@@ -70,35 +70,41 @@ def suspects(
     A crash lost what the witness's operations had just written, so the fault that follows one of them most
     closely comes first. Without operations it is the one after which a node did not start, or the latest.
     """
-    positions = {
-        op.get("position") for name in ("operations", "cited_operations") for op in evidence.get(name) or ()
-    }
-    if isinstance(evidence.get("lost"), list) and "stuck" in evidence:
-        # Of many lost elements the witness shows the first. The fault that lost them came after the last.
-        lost = set(map(repr, evidence["lost"]))
-        adds = [op.invoke for op in history if op.f in ("add", "enqueue") and repr(op.value) in lost]
-        positions = {*adds[-1:], evidence["stuck"]} if adds else positions
-    times = [
-        operation.time
-        for operation in history
-        if operation.invoke in positions and operation.time is not None
-    ]
+    times = _times_of_evidence(evidence, history)
     # A property may cite only the start of the story, such as the submission of a job that gets lost.
     is_start = len(times) == 1 and not evidence.get("operations")
     seen = inf if is_start else max(times, default=evidence.get("time") or inf)
     last = max((fault.began or 0 for fault in records), default=0)
 
     def distance(record: FaultRecord) -> tuple[float, ...]:
+        """Return a key for sorting, which is least for the likeliest cause."""
         began = record.began or 0
         # The last answer comes just before a kill, or some time after another fault.
         if "refused" in evidence:
-            return not (record.silent or record.impaired), abs(seen - began)
+            disturbs_nobody = not (record.silent or record.impaired)
+            return disturbs_nobody, abs(seen - began)
         gaps = [began - time for time in times if time <= began <= seen]
-        if is_start and began < times[0] < (record.ended or inf) and not _strikes(record):
+        was_on_at_the_start = is_start and began < times[0] < (record.ended or inf)
+        if was_on_at_the_start and not _strikes(record):
             gaps.append(0)  # unlike a kill, it does its harm for as long as it is on
-        return min(gaps, default=inf), record.error is None, began > seen, abs(min(seen, last) - began)
+        ended_well = record.error is None
+        came_too_late = began > seen
+        return min(gaps, default=inf), ended_well, came_too_late, abs(min(seen, last) - began)
 
     return sorted((fault for fault in records if fault.began is not None), key=distance)
+
+
+def _times_of_evidence(evidence: Mapping[str, Any], history: History) -> list[int]:
+    """Return when the operations that show a violation were invoked."""
+    shown = [*(evidence.get("operations") or ()), *(evidence.get("cited_operations") or ())]
+    positions = {op.get("position") for op in shown}
+    if isinstance(evidence.get("lost"), list) and "stuck" in evidence:
+        # Of many lost elements the witness shows the first. The fault that lost them came after the last.
+        lost = set(map(repr, evidence["lost"]))
+        adds = [op.invoke for op in history if op.f in ("add", "enqueue") and repr(op.value) in lost]
+        if adds:
+            positions = {adds[-1], evidence["stuck"]}
+    return [op.time for op in history if op.invoke in positions and op.time is not None]
 
 
 def remarks_on_strikes(
@@ -147,9 +153,8 @@ def faults_before(
         seen = inf
     began = injection_times(records, history)
     earlier = []
-    for record in sorted(
-        (fault for fault in records if fault.id in began), key=lambda fault: began[fault.id]
-    ):
+    injected = [record for record in records if record.id in began]
+    for record in sorted(injected, key=lambda fault: began[fault.id]):
         if began[record.id] > seen:
             break
         earlier.append(record)
@@ -212,9 +217,10 @@ def _describe_strike(record: FaultRecord, time: int) -> str:
 
 def remarks_on_exits(excused: Sequence[NodeGaveUp]) -> list[str]:
     """Return a sentence for each node and kind of bad disk on which it stopped, with the last reason."""
-    counts = Counter((excuse.node, excuse.disk) for excuse in excused)
+    counts = Counter((stop.node, stop.disk) for stop in excused)
     remarks = []
-    for key, last in {(excuse.node, excuse.disk): excuse for excuse in excused}.items():
+    last_exits = {(stop.node, stop.disk): stop for stop in excused}
+    for key, last in last_exits.items():
         times = f" {counts[key]:,} times" if counts[key] > 1 else ""
         last_words = f": {last.reason[:REASON_CHARACTERS].removesuffix('.')}" if last.reason else ""
         remarks.append(

@@ -1,4 +1,4 @@
-"""Words a set's missing elements by the nodes that were read, which a checker of the history doesn't know."""
+"""Tells lost elements of a set from those that one node lacks. A checker knows no nodes."""
 
 from __future__ import annotations
 
@@ -23,10 +23,10 @@ def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
     if len(read) != 1 or len(facts.system.served_by(facts.members)) == 1:
         return result
     (node,) = read
-    reason = result.reason
-    violations = []
     if _is_only_server(facts, node):
         return result
+    reason = result.reason
+    violations = []
     for violation in result.violations:
         if violation.kind != LOST or not (elements := violation.evidence.get("lost")):
             violations.append(violation)
@@ -45,4 +45,5 @@ def _is_only_server(facts: Facts, node: str) -> bool:
     adds = [attempt for attempt in facts.attempts.by_function["add"] if attempt.status == "ok"]
     elsewhere = [attempt for attempt in facts.attempts.by_function["final-read"] if attempt.node != node]
     is_refused = any(attempt.status == "fail" or attempt.is_prompt for attempt in elsewhere)
-    return bool(facts.system.leaders and adds) and adds[-1].node == node and is_refused
+    took_last_write = bool(adds) and adds[-1].node == node
+    return bool(facts.system.leaders) and took_last_write and is_refused

@@ -39,21 +39,24 @@ def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote
         (LEFT, "{} exited after its removal from the cluster ({}); this is not a violation."),
     ):
         hints += [hint.format(note.node, note.fields.get("status")) for note in all_of_kind(notes, kind)]
-    hints += _restarts(notes)
+    hints += _describe_restarts(notes)
     hints += nothing_succeeded(history)
     return list(dict.fromkeys(hints))[:MAX_HINTS]
 
 
-def _restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
+def _describe_restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
     """Count the exits that restart policies covered."""
-    exits = {node: [note.fields for note in of_kind(of_node, RESTARTED)] for node, of_node in notes.items()}
-    return [
-        f"{node} exited by itself {'once' if len(of_node) == 1 else f'{len(of_node):,} times'}, and its "
-        "restart policy started it again. The last exit: "
-        f"{': '.join(filter(None, map(str, of_node[-1].values()))).rstrip('.')}."
-        for node, of_node in exits.items()
-        if of_node
-    ]
+    hints = []
+    for node, node_notes in notes.items():
+        exits = [note.fields for note in of_kind(node_notes, RESTARTED)]
+        if exits:
+            times = "once" if len(exits) == 1 else f"{len(exits):,} times"
+            status_and_reason = ": ".join(filter(None, map(str, exits[-1].values()))).rstrip(".")
+            hints.append(
+                f"{node} exited by itself {times}, and its restart policy started it again. "
+                f"The last exit: {status_and_reason}."
+            )
+    return hints
 
 
 def remarks_on_errors(

@@ -75,24 +75,27 @@ def suspect_strikes(
     strikes = strikes_of(records)
     if not strikes or not witnesses:
         return []
-    spans = [_spans(witness, history) for witness in witnesses[:MOST_WITNESSES]]
-    suspects = [
-        [strike for strike in strikes if any(start <= strike.time <= end for start, end in witness_spans)]
-        for witness_spans in spans
-    ]
-    shared = Counter(kind for nearby in suspects for kind in {strike.kind for strike in nearby})
+    spans_by_witness = [_spans(witness, history) for witness in witnesses[:MOST_WITNESSES]]
+    suspects_by_witness = [_strikes_during(spans, strikes) for spans in spans_by_witness]
+    shared = Counter(
+        kind for suspects in suspects_by_witness for kind in {strike.kind for strike in suspects}
+    )
     moment = _moment(witnesses[0], history)
     # What a property cites may be the start of the story, such as the submission of a job that gets lost.
     if moment is not None and "cited_operations" not in witnesses[0]:
         first = 0
         last = float(moment)
     else:
-        first = min((start for start, _ in spans[0]), default=0)
+        first = min((start for start, _ in spans_by_witness[0]), default=0)
         last = inf
-    near = suspects[0] or [strike for strike in strikes if first <= strike.time <= last]
+    near = suspects_by_witness[0] or _strikes_during([(first, last)], strikes)
     return sorted(
         near, key=lambda strike: (not strike.is_reply, -shared[strike.kind], abs(strike.time - (moment or 0)))
     )
+
+
+def _strikes_during(spans: Sequence[tuple[float, float]], strikes: Sequence[Strike]) -> list[Strike]:
+    return [strike for strike in strikes if any(start <= strike.time <= end for start, end in spans)]
 
 
 def _moment(witness: Mapping[str, Any], history: History) -> int | None:

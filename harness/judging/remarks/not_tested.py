@@ -31,37 +31,43 @@ SPECIAL_CASES = {Blackout.name: PowerCut.name, StrictPowerCut.name: PowerCut.nam
 
 def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
     """Return the roles that each kind of fault has `hit`, and what was `not_tested`."""
-    system = facts.system
     roles = {member.name: member.role for member in members_at_work(facts)}
-    hit: dict[str, set[str]] = defaultdict(set)
+    roles_hit: dict[str, set[str]] = defaultdict(set)
     for fault in effective_faults(facts):
+        name = SPECIAL_CASES.get(fault.fault, fault.fault)
         nodes = fault.nodes or [end for link in fault.impaired for end in link]
-        hit[SPECIAL_CASES.get(fault.fault, fault.fault)].update(
-            roles[node] for node in nodes if node in roles
-        )
-    spared = {}
-    for name in hit.keys() & {*registry.names("faults"), Stop.name}:  # an adapter's own each have one role
-        kind = Stop if name == Stop.name else registry.find("faults", name).value
-        exposed = roles_exposed_to(system, name, kind)
-        if missed := {*exposed}.intersection(roles.values()) - hit[name]:
-            spared[name] = sorted(missed)
-    claimed = [SPECIAL_CASES.get(name, name) for name in registry.references(system, system.tolerated())]
-    is_alone = len(facts.members) == 1
-    # What loss, delay and slow disks leave behind shows only if the system has to serve afterwards.
-    tested = hit.keys() - WEATHER.keys() if facts.is_safety_only else hit.keys()
-    unused = [
-        name
-        for name in sorted({*claimed, *implied_weather(system)} - tested)
-        if not (is_alone and _needs_peers(name))
-    ]
+        roles_hit[name].update(roles[node] for node in nodes if node in roles)
     return {
-        "hit": {name: sorted(targets) for name, targets in sorted(hit.items())},
+        "hit": {name: sorted(targets) for name, targets in sorted(roles_hit.items())},
         "not_tested": {
-            "faults": unused,
-            "roles": dict(sorted(spared.items())),
+            "faults": _unused_faults(facts, set(roles_hit)),
+            "roles": _spared_roles(facts, set(roles.values()), roles_hit),
             "values": list(unsent),
         },
     }
+
+
+def _spared_roles(facts: Facts, roles: set[str], roles_hit: Mapping[str, set[str]]) -> dict[str, list[str]]:
+    """Return, for each fault that was used, the roles that it could have hit but did not."""
+    general_faults = {*registry.names("faults"), Stop.name}  # an adapter's own faults each have one role
+    spared = {}
+    for name in sorted(roles_hit.keys() & general_faults):
+        fault_class = Stop if name == Stop.name else registry.find("faults", name).value
+        exposed = roles.intersection(roles_exposed_to(facts.system, name, fault_class))
+        if missed := exposed - roles_hit[name]:
+            spared[name] = sorted(missed)
+    return spared
+
+
+def _unused_faults(facts: Facts, used: set[str]) -> list[str]:
+    """Return the faults that the system claims to survive, but that the run has not tested."""
+    system = facts.system
+    claimed = {SPECIAL_CASES.get(name, name) for name in registry.references(system, system.tolerated())}
+    claimed.update(implied_weather(system))
+    # What loss, delay and slow disks leave behind shows only if the system has to serve afterwards.
+    tested = used - WEATHER.keys() if facts.is_safety_only else used
+    is_alone = len(facts.members) == 1
+    return [name for name in sorted(claimed - tested) if not (is_alone and _needs_peers(name))]
 
 
 def unsent_values(spec: RunSpec) -> list[str]:
@@ -98,11 +104,13 @@ def exposure(facts: Facts) -> dict[str, int]:
     latest_ends = [*accumulate((end for _, end in windows), max)]
     met = writes = exposed = 0
     for attempt in facts.attempts.all:
-        begun = bisect_left(starts, attempt.ended)
-        met += bool(begun) and attempt.invoked < latest_ends[begun - 1]
+        faults_begun = bisect_left(starts, attempt.ended)
+        if faults_begun and attempt.invoked < latest_ends[faults_begun - 1]:
+            met += 1
         if attempt.status == "ok" and attempt.kind in WRITES:
             writes += 1
-            exposed += bool(windows) and attempt.invoked < latest_ends[-1]
+            if windows and attempt.invoked < latest_ends[-1]:
+                exposed += 1
     return {"met_a_fault": met, "writes": writes, "writes_before_faults_ended": exposed}
 
 
