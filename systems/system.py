@@ -211,8 +211,9 @@ class System:
     def serves(up: Up) -> bool:
         """Return whether the system claims to be available while exactly these members are up.
 
-        The result must depend only on `up`, and more members must never make it false. The default requires a
-        majority of each group.
+        The result must depend only on `up`, and more members must never make it false. A system with one role
+        may leave this method out, and then has to serve with a majority of each group. One with several roles
+        then has to serve only while no fault is on, since two-phase commit, for one, needs every node.
         """
         return up.members.majority
 
@@ -232,6 +233,24 @@ class System:
         """Return the members that clients talk to: those of roles that serve any request."""
         serving = {name for name, role in cls.roles.items() if serves_clients(role.node)}
         return tuple(member.name for member in members if member.role in serving)
+
+
+def defines_serves(system: type[System]) -> bool:
+    """Return whether a system says with which members it serves, and has not just inherited the default."""
+    return any("serves" in vars(base) for base in system.__mro__ if base is not System)
+
+
+def claims_service_during_faults(system: type[System], members: Sequence[Member]) -> bool:
+    """Return whether a system has to serve during any fault. The default majority is only for one role."""
+    return defines_serves(system) or len({member.role for member in members}) <= 1
+
+
+def claims_service_with(system: type[System], members: Sequence[Member], names: Collection[str]) -> bool:
+    """Return whether a system has to serve while just the members with these names are up."""
+    up = Up(members, names)
+    if not names:
+        return False
+    return bool(system.serves(up)) if claims_service_during_faults(system, members) else up.members.all
 
 
 def node_classes(system: type[System], bugs: Sequence[str]) -> dict[str, type[BaseNode]]:

@@ -38,6 +38,7 @@ def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[Chec
         result.checker in OF_LATENESS or violation.kind == "LIVE"
         for result in results
         for violation in result.violations
+        if "during" not in violation.evidence  # waiting longer after the fault would not change that
     )
     if could_skip and was_late:
         waited = outcome.ended - max((fault.ended or 0 for fault in outcome.faults), default=0)

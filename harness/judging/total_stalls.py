@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.liveness import HealthySpan, check_liveness
 
 from ..spec.reach import Reach
+from .rules.default_claims import stalls_with_default_named
 from .rules.healthy_spans import healthy_spans, membership_changes
 from .rules.timeline import claimed_reach
 
@@ -40,7 +41,7 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
         spans = _healthy_spans(facts, _combine(run.errors, claimed_reach(facts)))
         lost = _lost_with_their_node(facts, run)
         result = check_liveness(spans, run.history, facts.patience, waits, lost=lost)
-    return [] if result.certificate is None else [result]
+    return [] if result.certificate is None else [stalls_with_default_named(facts, result)]
 
 
 def _healthy_spans(facts: Facts, reaches: Sequence[Reach]) -> list[HealthySpan]:

@@ -140,8 +140,8 @@ class Servers(System):
     An adapter can also set the attributes of `splitbrain.systems.System`, such as `settings`, `variations`
     and `promises`. Its dictionary `defaults` can change the defaults of the options `on`, `faults`,
     `time_limit`, `rate`, `concurrency`, `operation_timeout`, `workload_options` and `skip_idle`. splitbrain
-    expects a cluster to answer whenever a majority of its nodes is up; override `serves` if yours has another
-    rule.
+    expects a cluster of one role to answer whenever a majority of its nodes is up, and one of several roles
+    only while no fault is on. Override `serves` to state your own rule.
     """
 
     splitbrain_capabilities = (OWN_FILES, OWN_CLIENT, BUILDS, FOREIGN)

@@ -65,6 +65,10 @@ class Modelled(System):
     tolerates = FAULTS
     skipped_gates = ("operations-overlapped",)
 
+    @staticmethod
+    def serves(up):
+        return up.members.majority
+
     @classmethod
     def served_by(cls, members):
         return tuple(member.name for member in members if member.role == "api")

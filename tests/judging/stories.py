@@ -23,6 +23,10 @@ class Store(System):
     roles = {name: Role(BaseNode, 3) for name in "ndw"}
     skipped_gates = ("operations-overlapped",)
 
+    @staticmethod
+    def serves(up):
+        return up.members.majority
+
     @classmethod
     def served_by(cls, members):
         return tuple(member.name for member in members if member.role == "n")

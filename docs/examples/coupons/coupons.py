@@ -23,6 +23,10 @@ class Coupons(Servers):
     promises = ("./coupons.py:RedeemedOnce",)
     settings = {"fixed": False}
 
+    @staticmethod
+    def serves(up):
+        return up.members.all
+
     def prepare(self, node):
         if node.role == "db":
             return [["sh", "-c", "initdb --no-sync -U app . && echo host all all all trust > pg_hba.conf"]]

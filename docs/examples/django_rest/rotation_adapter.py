@@ -21,6 +21,10 @@ class Rotation(Servers):
     workloads, promises = ("./rotation_adapter.py:Refreshing",), ("./rotation_adapter.py:UsedOnce",)
     tokens = {}
 
+    @staticmethod
+    def serves(up):
+        return up.members.all
+
     def prepare(self, node):
         script = "initdb --no-sync -E UTF8 -U app . && echo host all all all trust > pg_hba.conf"
         return [["sh", "-c", script]] if node.role == "db" else []

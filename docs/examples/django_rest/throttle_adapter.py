@@ -16,6 +16,10 @@ class Throttle(Servers):
     nodes = {"app": ServerRole(2, port=8000, after="redis"), "redis": ServerRole(port=6379)}
     workloads, promises = ("./throttle_adapter.py:Posting",), ("./throttle_adapter.py:WithinLimit",)
 
+    @staticmethod
+    def serves(up):
+        return up.members.all
+
     def start(self, node):
         if node.role == "redis":
             return ["redis-server", "--protected-mode", "no", "--bind", node.address]

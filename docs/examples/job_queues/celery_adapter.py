@@ -12,6 +12,10 @@ class Celery(Servers):
     defaults = {"rate": 10, "concurrency": 3, "skip_idle": "70m", "workload_options": {"patience": 20}}
     worker = Path(__file__).with_name("celery_worker.py")
 
+    @staticmethod
+    def serves(up):
+        return up.members.all
+
     def start(self, node):
         redis = ["redis-server", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"]
         return [*redis, "--bind", node.address] if node.role == "redis" else [sys.executable, self.worker]

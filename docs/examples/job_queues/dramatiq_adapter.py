@@ -14,6 +14,10 @@ class Dramatiq(Servers):
     defaults = {"rate": 10, "concurrency": 3, "skip_idle": "2h", "workload_options": {"patience": 20}}
     worker = Path(__file__).with_name("dramatiq_worker.py")
 
+    @staticmethod
+    def serves(up):
+        return up.members.all
+
     def start(self, node):
         server = ["redis-server", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"]
         return [*server, "--bind", node.address] if node.role == "redis" else [sys.executable, self.worker]

@@ -13,6 +13,10 @@ class Saq(Servers):
     defaults = {"rate": 10, "concurrency": 3, "skip_idle": "10m", "workload_options": {"patience": 20}}
     worker = Path(__file__).with_name("saq_worker.py")
 
+    @staticmethod
+    def serves(up):
+        return up.members.all
+
     def start(self, node):
         redis = ["redis-server", "--protected-mode", "no", "--appendonly", "yes", "--appendfsync", "always"]
         return [*redis, "--bind", node.address] if node.role == "redis" else [sys.executable, self.worker]

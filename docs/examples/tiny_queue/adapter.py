@@ -18,6 +18,10 @@ class TinyQueue(Servers):
     defaults = {"rate": 20, "time_limit": 8, "faults": ["lost-reply"], "workload_options": {"patience": 6}}
     recovery = 2
 
+    @staticmethod
+    def serves(up):
+        return up.members.all
+
     def start(self, node):
         return [sys.executable, Path(__file__).with_name("tiny_queue.py"), node.name, node.cluster[0].address]
 

@@ -12,6 +12,10 @@ class Transfers(Servers):
     path, workloads, settings = ("/usr/lib/postgresql/*/bin",), ("bank",), {"broken": False}
     defaults = {"rate": 40, "concurrency": 4}
 
+    @staticmethod
+    def serves(up):
+        return up.members.all
+
     def prepare(self, node):
         trust = "initdb --no-sync -U app . && echo host all all all trust > pg_hba.conf"
         return [["sh", "-c", trust]] if node.role == "db" else []

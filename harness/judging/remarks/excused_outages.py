@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.system import claims_service_during_faults
 
 from ...backends.base import CLIENTS
 from ..gather import SLOW_WORLD
@@ -87,6 +88,8 @@ def _reason(facts: Facts, outage: Span) -> str:
 def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach, when: str) -> str:
     """Find the first condition without which the system would have had to serve."""
     between_nodes = reach._replace(impaired={link for link in reach.impaired if CLIENTS not in link})
+    if not claims_service_during_faults(system, members):
+        return f"{system.name} has no `serves`, so it doesn't claim to serve {when}"
     if reach.strained:
         return f"{system.name} need not serve while links are slow or lossy, as {when}"
     if Serving(members, system).sets(reach):

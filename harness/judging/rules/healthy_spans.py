@@ -27,7 +27,7 @@ from itertools import combinations
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.liveness import HealthySpan
-from splitbrain.systems.topology import Up
+from splitbrain.systems.system import claims_service_with
 
 from ...backends.base import CLIENTS
 
@@ -57,7 +57,7 @@ class Serving:
     def claims(self, names: frozenset[str]) -> bool:
         """Return whether the system claims to serve while just these members are up."""
         if names not in self._claims:
-            self._claims[names] = bool(names) and bool(self._system.serves(Up(self._members, names)))
+            self._claims[names] = claims_service_with(self._system, self._members, names)
         return self._claims[names]
 
     def sets(self, reach: Reach, *, certain: bool = True) -> list[frozenset[str]]:

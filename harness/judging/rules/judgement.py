@@ -12,6 +12,7 @@ from splitbrain.checkers.result import CheckResult, Violation
 from ... import parts
 from ...verdict import Cause, Gate
 from .availability import remarks_on_late_recoveries, remarks_on_slower_recoveries
+from .default_claims import remarks_on_default_claims
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits, judge_staying_up, stay_up_time
 from .gaps import remarks_on_gaps
@@ -80,6 +81,7 @@ def judge_facts(
     if facts.is_running_system:
         remarks += parts.running_rules.remarks_on_limits(facts, checks, gates)
     if not any(check.valid is False for check in checks):
+        remarks += remarks_on_default_claims(facts, checks, gates)
         remarks += remarks_on_slower_recoveries(facts, gates)
         remarks += [*remarks_on_what_was_not_tested(facts), *_remarks_on_the_machine(facts, gates)]
     holds = all(check.valid is True for check in checks) and all(gate.held for gate in gates)

@@ -26,10 +26,12 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
+from splitbrain.systems.system import defines_serves
 
 from ...verdict import Aside, Cause
 from .attempts import FOREVER, NEVER_REFUSED, Attempt, commonest_errors, errors_as_evidence
 from .counted_attempts import back_at, baseline_of, counted_in, has_failures, without_broken_keys
+from .default_claims import with_default_named
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
@@ -248,9 +250,8 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
         lasted = max(rise.window.end - rise.window.start for rise in clear)
         has_time = lasted < max(map(patience, clear)) + facts.recovery
         is_open = has_time and not span.faults and span.end == facts.now
-        return Doubt(
-            Cause.DID_NOT_SERVE, (f"{summary} That is too little evidence to call it a violation."), is_open
-        )
+        summary += " That is too little evidence to call it a violation."
+        return Doubt(Cause.DID_NOT_SERVE, with_default_named(facts, summary, span.nodes), is_open)
     failures = worst.failures
     errors = commonest_errors(attempt.error for attempt in failures)
     evidence = {
@@ -258,8 +259,10 @@ def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
         "nodes": sorted({attempt.node for attempt in failures}),
         "refused": sorted({attempt.kind for attempt in failures}),
         **errors_as_evidence(errors),
+        **({"during": list(span.faults)} if span.faults else {}),
     }
-    return unless(_excuse(facts, worst), Violation("LIVE", summary, evidence))
+    violation = Violation("LIVE", with_default_named(facts, summary, span.nodes), evidence)
+    return unless(_excuse(facts, worst), violation)
 
 
 def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
@@ -356,8 +359,9 @@ def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
         counts += f" (only {min(failed)} operations)"
     usual = f"Before the faults, {before.failed:,} of {before.total:,} operations failed."
     if span.faults:
+        as_claimed = ", as it claims to be," if defines_serves(facts.system) else ""
         return (
-            f"The system was not available, as it claims to be, during {listed(span.faults)}: {counts}, "
+            f"The system was not available{as_claimed} during {listed(span.faults)}: {counts}, "
             f"although it had had its {facts.system.recovery:g} s to recover. {usual}"
         )
     return f"{rise.node or 'The system'} did not recover fully: {counts} without a fault. {usual}"

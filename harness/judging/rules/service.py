@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
-from splitbrain.systems.topology import Up
+from splitbrain.systems.system import claims_service_with
 
 from ...verdict import Cause
 from .attempts import NEVER_REFUSED, READS, Attempt, Track, commonest_errors, errors_as_evidence
@@ -84,7 +84,7 @@ def owes_service(facts: Facts) -> bool:
     """Return whether the system claims to serve with the nodes that have not stopped for good."""
     gone = {name for name, node in facts.nodes.items() if node.is_down}
     running = frozenset(member.name for member in facts.members) - gone
-    return facts.claims_to_serve and (not gone or facts.system.serves(Up(facts.members, running)))
+    return facts.claims_to_serve and (not gone or claims_service_with(facts.system, facts.members, running))
 
 
 def running_tracks(facts: Facts, kind: str) -> dict[str, Track]:

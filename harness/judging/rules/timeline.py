@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
+from splitbrain.systems.system import claims_service_during_faults
+
 from ...faults.claims import implied_weather
 from ...faults.occurrence import FaultRecord
 from ...spec.reach import Reach
@@ -118,6 +120,8 @@ def _is_served_under(facts: Facts, fault: FaultRecord, time: int) -> bool:
     is_ending = fault.ended is not None and fault.ended <= time
     if is_ending or "served-during-faults" in facts.system.skipped_gates:
         return False
+    if not claims_service_during_faults(facts.system, facts.members):
+        return False
     return bool(fault.silent or fault.impaired)
 
 
@@ -159,10 +163,11 @@ def stretches(
     serving = Serving(members, system)
     result = []
     for_safety_only = implied_weather(system)
+    serves_during_faults = claims_service_during_faults(system, members)
     changes = sorted(times)
     for (start, stop), on in zip(pairwise(changes), _active(records, changes[:-1]), strict=True):
         claimed = bool(serving.sets(disturbed_by(on, start), certain=False))
-        claimed &= all(record.fault not in for_safety_only for record in on)
+        claimed &= all(serves_during_faults and record.fault not in for_safety_only for record in on)
         result.append(Stretch(start, stop, frozenset(record.id for record in on), claimed))
     return result
 

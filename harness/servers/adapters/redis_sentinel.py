@@ -20,6 +20,7 @@ from redis.retry import Retry
 from redis.sentinel import MasterNotFoundError, Sentinel
 
 from splitbrain.servers import Failed, ServerNode, Servers, maintenance
+from splitbrain.systems.topology import Up
 
 
 class Db(NamedTuple):
@@ -41,6 +42,10 @@ class RedisSentinel(Servers):
     takes = ("int64", "negative", "repeated")
     tolerates = ("partition", "kill", "pause")
     defaults = {"faults": ("partition",), "concurrency": 6}
+
+    @staticmethod
+    def serves(up: Up) -> bool:
+        return up.redis.majority and up.sentinel.majority
 
     def files(self, node: ServerNode) -> dict[str, str]:
         first, *others = (f"{each.address} {each.port}" for each in node.cluster if each.role == "redis")

@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection
     from pathlib import Path
 
+    from splitbrain.systems.topology import Up
+
 WORKLOADS = {
     "register": ("read", "write", "cas"),
     "read-write": ("read", "write"),
@@ -149,10 +151,26 @@ def load_module(path: Path) -> ModuleType:
         "here": path.parent,
         **methods,
     }
+    if server.serves or any(role.serves for role in server.roles.values()):
+        attributes["serves"] = staticmethod(_serving(server))
     if server.start is None and not server.roles and server.compose is None:
         attributes |= {"start": _needs_a_start(path), "port": server.port or 80}
     vars(module)["Servers"] = type("Servers", (Described,), attributes)
     return module
+
+
+def _serving(server: Server) -> Callable[[Up], bool]:
+    """Return the method `serves`. A role of which the file says nothing is needed whole."""
+    usual = server.serves or "all"
+    needs = {name: role.serves or usual for name, role in server.roles.items()}
+
+    def serves(up: Up) -> bool:
+        if not needs:
+            return bool(getattr(up.members, usual))
+        # By `__getattr__`, since a role may be called `members` or `names`.
+        return all(getattr(up.__getattr__(role), needed) for role, needed in needs.items())
+
+    return serves
 
 
 def _needs_a_start(path: Path) -> Callable[..., Any]:

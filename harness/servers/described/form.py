@@ -93,6 +93,8 @@ class Process(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     user: str | None = None
     tolerates: tuple[str, ...] | None = None
     startup: Timespan | None = None
+    serves: Literal["all", "majority", "any"] | None = None
+    """How many nodes of the role have to be up for the system to serve."""
 
 
 class RoleTable(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
