@@ -36,7 +36,7 @@ class Transactions(Requests):
         """Return a transaction of actions on the cells of `key`."""
         if f == "transfer":
             value = [["add", value["from"], -value["amount"]], ["add", value["to"], value["amount"]]]
-        elif f == "read":
+        elif f in ("read", "final-read"):
             value = [["r", account, None] for account in value]
         return {"type": "txn", "key": key, "value": value}
 
@@ -44,7 +44,7 @@ class Transactions(Requests):
         """Return the operation's completion, or None for an error."""
         if answer["type"] == "error":
             return None
-        if f == "read":
+        if f in ("read", "final-read"):
             return Complete("ok", {cell: balance or 0 for _, cell, balance in answer["value"]})
         return Complete("ok", answer["value"] if f == "txn" else value)
 

@@ -70,6 +70,7 @@ WEAKER: tuple[Entry[WorkloadModel], ...] = (
     Entry("g-counter", "workloads:GCounter", ("add", "read", "final-read")),
     Entry("pn-counter", "workloads:PnCounter", ("add", "read", "final-read")),
     Entry("counter-bounds", "workloads:CounterBounds", ("add", "read", "final-read")),
+    Entry("plain-bank", "workloads:PlainBank", ("open-account", "transfer", "read", "final-read")),
     Entry("total-queue", "workloads:TotalQueue", ("enqueue", "dequeue", "final-dequeue")),
     Entry("drained-queue", "workloads:DrainedQueue", ("enqueue", "dequeue", "final-dequeue")),
     Entry(

@@ -114,6 +114,37 @@ class CounterBounds(GCounter):
     checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.counters:check_bounds"
 
 
+class PlainBank(WorkloadModel):
+    """A bank whose reads need not be atomic: `read [account]` returns {account: balance}.
+
+    `open-account [account, balance]` gives an account its opening balance. Without it, the first read does.
+    """
+
+    name: ClassVar[str] = "plain-bank"
+    ignores_results: ClassVar[tuple[str, ...]] = ("open-account", "transfer")
+    summary: ClassVar[str] = "accounts that are read one at a time; the final reads must add up to the total"
+    functions: ClassVar[tuple[str, ...]] = ("open-account", "transfer", *READS)
+    checked_by: ClassVar[str] = f"{WORKLOAD_CHECKERS}.banks:check_plain_bank"
+
+    def complaint(self, call: Call) -> str | None:
+        match call.f, call.value:
+            case "open-account", [str(), balance] if is_integer(balance):
+                pass
+            case "open-account", _:
+                return f"needs an account's name and a whole number, not {show(call.value)}"
+            case "transfer", {"from": str(), "to": str(), "amount": amount} if is_integer(amount):
+                pass
+            case "transfer", _:
+                return f'needs {{"from": name, "to": name, "amount": whole number}}, not {show(call.value)}'
+            case "read" | "final-read", list() if all(isinstance(name, str) for name in call.value):
+                are_balances = isinstance(call.result, Mapping) and all(map(is_integer, call.result.values()))
+                if call.known and not are_balances:
+                    return f"needs {{account: whole number}} as its result, not {show(call.result)}"
+            case "read" | "final-read", _:
+                return f"needs a list of accounts, not {show(call.value)}"
+        return super().complaint(call)
+
+
 class TotalQueue(WorkloadModel):
     """A queue that delivers each element at least once, in any order."""
 

@@ -34,7 +34,7 @@ class _Expectation(NamedTuple):
     allowed: Ranges
 
     def allows(self, result: int) -> bool:
-        return any(low <= result <= high for low, high in self.allowed)
+        return is_among(result, self.allowed)
 
 
 def check_final_sums(subject: Subject) -> Report:
@@ -131,15 +131,26 @@ def _sums(start: int, choices: Iterable[int], budget: Budget) -> Ranges:
     """Return all sums of `start` and some of the choices."""
     ranges = [(start, start)]
     for choice in sorted(choices, key=abs):  # small ones first close the gaps early
-        budget.charge(len(ranges))
-        shifted = sorted([*ranges, *((low + choice, high + choice) for low, high in ranges)])
-        ranges = shifted[:1]
-        for low, high in shifted[1:]:
-            if low <= ranges[-1][1] + 1:
-                ranges[-1] = (ranges[-1][0], max(high, ranges[-1][1]))
-            else:
-                ranges.append((low, high))
+        ranges = sums_with(ranges, choice, budget)
     return ranges
+
+
+def sums_with(sums: Ranges, choice: int, budget: Budget) -> Ranges:
+    """Return some sums, and each of them with one more number added."""
+    budget.charge(len(sums))
+    shifted = sorted([*sums, *((low + choice, high + choice) for low, high in sums)])
+    ranges = shifted[:1]
+    for low, high in shifted[1:]:
+        if low <= ranges[-1][1] + 1:
+            ranges[-1] = (ranges[-1][0], max(high, ranges[-1][1]))
+        else:
+            ranges.append((low, high))
+    return ranges
+
+
+def is_among(number: int, ranges: Ranges) -> bool:
+    """Return whether a number lies in one of some ranges."""
+    return any(low <= number <= high for low, high in ranges)
 
 
 def _in_words(ranges: Sequence[tuple[int, int]]) -> str:

@@ -281,6 +281,8 @@ def _workload(system: type[System], asked: str | None) -> str:
     # The system's own workloads may be files beside it. Other names are not looked up there.
     beside = system if asked is None or asked in system.workloads else None
     name = system.workloads[0] if asked is None else asked
+    if name == "bank" and name not in system.workloads and "plain-bank" in system.workloads:
+        name = "plain-bank"  # the bank that its methods fit
     found = registry.find("workloads", name, beside=beside)
     # For a custom workload, only its client knows whether the system supports it.
     if is_ours(found.value) and found.value.name_among(system.workloads) not in system.workloads:

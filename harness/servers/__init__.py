@@ -11,8 +11,12 @@ Your adapter needs a method for each operation of its workloads:
                      of transactions. Every group uses the same keys in its steps, so store each value under
                      both `key` and the step's key
     bank             `transfer(db, key, move)` with `{"from", "to", "amount"}`; `read(db, key, accounts)`
-                     returns each account's balance. Each `key` is a bank; balances begin at 0 and may be
-                     negative
+                     returns each account's balance, and must read them all at one moment. Each `key` is a
+                     bank, with the accounts `a0`, `a1` and so on. Balances begin at 0 and may be negative
+    plain-bank       `transfer`, which may return `False` to refuse, as for an overdraft;
+                     `balance(db, key, account)`, or else `read`, which need not be atomic. With
+                     `open_account(db, key, account, balance)` each account is opened with 100. Otherwise it
+                     begins with what it holds
     set              `add(db, key, value)`; `final_read(db, key)` returns a list of all values
     set-full         the same. `final_read` also serves the reads during the run, unless there is a
                      `set_full_read`

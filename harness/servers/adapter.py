@@ -20,6 +20,7 @@ from ..backends.capabilities import (
     can,
     has,
 )
+from .banks import BANK, PLAIN_BANK, bank_method, fitted_workloads
 from .roles import (
     Method,
     ServerRole,
@@ -148,7 +149,7 @@ class Servers(System):
     nodes: ClassVar[int | ServerRole | Mapping[str, int | ServerRole]] = 3
     """How many servers there are, or how many of each role. A `ServerRole` says more than a number."""
     port: ClassVar[int | Mapping[str, int]]
-    """The TCP port for clients, or that of each role. A node is up when it accepts a connection."""
+    """The TCP port for clients, or that of each role. A node is up when it listens there."""
     clients_use: ClassVar[str | tuple[str, ...]] = ""
     """The role or roles that clients connect to; by default the first."""
     packages: ClassVar[Mapping[str, str]] = {}
@@ -206,6 +207,7 @@ class Servers(System):
             cls.leaders = LEADERS
         if "leads" in declared and "one_leader_per_term" not in declared and super(cls, cls).leaders:
             cls.one_leader_per_term = None  # the claim was made for the terms of another method
+        cls.workloads = fitted_workloads(cls, cls.workloads)
         cls.membership = cls.remove_node is not Servers.remove_node
         cls.maintenance_tasks = {
             name.replace("_", "-"): MaintenanceTask(name, summary_of(cls, name), *options)
@@ -348,6 +350,8 @@ class Servers(System):
         special = f"{workload}_{f}".replace("-", "_")
         if hasattr(cls, special):
             return special
+        if workload == PLAIN_BANK or (workload == BANK and f == "final-read"):
+            return bank_method(cls, f)
         if workload == "set-full":  # it needs no more than `set`, and `read` may be a register's
             return cls.method_for("set", "final-read" if f == "read" else f)
         return f.replace("-", "_")

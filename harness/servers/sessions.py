@@ -14,6 +14,7 @@ from splitbrain.systems.errors import ABORT, refusal
 
 from ..support.server_records import ADAPTERS_MISTAKE
 from .adapter import Aborted, Failed
+from .banks import BALANCE, PLAIN_BANK, READS
 from .connections import Connections, claim_thread, is_caused_by
 from .launch import blame, error_text
 from .roles import clients_role, method_of
@@ -167,21 +168,13 @@ class Session:
                 name = adapter.method_for(adapter.workload, "watch")
                 return Complete("ok", self._poll())
             self._connections.begin()
-            db = self.db()
+            self.db()
             if time.monotonic() - began > adapter.timeout:
                 return Complete("fail", error="connecting took too long")
             name = adapter.method_for(adapter.workload, f)
             outcome = "info"
-            values = value if f == "cas" else () if value is None else (value,)
-            result = self._call(getattr(adapter, name), db, *(() if key is None else (key,)), *values)
-            if f == "read" and adapter.workload in REGISTERS:
-                _check_decoded(result)
-            if f == "watch" and (inspect.isgenerator(result) or inspect.isasyncgen(result)):
-                self._follow(result)
-                result = None
-            if f in WRITES:
-                result = _write_result(result, self._model)
-            return _completion(f, value, result)
+            call = self._call_bank if self._model == PLAIN_BANK else self._call_method
+            return call(name, f, key, value)
         except Aborted as error:
             return Complete("fail", error=refusal(ABORT, self.node.name, error))
         except Failed as error:
@@ -191,6 +184,32 @@ class Session:
         except BaseException as error:  # noqa: BLE001  also CancelledError and SystemExit: the outcome is unknown
             time.sleep(max(0.0, began + min(BACKOFF_SECONDS, adapter.timeout / 2) - time.monotonic()))
             return self._after_error(error, name, outcome)
+
+    def _call_method(self, name: str, f: str, key: Any, value: Any) -> Complete:
+        """Carry an operation out with the adapter's method of that name."""
+        values = value if f == "cas" else () if value is None else (value,)
+        result = self._call(getattr(self._adapter, name), self._db, *(() if key is None else (key,)), *values)
+        if f == "read" and self._adapter.workload in REGISTERS:
+            _check_decoded(result)
+        if f == "watch" and (inspect.isgenerator(result) or inspect.isasyncgen(result)):
+            self._follow(result)
+            result = None
+        if f in WRITES:
+            result = _write_result(result, self._model)
+        return _completion(f, value, result)
+
+    def _call_bank(self, name: str, f: str, key: Any, value: Any) -> Complete:
+        """Do the same for an operation of `plain-bank` (`banks.py`)."""
+        method = getattr(self._adapter, name)
+        if f in READS and name == BALANCE:
+            balances = {account: self._call(method, self._db, key, account) or 0 for account in value}
+            return Complete("ok", balances)
+        if f in READS:
+            return _completion(f, value, self._call(method, self._db, key, value))
+        result = self._call(method, self._db, key, *((value,) if f == "transfer" else value))
+        if result is False:
+            raise Aborted(f"{name} returned False")
+        return result if isinstance(result, Complete) else Complete("ok", value)
 
     def _after_error(self, error: BaseException, method: str, outcome: str) -> Complete:
         if self._connections.sent_nothing(error):

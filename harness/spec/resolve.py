@@ -73,6 +73,9 @@ class Resolved:
         workload: Workload = registry.made(self.workload)
         if spec.mix:
             workload.run_mix = spec.mix
+        workload.supported = [
+            f for f in workload.optional_functions if hasattr(self.system, f.replace("-", "_"))
+        ]
         return workload
 
     def served(self, spec: RunSpec) -> Sequence[str]:

@@ -74,6 +74,8 @@ class Workload(ABC):
     functions: ClassVar[tuple[str, ...]]
     other_functions: ClassVar[tuple[str, ...]] = ()
     """Operations that come only at the end or after certain replies. No sanity check requires them."""
+    optional_functions: ClassVar[tuple[str, ...]] = ()
+    """Operations that it sends only to an adapter that has a method for them."""
     promises: ClassVar[tuple[str, ...]] = ()
     """The properties checked in every run. Without a `model` they replace linearizability."""
     usual_promises: ClassVar[tuple[str, ...]] = ()
@@ -97,6 +99,8 @@ class Workload(ABC):
     """Whether its model holds an error or a timeout against the system, unless there was a fault."""
     run_mix: Mix = Mix()
     """Which operations a built-in workload draws. A run sets it."""
+    supported: Collection[str] = ()
+    """Those of the `optional_functions` that the system has. A run sets it."""
     expects_refusals: bool = False
     """Whether some nodes will refuse the final operations, as followers may. The run sets it."""
     catch_up_seconds: float = 0.0

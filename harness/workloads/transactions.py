@@ -66,7 +66,7 @@ class Bank(Workload):
     """Money moves between the accounts of a group, and clients also read all balances."""
 
     name = "bank"
-    summary = "transfers between accounts, and reads of all balances"
+    summary = "transfers between accounts, and atomic reads of all balances"
     model = "overdraft-bank"
     initial = {}
     functions = ("transfer", "read")

@@ -15,6 +15,7 @@ from splitbrain.plugins import allowed_code, registry
 from splitbrain.servers import Failed
 from splitbrain.servers.described.calls import DescribedSession, Reply, UnclearAnswerError, interpret
 from splitbrain.servers.described.form import Answer, CallTable
+from splitbrain.systems.system import claims_service_with
 
 DOCS = Path(__file__).parents[2] / "docs"
 HOSTILE = """a b'"; touch hit $(touch hit) `touch hit` ${key} &/?#%+\\\n\u00e9"""
@@ -182,3 +183,17 @@ def test_a_failure_under_another_status_is_told_what_it_lacks():
     call = CallTable(get="http://x", ok="OK", failed="no leader")
     with pytest.raises(UnclearAnswerError, match="needs `status = 503`"):
         interpret(call, Reply(503, success=False, text="no leader"))
+
+
+def test_a_file_says_how_many_nodes_of_each_role_its_system_needs(tmp_path):
+    file = tmp_path / "shards.toml"
+    file.write_text(
+        '[roles.gateway]\nstart = "gateway"\nport = 7000\nnodes = 3\nserves = "any"\n'
+        '[roles.shard]\nstart = "shard"\nnodes = 3\n'
+        '[read]\nrun = "get"\nvalue = "(.+)"\nabsent = { status = 1 }\n'
+        '[write]\nrun = "put"\nok = { status = 0 }\n'
+    )
+    system = registry.find("systems", str(file)).value
+    members = system.members()
+    assert claims_service_with(system, members, {"gateway2", "shard1", "shard2", "shard3"})
+    assert not claims_service_with(system, members, {"gateway1", "gateway2", "gateway3", "shard1", "shard2"})

@@ -9,6 +9,7 @@ from ..answer import RejectedError, Verification, plural
 from ..fields import word
 from ..models.steps import identity, show
 from . import jepsen_tests, rules
+from .banks import plain_bank
 from .kafka import kafka
 from .leases import leases
 from .watches import watches
@@ -44,6 +45,7 @@ WORKLOADS: _Rules = {
     "g-counter": (rules.eventual_counter, ("add", *_READS)),
     "pn-counter": (rules.eventual_counter, ("add", *_READS)),
     "counter-bounds": (rules.counter_bounds, ("add", *_READS)),
+    "plain-bank": (plain_bank, ("open-account", "transfer", *_READS)),
     "total-queue": (rules.total_queue, _OF_QUEUES),
     "drained-queue": (rules.drained_queue, _OF_QUEUES),
     "kafka": (kafka, _OF_KAFKA),
@@ -52,7 +54,7 @@ WORKLOADS: _Rules = {
 }
 """The rule and the functions of each model."""
 _ACROSS_KEYS = ("watch", "lease")
-_TESTED_BY_ANY_KEY = ("g2", "comments")
+_TESTED_BY_ANY_KEY = ("g2", "comments", "plain-bank")
 
 
 def verify_workload_valid(certificate: Mapping[str, Any], history: History, budget: Budget) -> Verification:

@@ -25,6 +25,8 @@ if TYPE_CHECKING:
     from ...verdict import Gate
 
 MAX_HINTS = 8
+OF_SERVICE = ("CRASH", "LIVE", "UNREADABLE", "UNWRITABLE")
+"""The kinds of violation that no wrong answer causes."""
 
 
 def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
@@ -42,6 +44,18 @@ def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote
     hints += _describe_restarts(notes)
     hints += nothing_succeeded(history)
     return list(dict.fromkeys(hints))[:MAX_HINTS]
+
+
+def remarks_on_bank_reads(resolved: Resolved, violations: Sequence[Violation]) -> list[str]:
+    """Warn that a correct store fails the workload `bank` if its adapter reads one account after another."""
+    has_wrong_read = any(violation.kind not in OF_SERVICE for violation in violations[:1])
+    if not (has_wrong_read and resolved.workload.name == "bank" and can(resolved.system, OWN_CLIENT)):
+        return []
+    remark = (
+        "The workload bank needs a `read` that sees all accounts at one moment. If yours reads them one by "
+        "one, this may be no bug: use --workload plain-bank."
+    )
+    return [remark]
 
 
 def _describe_restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from ...verdict import Alarm, Aside
 from ..elections import remarks_on_elections
 from .disk_faults import remarks_on_exits, remarks_on_strikes
-from .hints import hints_for_the_author, remarks_on_errors
+from .hints import hints_for_the_author, remarks_on_bank_reads, remarks_on_errors
 from .lost_replies import remarks_on_lost_replies
 from .node_events import remarks_on_events
 from .not_tested import remarks_on_sampled_keys
@@ -37,6 +37,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         lambda: () if run.spec.endpoints else map(Alarm, outcome.inspection),  # else they are warnings
         lambda: judgement.facts.errors,
         lambda: remarks_on_programs(outcome.programs, {member.name: member.role for member in members}),
+        lambda: remarks_on_bank_reads(run.resolved, violations),
         lambda: draft.remarks,
         # What may explain the verdict.
         lambda: remarks_on_lost_replies(outcome.faults, violations, history),

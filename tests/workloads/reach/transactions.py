@@ -243,6 +243,49 @@ class KeepsDoubles(Bank):
         super().move(key, account, int(float(amount)))
 
 
+@under("plain-bank")
+class BankInTwoSteps(Bank):
+    """Begins with 100 in each account, refuses an overdraft, and shows a debit before its credit."""
+
+    def read(self, key, accounts):
+        return {name: 100 + change for name, change in super().read(key, accounts).items()}
+
+    def transfer(self, key, value):
+        if self.read(key, [value["from"]])[value["from"]] < value["amount"]:
+            raise AbortedError
+        self.move(key, value["from"], -value["amount"])
+        yield A_MOMENT
+        self.credit(key, value)
+        return value
+
+    def credit(self, key, value):
+        self.move(key, value["to"], value["amount"])
+
+
+@under("plain-bank", has="half-done transfers")
+class ForgetsSomeCredits(BankInTwoSteps):
+    def credit(self, key, value):
+        if value["amount"] != 7:
+            super().credit(key, value)
+
+
+@under("plain-bank", has="lost transfers")
+class AcknowledgesAnOverdraft(BankInTwoSteps):
+    def transfer(self, key, value):
+        try:
+            return (yield from super().transfer(key, value))
+        except AbortedError:
+            return value
+
+
+@under("plain-bank", has="refused transfers that happen")
+class RefusesTooLate(BankInTwoSteps):
+    def credit(self, key, value):
+        super().credit(key, value)
+        if value["amount"] == 7:
+            raise AbortedError
+
+
 def selects(predicate, row, value):
     match predicate:
         case ["between", low, high]:

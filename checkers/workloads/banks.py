@@ -1,0 +1,180 @@
+"""A bank whose accounts are read one at a time, so that no read shows the total while money moves.
+
+An account's *opening balance* is the one that `open-account` gave it, or else the first that was read. It
+counts only if it was known before any transfer of that account began. From then on:
+
+    unexpected-balance   a read returned what no choice of the transfers that had begun adds up to. So a read
+                         may be stale, but may not show a transfer that failed
+    wrong-balance        a final balance is not the result of all acknowledged and some timed-out transfers
+    wrong-total          the final balances don't add up to the opening ones
+
+A transfer that timed out may take effect between two final reads, and the total then only seems wrong. So in
+a bank that has one, a wrong total counts only if each account was read twice with the same result, and all of
+the first reads ended before any of the second began. The balances were then all held at one moment.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict, deque
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from ..values import listed
+from .counters import is_among, sums_with
+from .report import Anomaly, Report, Subject, counted, end_of, named
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from splitbrain.histories.history import Operation
+
+    from ..budget import Budget
+
+
+@dataclass
+class _Account:
+    """The operations of one account, in the order of their invocations. None of them failed."""
+
+    name: str = ""
+    openings: list[Operation] = field(default_factory=list)
+    transfers: list[Operation] = field(default_factory=list)
+    reads: list[Operation] = field(default_factory=list)
+
+    def opening(self) -> Operation | None:
+        """Return the operation that tells the opening balance, if there is one."""
+        candidates = self.openings or self.reads[:1]
+        if len(candidates) != 1 or candidates[0].status != "ok":
+            return None
+        is_in_time = not self.transfers or end_of(candidates[0]) < self.transfers[0].invoke
+        return candidates[0] if is_in_time else None
+
+    def balance_in(self, operation: Operation) -> int:
+        """Return the balance that a read found, or that the account was opened with."""
+        is_opening = operation.f == "open-account"
+        balance: int = operation.value[1] if is_opening else operation.result.get(self.name, 0)
+        return balance
+
+    def change_by(self, transfer: Operation) -> int:
+        move = transfer.value
+        change: int = move["amount"] * ((move["to"] == self.name) - (move["from"] == self.name))
+        return change
+
+    def final_reads(self, since: int) -> list[Operation]:
+        return [read for read in self.reads if read.f == "final-read" and read.invoke > since]
+
+
+def check_plain_bank(subject: Subject) -> Report:
+    """Check each balance against the transfers of its account, and the final ones against the total."""
+    accounts = _accounts(subject.operations)
+    transfers = [op for op in subject.operations if op.f == "transfer" and op.status != "fail"]
+    # An account that no transfer names is none of the total's business if its opening balance is unknown.
+    opened = [(account, opening) for account in accounts if (opening := account.opening())]
+    unopened = [account.name for account in accounts if account.transfers and not account.opening()]
+    ended = max((end_of(op) if op.status == "ok" else op.invoke for op in transfers), default=-1)
+    unread = [account.name for account, _ in opened if account.transfers and not account.final_reads(ended)]
+    anomalies = [
+        anomaly
+        for account, opening in opened
+        for anomaly in _wrong_balances(account, opening, ended, subject.budget)
+    ]
+    if unopened:
+        return Report(anomalies, untested=f"the opening balance of {listed(unopened)} is not known")
+    if unread:
+        untested = f"no final read of {listed(unread)} succeeded, so lost money would not have been seen"
+        return Report(anomalies, untested=untested)
+    used = [(account, opening) for account, opening in opened if account.transfers]
+    expected = sum(account.balance_in(opening) for account, opening in used)
+    finals = [(account, account.final_reads(ended)) for account, _ in used]
+    if sum(account.balance_in(reads[-1]) for account, reads in finals) != expected:
+        if all(transfer.status == "ok" for transfer in transfers) or _were_held_at_once(finals):
+            return Report([_wrong_total(finals, expected, transfers), *anomalies])
+        return Report(anomalies, untested="the total was wrong, but a late transfer may have been under way")
+    acknowledged = sum(transfer.status == "ok" for transfer in transfers)
+    if not acknowledged:
+        return Report(anomalies, untested="no transfer succeeded, so nothing was tested", is_optional=True)
+    summary = (
+        f"the final balances follow from {counted(acknowledged, 'transfer')}, and add up to {expected} as "
+        "they did at first."
+    )
+    return Report(anomalies, summary)
+
+
+def _accounts(operations: Sequence[Operation]) -> list[_Account]:
+    accounts: dict[str, _Account] = defaultdict(_Account)
+    for operation in operations:
+        if operation.status == "fail":
+            continue
+        if operation.f == "open-account":
+            accounts[operation.value[0]].openings.append(operation)
+        elif operation.f == "transfer":
+            for name in {operation.value["from"], operation.value["to"]}:
+                accounts[name].transfers.append(operation)
+        elif operation.status == "ok":
+            for name in set(operation.value):
+                accounts[name].reads.append(operation)
+    for name, account in accounts.items():
+        account.name = name
+    return [accounts[name] for name in sorted(accounts)]
+
+
+def _wrong_balances(account: _Account, opening: Operation, ended: int, budget: Budget) -> Iterator[Anomaly]:
+    """Yield what is wrong with the reads of one account. All transfers had `ended` by that position."""
+    start = account.balance_in(opening)
+    possible = [(start, start)]
+    coming = deque(account.transfers)
+    for read in sorted(account.reads, key=end_of):
+        while coming and coming[0].invoke < end_of(read):
+            possible = sums_with(possible, account.change_by(coming.popleft()), budget)
+        if read.invoke > end_of(opening) and not is_among(account.balance_in(read), possible):
+            sentence = (
+                f"{named(read)} found {account.balance_in(read)} in {account.name}, which began with "
+                f"{start}. No choice of its transfers adds up to that, unless one is counted that failed, or "
+                "twice"
+            )
+            yield Anomaly("unexpected-balance", sentence, read)
+    for last in account.final_reads(ended)[-1:]:
+        yield from _wrong_final_balance(account, start, last, budget)
+
+
+def _wrong_final_balance(account: _Account, start: int, last: Operation, budget: Budget) -> Iterator[Anomaly]:
+    timed_out = [transfer for transfer in account.transfers if transfer.status != "ok"]
+    certain = start + sum(account.change_by(op) for op in account.transfers if op.status == "ok")
+    possible = [(certain, certain)]
+    for transfer in timed_out:
+        possible = sums_with(possible, account.change_by(transfer), budget)
+    if not is_among(account.balance_in(last), possible):
+        sentence = (
+            f"at the end, {named(last)} found {account.balance_in(last)} in {account.name}, but it began "
+            f"with {start}, and its acknowledged transfers leave {certain}"
+        )
+        if timed_out:
+            sentence += f". The {len(timed_out):,} that timed out can't make up the difference"
+        yield Anomaly("wrong-balance", sentence, last)
+
+
+def _were_held_at_once(finals: Sequence[tuple[_Account, Sequence[Operation]]]) -> bool:
+    """Return whether the last two final reads of each account agree, and lie on both sides of one moment."""
+    if any(len(reads) < 2 for _, reads in finals):
+        return False
+    agree = all(account.balance_in(reads[-2]) == account.balance_in(reads[-1]) for account, reads in finals)
+    first_ended = max(end_of(reads[-2]) for _, reads in finals)
+    return agree and first_ended < min(reads[-1].invoke for _, reads in finals)
+
+
+def _wrong_total(
+    finals: Sequence[tuple[_Account, Sequence[Operation]]], expected: int, transfers: Sequence[Operation]
+) -> Anomaly:
+    last_reads = [reads[-1] for _, reads in finals]
+    balances = {account.name: account.balance_in(reads[-1]) for account, reads in finals}
+    total = sum(balances.values())
+    named_balances = ", ".join(f"{name}={balance}" for name, balance in balances.items())
+    sentence = f"the final balances add up to {total}, but the bank began with {expected} ({named_balances})"
+    of_that_amount = [transfer for transfer in transfers if transfer.value["amount"] == abs(total - expected)]
+    suspects = [transfer for transfer in of_that_amount if transfer.status != "ok"] or of_that_amount
+    if len(suspects) != 1:
+        suspects = []
+    for suspect in suspects:
+        half = "credited but not debited" if total > expected else "debited but not credited"
+        sentence += f". The difference is the amount of {named(suspect)}, which may have been {half}"
+    blamed = max(last_reads, key=lambda read: read.invoke)
+    return Anomaly("wrong-total", sentence, blamed, [*suspects, *last_reads])

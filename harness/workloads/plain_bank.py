@@ -1,0 +1,241 @@
+"""A bank for stores that can't read several accounts at one moment, as most with two-phase commit can't.
+
+A bank takes no transfer until each of its opening balances is known. A store that can open accounts is told
+them, and any other is asked for them, so its accounts may be empty or filled beforehand. A bank stays in use
+until its successor is open, so transfers go on under a fault that keeps that from happening.
+
+At the end every account is read. A transfer may be half done for a while after a fault, so a bank whose total
+is wrong is read again until the system's `recovery` has passed. `checkers/workloads/banks.py` has the rules.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field, replace
+from random import Random
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.systems.contract import SECOND
+
+from .. import generators as gen
+from ..generators import PENDING, Invocation, Pending
+from ..generators.base import EXHAUSTED
+from .base import Operations, Workload, at_least
+from .final import QUIET_SECONDS, RETRY_SECONDS, ROUNDS
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from ..generators import Answer, Completion, Context, Generator, Liftable
+
+OPEN_ACCOUNT = "open-account"
+READ_SHARE = 0.3
+OPENING_SHARE = 0.25
+"""The share of the operations that go to a new bank while it is being opened."""
+LARGEST_AMOUNT = 50
+"""Half of the default opening balance, so that some transfers meet an account that can't pay."""
+GIVE_UP_SECONDS = 10.0
+"""The final reads wait this long for a single success, beyond the system's `recovery`."""
+
+
+class PlainBank(Workload):
+    """Money moves between the accounts a0, a1 and so on of each bank. A transfer may be refused.
+
+    With `lifetime=0` no bank is ever replaced. Add `banks=1` for a store that has one fixed set of accounts.
+    """
+
+    name = "plain-bank"
+    summary = "transfers, and reads of single accounts; the total is checked at the end"
+    model = "plain-bank"
+    functions = ("transfer", "read")
+    other_functions = ("final-read",)
+    optional_functions = (OPEN_ACCOUNT,)
+    same_operations_as = "bank"
+    options = {"banks": 4, "accounts": 4, "opening": 100, "lifetime": 128}
+    cannot_show = "stale reads; a transfer that is half done only for a while; an overdraft"
+
+    def __init__(self) -> None:
+        self._totals: dict[str, int] = {}
+        """The opening total of each bank that has been in use."""
+
+    def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
+        at_least(options, banks=1, accounts=2, opening=0, lifetime=0)
+        return _Transfers(
+            accounts=_accounts(options),
+            banks=options["banks"],
+            lifetime=options["lifetime"],
+            opening=options["opening"] if OPEN_ACCOUNT in self.supported else None,
+            seed=random.getrandbits(64),
+            totals=self._totals,
+        )
+
+    def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
+        reads = _FinalReads(_accounts(options), self._totals, round(self.catch_up_seconds * SECOND))
+        return gen.phases(gen.sleep(QUIET_SECONDS), reads)
+
+    def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
+        """Read all accounts, since one may have stayed locked. This read need not be atomic either."""
+        return {"f": "read", "key": key, "value": list(_accounts(options))} if key in self._totals else None
+
+
+def _accounts(options: Mapping[str, Any]) -> tuple[str, ...]:
+    return tuple(f"a{number}" for number in range(options["accounts"]))
+
+
+def _balance_in(done: Completion) -> int:
+    """Return the balance that a read of one account found. The checker complains of any other result."""
+    found = done.value.get(done.invocation.value[0]) if isinstance(done.value, dict) else None
+    return found if isinstance(found, int) else 0
+
+
+class _Bank(NamedTuple):
+    name: str
+    largest_amount: int
+    used: int = 0
+
+
+class _NewBank(NamedTuple):
+    """A bank that is being opened. Each account is `unsent`, under way, or has one of the `balances`."""
+
+    name: str
+    unsent: tuple[str, ...]
+    balances: tuple[int, ...] = ()
+
+
+@dataclass(frozen=True, slots=True)
+class _Transfers(Operations):
+    """The endless stream of operations. `opening` is None if the store can't open accounts."""
+
+    accounts: tuple[str, ...]
+    banks: int
+    lifetime: int
+    opening: int | None
+    seed: int
+    totals: dict[str, int]
+    """The workload's, to which each bank is added when it is open."""
+    live: tuple[_Bank, ...] = ()
+    """The banks in use, the oldest first."""
+    new: _NewBank | None = None
+    begun: int = 0
+    number: int = 0
+
+    def next(self, context: Context) -> Answer:
+        if self.new is None and self._needs_a_bank():
+            return replace(self, new=_NewBank(f"g{self.begun}", self.accounts), begun=self.begun + 1).next(
+                context
+            )
+        random = Random(self.seed + self.number)
+        following = replace(self, number=self.number + 1)
+        is_turn_of_new = not self.live or (context.wanted is None and random.random() < OPENING_SHARE)
+        if self.new is not None and self.new.unsent and is_turn_of_new:
+            account, *unsent = self.new.unsent
+            f, value = (
+                ("read", [account]) if self.opening is None else (OPEN_ACCOUNT, [account, self.opening])
+            )
+            following = replace(following, new=self.new._replace(unsent=tuple(unsent)))
+            return context.invocation(f, self.new.name, value), following
+        if not self.live:
+            return PENDING, self
+        bank = random.choice(self.live)
+        live = tuple(other._replace(used=other.used + 1) if other is bank else other for other in self.live)
+        f = context.wanted or ("read" if random.random() < READ_SHARE else "transfer")
+        source, target = random.sample(self.accounts, 2)
+        move = {"from": source, "to": target, "amount": random.randint(1, bank.largest_amount)}
+        return context.invocation(f, bank.name, [source] if f == "read" else move), replace(
+            following, live=live
+        )
+
+    def _needs_a_bank(self) -> bool:
+        return len(self.live) < self.banks or 0 < self.lifetime <= self.live[0].used
+
+    def after(self, done: Completion) -> Generator:
+        new = self.new
+        if new is None or done.invocation.key != new.name:
+            return self
+        if done.type == "info" and self.opening is not None:
+            return replace(self, new=None)  # it may yet take effect, and would then undo transfers
+        if done.type != "ok":
+            return replace(self, new=new._replace(unsent=(*new.unsent, done.invocation.value[0])))
+        balances = (*new.balances, _balance_in(done) if self.opening is None else self.opening)
+        if len(balances) < len(self.accounts):
+            return replace(self, new=new._replace(balances=balances))
+        self.totals[new.name] = sum(balances)
+        half_a_balance = sum(balances) // len(balances) // 2
+        bank = _Bank(new.name, half_a_balance if 0 < half_a_balance < LARGEST_AMOUNT else LARGEST_AMOUNT)
+        return replace(self, new=None, live=(*self.live, bank)[-self.banks :])
+
+
+Place = tuple[str, str]
+"""A bank, and one of its accounts."""
+
+
+@dataclass(frozen=True, slots=True)
+class _FinalReads(Operations):
+    """Reads all accounts in rounds, through any node that answers. Times are nanoseconds."""
+
+    accounts: tuple[str, ...]
+    totals: Mapping[str, int]
+    recovery: int
+    began: int | None = None
+    round_began: int = 0
+    last_success: int = 0
+    unread: tuple[Place, ...] = ()
+    under_way: int = 0
+    found: Mapping[Place, int] = field(default_factory=dict)
+    found_before: Mapping[Place, int] = field(default_factory=dict)
+    resting: Mapping[int, int] = field(default_factory=dict)
+    """Until when each thread waits after a failure, so that the others take over."""
+
+    def next(self, context: Context) -> Answer:
+        if self.began is None:
+            return replace(self._round(list(self.totals), context.time), began=context.time).next(context)
+        has_given_up = context.time > self.last_success + self.recovery + GIVE_UP_SECONDS * SECOND
+        if self.unread and not has_given_up:
+            return self._read(context)
+        if self.under_way:
+            return PENDING, self
+        unsettled = self._unsettled_banks(self.round_began - self.began)
+        if not unsettled:
+            return EXHAUSTED
+        pause = max(round(RETRY_SECONDS * SECOND), self.recovery // ROUNDS)
+        return self._round(unsettled, context.time + pause).next(context)
+
+    def _round(self, banks: list[str], time: int) -> _FinalReads:
+        unread = tuple((bank, account) for bank in banks for account in self.accounts)
+        return replace(
+            self, round_began=time, last_success=time, unread=unread, found={}, found_before=self.found
+        )
+
+    def _read(self, context: Context) -> Answer:
+        thread = min(context.free_threads(), key=self._due)
+        if self._due(thread) > context.time:
+            return Pending(self._due(thread)), self
+        bank, account = self.unread[0]
+        read = Invocation("final-read", bank, [account], context.processes[thread], context.time)
+        return read, replace(self, unread=self.unread[1:], under_way=self.under_way + 1)
+
+    def _due(self, thread: int) -> int:
+        return max(self.round_began, self.resting.get(thread, 0))
+
+    def _unsettled_banks(self, waited: int) -> list[str]:
+        """Return the banks whose total is wrong, unless they have had their time and no longer change."""
+        unsettled = []
+        for bank, total in self.totals.items():
+            places = [(bank, account) for account in self.accounts]
+            if (
+                all(place in self.found for place in places)
+                and sum(self.found[place] for place in places) != total
+            ):
+                is_changing = any(self.found[place] != self.found_before.get(place) for place in places)
+                if waited < self.recovery + is_changing * GIVE_UP_SECONDS * SECOND:
+                    unsettled.append(bank)
+        return unsettled
+
+    def update(self, context: Context, event: Invocation | Completion) -> Generator:
+        if isinstance(event, Invocation) or event.invocation.f != "final-read":
+            return self
+        place = (event.invocation.key, event.invocation.value[0])
+        ended = replace(self, under_way=self.under_way - 1)
+        if event.type == "ok":
+            return replace(ended, found={**self.found, place: _balance_in(event)}, last_success=event.time)
+        rest = {context.thread_of(event.process): event.time + round(RETRY_SECONDS * SECOND)}
+        return replace(ended, unread=(*self.unread, place), resting={**self.resting, **rest})
