@@ -159,6 +159,8 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     trials: tuple[Trial, ...] | UnsetType = UNSET
     dense: bool | UnsetType = UNSET
     safety_only: bool | UnsetType = UNSET
+    unclaimed: tuple[str, ...] | UnsetType = UNSET
+    """The faults that neither the user nor the system named. If one has no effect, it was just not tested."""
     known_to_start: bool | UnsetType = UNSET
     """Whether other runs have come up, so that a crash while the cluster forms is no mistake of set-up."""
 

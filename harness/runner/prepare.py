@@ -427,6 +427,10 @@ def _plan(
             and claims_to_serve(system)
             and not system.defaults.get("end_under_faults"),
         )
+    if options.faults is None and "faults" not in system.defaults:
+        plan = replace(
+            plan, unclaimed=tuple(name for name in implied_weather(system) if name in faults) or UNSET
+        )
     by_plain_name = {split_aim(name)[0]: fault for name, fault in faults.items()}
     aimed = plan
     if can(system, OWN_FILES):

@@ -5,6 +5,7 @@ hangs, or holds the interpreter lock, can't delay the controller. JSON lines on 
 
     {"deployment": {...}, "served": [node], "path": sys.path, "sessions": descriptor}     first
     {"form": [role]}                                -> {"formed": [role]} or {"unformed": {sentence, mistake}}
+    {"await": role}                                 -> {"awaited": role}, when it is ready without being formed
     and once a role is formed, from time to time: {"leads": node, "term": number or null}
     on a running system it says {"connected": [remark], "warnings": [sentence]} while it forms, and waits for
     {"set_up": true} before it creates anything. It says {"refused": true} if it may not.
@@ -113,6 +114,8 @@ class SessionPool:
             elif "states" in order:
                 self._operator.states |= {node: NodeState(state) for node, state in order["states"].items()}
                 self._leader_watch.expect_election()
+            elif "await" in order:
+                Thread(target=self._await_role, args=(order["await"],), daemon=True).start()
             else:
                 work, what = (self._form, order["form"]) if "form" in order else (self._administer, order)
                 Thread(target=work, args=(what,), daemon=True).start()
@@ -206,6 +209,37 @@ class SessionPool:
         for session in sessions:
             session.disconnect()
         call.close()
+
+    def _await_role(self, role: str) -> None:
+        """Wait until the nodes of one of the clients' roles are ready, since another is to start after them.
+
+        They may be unable to serve alone: they may need `form`, or the others for a quorum. So the wait ends
+        after their `startup` in any case, and forming the whole cluster tells whether something is wrong.
+        """
+        adapter = self._adapter
+        system = type(adapter)
+        startup = stretched(roles_of(system)[role].startup or adapter.startup)
+        call = Caller(startup)
+        deadline = time.monotonic() + startup
+        form, ready = (str(method_of(system, event, role)) for event in ("form", "ready"))
+        sessions = [Session(adapter, node, call) for node in self._nodes.values() if node.role == role]
+        if getattr(system, form) is Servers.form:
+            try:
+                if system.leaders and self._is_default_ready(ready):  # its followers may refuse
+                    self._repeat(
+                        ready, sessions, deadline, self._ask_leader_and_followers, ready, sessions, call
+                    )
+                else:
+                    self._await_service(sessions, ready, None, call, deadline)
+            except NotFormedError as error:
+                advice = f'If {role} needs the other nodes, write after={{"{role}": "started"}}.'
+                sys.stderr.write(
+                    f"{role} was not ready by itself, and the others start now. {advice} {error}\n"
+                )
+        for session in sessions:
+            session.disconnect()
+        call.close()
+        self._send({"awaited": role})
 
     def _await_service(
         self, sessions: Sequence[Session], ready: str | None, leads: str | None, call: Caller, deadline: float

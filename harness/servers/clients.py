@@ -79,6 +79,8 @@ class AdapterClients(Clients):
         self._forming: dict[str, int] = {}
         """The deadline of each role that is being formed."""
         self._formed: set[str] = set()
+        self._is_ready: dict[str, bool] = {}
+        """For each role that was asked before it could be formed, whether the answer has come."""
         self._unformed: Mapping[str, Any] | None = None
         self._terms: dict[str, int | None] = {}
         self._changes: dict[int, ChangeMembers] = {}
@@ -134,7 +136,7 @@ class AdapterClients(Clients):
             if not any(method_of(system, event, role) for event in ("form", "ready", "leads")):
                 self._formed.add(role)
             elif are_all_up and set(group) <= set(roles) and group[0] not in self._forming:
-                self._forming[group[0]] = cluster.clock() + round((cluster.startup + HUNG_SECONDS) * SECOND)
+                self._forming[group[0]] = self._deadline()
                 self._pipe.write({"form": group})
         check_none_exited(cluster)
         if self._unformed is not None:
@@ -144,10 +146,29 @@ class AdapterClients(Clients):
                 f"A call of {system.name}'s client hung for {cluster.startup:g} s before the run, so nothing "
                 "was tested. Pass `timeout` to the client library in `connect`."
             )
-        # One of the clients' roles may wait for another, which can't be formed without it.
-        return self._formed | (
-            set(roles) & set(clients_roles(system)) if set(clients_roles(system)).difference(roles) else set()
-        )
+        return self._formed | self._ready_before_forming(roles)
+
+    def _deadline(self) -> int:
+        return self._cluster.clock() + round((self._cluster.startup + HUNG_SECONDS) * SECOND)
+
+    def _ready_before_forming(self, roles: Collection[str]) -> set[str]:
+        """Return the clients' roles that are ready while others of them have yet to be started.
+
+        The clients' roles are formed together, but one of them may be `after` another.
+        """
+        launches = self._cluster.launches.values()
+        of_clients = set(clients_roles(self._system))
+        missing = of_clients.difference(roles)
+        if not any(launch["role"] in missing and launch.get("after") for launch in launches):
+            return set()
+        awaited = {
+            role for launch in launches for role, state in launch.get("after", {}).items() if state == "ready"
+        }
+        for role in (of_clients & awaited & set(roles)) - self._is_ready.keys():
+            self._is_ready[role] = False
+            self._forming[f"ready {role}"] = self._deadline()
+            self._pipe.write({"await": role})
+        return {role for role, is_ready in self._is_ready.items() if is_ready}
 
     # Actions
 
@@ -212,6 +233,9 @@ class AdapterClients(Clients):
                 self._cluster.note(node, LEADS, fields)
         elif "done" in message:
             self._administered(**message["done"])
+        elif "awaited" in message:
+            del self._forming[f"ready {message['awaited']}"]
+            self._is_ready[message["awaited"]] = True
         elif "formed" in message:
             del self._forming[message["formed"][0]]
             self._formed.update(message["formed"])

@@ -143,3 +143,13 @@ def test_what_a_leader_lacks_is_lost_if_its_followers_refuse(writer, kind, monke
         "set", valid=False, method="", reason="", violations=[Violation(LOST, "7", {"lost": [7]})]
     )
     assert unless_one_node_was_read(story, lost).violations[0].kind == kind
+
+
+@pytest.mark.parametrize("was_asked_for", [False, True])
+def test_a_fault_without_effect_stands_in_the_way_of_a_pass_only_if_it_was_asked_for(was_asked_for):
+    story = facts(
+        asked("n1 n2 n3", 0, 20),
+        faults=[fault(name="slow-disk", took_effect=False)],
+        unclaimed_faults=() if was_asked_for else ("slow-disk",),
+    )
+    assert ("faults-took-effect" in failed(story)) is was_asked_for

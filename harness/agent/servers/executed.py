@@ -17,13 +17,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from .imported import files_of_module, imported_files
+from .listening import listeners_on
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
 ARCHIVE_SUFFIXES = (".jar", ".war", ".dll", ".pyz", ".wasm")
 CODE_SUFFIXES = (*ARCHIVE_SUFFIXES, ".py", ".js", ".mjs", ".rb", ".pl", ".php", ".sh")
-TCP_LISTEN = "0A"
 
 
 def library_name(path: str) -> str:
@@ -56,7 +56,7 @@ class Executed:
 
     def listener_of(self, pids: Sequence[int], port: int) -> str:
         """Return the digest of the binary that listens on a port, or "" if none is seen to."""
-        sockets = set(_listening_sockets(port))
+        sockets = {f"socket:[{listener.inode}]" for listener in listeners_on(port)}
         for pid in pids:
             with suppress(OSError):
                 if any(
@@ -125,11 +125,3 @@ class Executed:
                     self._digests[key] = hashlib.file_digest(file, "sha256").hexdigest()
             return self._digests.get(key, "")
         return ""
-
-
-def _listening_sockets(port: int) -> Iterator[str]:
-    for table in ("tcp", "tcp6"):
-        with suppress(OSError):
-            for fields in map(str.split, Path("/proc/net", table).read_text(encoding="ascii").splitlines()):
-                if fields[1].endswith(f":{port:04X}") and fields[3] == TCP_LISTEN:
-                    yield f"socket:[{fields[9]}]"

@@ -41,6 +41,7 @@ from .account import Account
 from .backtrace import allow_core_dumps, forbid_core_dumps
 from .container import Container, Created
 from .events import variables
+from .listening import is_listening
 from .prepared import PreparedFolder
 from .sandbox import in_sandbox
 
@@ -48,7 +49,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 PORT_POLL_SECONDS = 0.02
-"""Seconds between attempts to connect to a starting server."""
+"""Seconds between looks at the port of a starting server."""
+FORWARDED_POLL_SECONDS = 2.0
+"""Seconds between attempts to connect to a port on which nothing is seen to listen."""
 
 RUNNING_SECONDS = 0.1
 """A server without a port is up once it has run for this long: a wrong command line fails sooner."""
@@ -212,7 +215,7 @@ class Launcher:
         if is_server:
             self._pipe.write({"server": self._child.pid})
         if is_server and config["up_when"] == "listening":
-            self._await_port()
+            self._await_port(time.monotonic())
         elif is_server and config["up_when"] == "running":
             self._loop.after(RUNNING_SECONDS, self._up)
         elif is_server and config["up_when"] == "healthy":
@@ -296,11 +299,16 @@ class Launcher:
                 return found[0].strip()[:MAX_VERSION_CHARACTERS]
         return ""
 
-    def _await_port(self) -> None:
-        if not self._port_is_open():
-            self._loop.after(PORT_POLL_SECONDS, self._await_port)
-            return
-        self._up()
+    def _await_port(self, last_attempt: float) -> None:
+        is_open = is_listening(self._config["address"], self._config["port"])
+        # Only a connection shows a port that the firewall forwards, as to a container that the server starts.
+        if not is_open and time.monotonic() > last_attempt + FORWARDED_POLL_SECONDS:
+            is_open = self._port_is_open()
+            last_attempt = time.monotonic()
+        if is_open:
+            self._up()
+        else:
+            self._loop.after(PORT_POLL_SECONDS, partial(self._await_port, last_attempt))
 
     def _await_health(self, started: float) -> None:
         """Check when Docker would. An earlier check could pass on a server that only runs during set-up."""

@@ -85,6 +85,8 @@ class Facts:
     """Whether it ends by reading all keys at once. Runs from before 0.8.0 are judged as if they didn't."""
     has_dense_faults: bool = False
     """Whether the plan is `dense`, so that not each of its faults has to show its effect."""
+    unclaimed_faults: Collection[str] = ()
+    """The kinds of fault that were added unasked, and that may be unable to reach this system."""
     is_safety_only: bool = False
     """Whether the system need not serve: the plan says so, or a simulated network stays slow or lossy."""
     is_brief: bool = False

@@ -128,6 +128,7 @@ def _took_effect(facts: Facts) -> Gate:
         for fault in facts.faults
         if fault.began is not None or fault.triggered_by is not None or not fault.triggered
     ]
+    expected = [fault for fault in expected if not _could_not_reach(facts, fault)]
     # In a series it is enough that some strikes find the server at work.
     effective = {fault.series for fault in expected if fault.series and fault.took_effect}
     expected = [
@@ -150,6 +151,12 @@ def _took_effect(facts: Facts) -> Gate:
         counts["without effect"] = excused
     missing |= dict.fromkeys(facts.ending.left_out, "the run ended before its turn")
     return gate_with("faults-took-effect", counts, missing)
+
+
+def _could_not_reach(facts: Facts, fault: FaultRecord) -> bool:
+    """Return whether a fault that nobody asked for found nothing to act on, as a slow disk without a sync."""
+    went_as_planned = fault.began is not None and fault.error is None
+    return fault.fault in facts.unclaimed_faults and went_as_planned and not fault.took_effect
 
 
 def _some_took_effect(facts: Facts) -> Gate:

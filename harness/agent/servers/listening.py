@@ -1,0 +1,92 @@
+"""Lists the TCP sockets that listen on a port, without connecting to them.
+
+A server may take any connection for that of a peer, or count it against a limit.
+"""
+
+from __future__ import annotations
+
+import socket
+import struct
+import sys
+from contextlib import suppress
+from ipaddress import IPv4Address, IPv6Address, ip_address
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+TABLES = {socket.AF_INET: "tcp", socket.AF_INET6: "tcp6"}
+TCP_LISTEN = 10
+
+# The kernel's interface is described in sock_diag(7).
+NETLINK_SOCK_DIAG = 4
+SOCK_DIAG_BY_FAMILY = 20
+NLM_F_REQUEST_DUMP = 0x301
+NLMSG_ERROR = 2
+NLMSG_DONE = 3
+HEADER = struct.Struct("=IHH8x")
+"""A message's length, type and flags."""
+REQUEST = struct.Struct("=BB2xI48x")
+"""The family, the protocol, and a mask of states."""
+SOCKET = struct.Struct("=4x2s2x16s44xI")
+"""The local port and address, both in network order, and the inode."""
+
+
+class Listener(NamedTuple):
+    """A listening socket."""
+
+    address: IPv4Address | IPv6Address
+    port: int
+    inode: int
+
+
+def listeners_on(port: int) -> list[Listener]:
+    """Return the sockets of this network namespace that listen on a port, at any address."""
+    found = []
+    for family, table in TABLES.items():
+        try:
+            found += list(_from_netlink(family))
+        except OSError:  # the module tcp_diag may be missing. The table is slower, as it has all connections
+            with suppress(OSError):
+                found += _from_table(Path("/proc/net", table).read_text(encoding="ascii"))
+    return [listener for listener in found if listener.port == port]
+
+
+def is_listening(host: str, port: int) -> bool:
+    """Return whether a socket listens on a port of one of this machine's addresses, or of all of them."""
+    listening = {getattr(one.address, "ipv4_mapped", None) or one.address for one in listeners_on(port)}
+    if not listening or any(address.is_unspecified for address in listening):
+        return bool(listening)
+    with suppress(OSError):
+        return any(ip_address(found[4][0]) in listening for found in socket.getaddrinfo(host, port))
+    return False
+
+
+def _from_netlink(family: int) -> Iterator[Listener]:
+    request = REQUEST.pack(family, socket.IPPROTO_TCP, 1 << TCP_LISTEN)
+    with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_SOCK_DIAG) as kernel:
+        kernel.send(
+            HEADER.pack(HEADER.size + len(request), SOCK_DIAG_BY_FAMILY, NLM_F_REQUEST_DUMP) + request
+        )
+        while messages := kernel.recv(1 << 16):
+            while messages:
+                length, kind, _ = HEADER.unpack_from(messages)
+                is_end = kind in (NLMSG_ERROR, NLMSG_DONE)
+                if is_end and any(messages[HEADER.size : HEADER.size + 4]):  # an error number
+                    raise OSError("The kernel does not list its sockets.")
+                if is_end:
+                    return
+                port, address, inode = SOCKET.unpack_from(messages, HEADER.size)
+                packed = address[:4] if family == socket.AF_INET else address
+                yield Listener(ip_address(packed), int.from_bytes(port, "big"), inode)
+                messages = messages[(length + 3) & ~3 :]
+
+
+def _from_table(table: str) -> Iterator[Listener]:
+    for fields in map(str.split, table.splitlines()[1:]):
+        if int(fields[3], 16) == TCP_LISTEN:
+            address, _, port = fields[1].partition(":")
+            words = (int(address[start : start + 8], 16) for start in range(0, len(address), 8))
+            packed = b"".join(word.to_bytes(4, sys.byteorder) for word in words)
+            yield Listener(ip_address(packed), int(port, 16), int(fields[9]))
