@@ -1,13 +1,14 @@
 """Records when the lines of the nodes' logs arrive, since many servers print no times.
 
-A server writes straight into its `node.log`, and so never waits for us. The agent looks at the size of that
-file. Whenever it has grown, a line is added to `node.times` beside it: the size in bytes, and the host's
+No line passes through the agent on its way to `node.log`, so no node waits for it. It looks at the file's
+size. Whenever it has grown, a line is added to `node.times` beside it: the size in bytes, and the host's
 monotonic time in nanoseconds. So a time is never early, and is late by about `POLL_SECONDS` at most unless
 the host is overloaded.
 """
 
 from __future__ import annotations
 
+import re
 from contextlib import suppress
 from typing import TYPE_CHECKING
 
@@ -18,6 +19,8 @@ if TYPE_CHECKING:
     from .node_process import NodeProcess
 
 LOG_TIMES = "node.times"
+LOG_NAME = re.compile(r"\.(log|out|err)$|^(LOG|logfile|stdout|stderr)$")
+"""The names of the files that a server may log to by itself."""
 POLL_SECONDS = 0.01
 
 

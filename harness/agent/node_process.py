@@ -118,8 +118,8 @@ class NodeProcess:
         """Start the next incarnation. Raises OSError if the process can't be created."""
         self.devices.begin_incarnation()
         self.directory.mkdir(parents=True, exist_ok=True)
-        log = os.open(self.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
-        log_start = os.lseek(log, 0, os.SEEK_END)
+        log = self._open_log()
+        log_start = self.log.stat().st_size
         control_read, control_write = os.pipe()
         report_read, report_write = os.pipe()
         try:
@@ -140,6 +140,10 @@ class NodeProcess:
         for trigger in self.armed.values():
             pipe.write({"arm": trigger})
         return self.incarnation
+
+    def _open_log(self) -> int:
+        """Return a new descriptor for the standard error of the next incarnation."""
+        return os.open(self.log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
 
     def _spawn(self, streams: Sequence[int]) -> int:
         """Start a process with these as its standard input, output and error, and return its pid."""

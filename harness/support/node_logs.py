@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, NamedTuple, Protocol
 from splitbrain.systems.contract import SECOND
 
 from ..agent.exits import without_colours
-from ..agent.log_times import LOG_TIMES, POLL_SECONDS
+from ..agent.log_times import LOG_NAME, LOG_TIMES, POLL_SECONDS
 from .log_lines import COMPLAINT, MAX_LINE_CHARACTERS, SAMPLE_BYTES, kind_of, lines_near, timed
 
 if TYPE_CHECKING:
@@ -27,7 +27,6 @@ LAG_SECONDS = 3 * POLL_SECONDS
 """A line may be seen this long after the answer that it belongs to."""
 BYTES_BEFORE, BYTES_AFTER = 2 << 20, 256 << 10
 """How much of a log is read on each side of a violation."""
-LOG_NAME = re.compile(r"\.(log|out|err)$|^(LOG|logfile|stdout|stderr)$")
 JOURNAL_NAME = re.compile(r"(?i)\d{3}|wal|journal|raft|commit|data|redo|append")
 MAX_OWN_LOGS = 3
 """Of a node's own logs, those that were written last are read."""

@@ -42,6 +42,7 @@ from .backtrace import allow_core_dumps, forbid_core_dumps
 from .container import Container, Created
 from .events import variables
 from .listening import is_listening
+from .output import PLAIN_TERMINAL
 from .prepared import PreparedFolder
 from .sandbox import in_sandbox
 
@@ -202,8 +203,9 @@ class Launcher:
         if is_server and config["ask_version"] and config["version_command"]:
             self._pipe.write({"version": self._version()})
         self._pipe.write({"running": shlex.join(command)})
-        # Python buffers what it prints to a file, and a kill would lose that.
-        environment = {"PYTHONUNBUFFERED": "1", **config["environment"]}
+        # Python buffers what it prints to anything but a terminal, and a kill would lose that.
+        usual = {"PYTHONUNBUFFERED": "1", **(PLAIN_TERMINAL if is_server and config.get("terminal") else {})}
+        environment = usual | config["environment"]
         if is_server and config["clock"]:
             environment = self._with_clock(environment)
             if "SPLITBRAIN_CLOCK_VDSO" in environment:
@@ -247,7 +249,7 @@ class Launcher:
         return subprocess.Popen(  # noqa: S603  the adapter's own command
             in_sandbox(sandbox, command, environment, folder) if sandbox else command,
             stdin=subprocess.DEVNULL,
-            stdout=output,
+            stdout=self._terminal() if is_server else output,
             stderr=output,
             cwd=folder,
             env={name: os.environ[name] for name in ("PATH", MARK) if name in os.environ}
@@ -255,6 +257,14 @@ class Launcher:
             else environment,
             preexec_fn=lambda: self._enter(is_server=is_server),  # noqa: PLW1509  this process has one thread
         )
+
+    def _terminal(self) -> int:
+        """Return the server's standard output (`output.py`). It stays open until this process ends."""
+        if path := self._config.get("terminal"):
+            with suppress(OSError):
+                self._account.give(Path(path))  # so that it can open /dev/stdout
+                return os.open(path, os.O_WRONLY | os.O_NOCTTY)
+        return sys.stderr.fileno()
 
     def _log_pipe(self) -> int:
         """Return a pipe to the log. Programs in images open /dev/stderr anew, which would truncate a file."""

@@ -26,6 +26,7 @@ from ..disk.struck_folders import STRUCK, StruckFolders
 from ..json_pipe import JsonPipe
 from ..launch import Launch, LaunchError, Site
 from ..leftovers import OUTSIDE, UNDO
+from ..log_times import LOG_NAME
 from ..network.server_links import ServerLinks
 from ..node_process import Incarnation, NodeProcess, describe_exit
 from ..supplies.fit import misfit
@@ -37,6 +38,7 @@ from .devices import ServerDevices
 from .events import SETUP_COMPLETE, Events
 from .executed import Executed
 from .launcher import COMMAND_TIMEOUT_SECONDS
+from .output import Output
 
 if TYPE_CHECKING:
     import selectors
@@ -49,6 +51,8 @@ MAX_PROGRAMS_TRIED = 20
 STRUCK_FOLDERS_SENT = 2
 MAX_KEPT_BYTES = 32 << 20
 """How much of the files of a server that did not come up is kept. The smallest come first."""
+MAX_OWN_LOG_BYTES = 256 << 20
+"""The same for the logs in the home of any other server."""
 
 
 def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
@@ -117,6 +121,7 @@ class ServerProcess(NodeProcess):
         """By build, the digest of the binary that listens. The kernel is slow to list its sockets."""
         self._terminated: Callable[[str], None] | None = None
         self._unhealthy = ""
+        self._output: Output | None = None
         self._server_pid: int | None = None
         self.running = ""
         """The command that the launcher started last: one of the set-up, or the server."""
@@ -171,6 +176,13 @@ class ServerProcess(NodeProcess):
         self._is_stopping = False
         self._server_pid = None
         return super().start(selector, heard)
+
+    def _open_log(self) -> int:
+        if "container" in self._config:  # its launcher gives it what its compose file asks for
+            return super()._open_log()
+        self._output = Output(self.log)
+        self._config["terminal"] = self._output.terminal
+        return self._output.pipe
 
     def _main_of_fork(self) -> Callable[[], int]:
         return launcher.main
@@ -275,19 +287,22 @@ class ServerProcess(NodeProcess):
     def left_behind(self) -> dict[str, Path]:
         """Return the folders of a server that did not come up: many servers log to a file of their own.
 
-        For a server on a remote host that did come up, return the archives of its data after its last faults.
+        Of a server that did come up, return the logs in its home. Those in its data folder come with that. On
+        a remote host, also return the archives of its data after its last faults.
         """
         if "container" in self.launch:  # its volumes may hold secrets
             return {}
-        if not self._failed:
-            last = (
-                [] if "nodes_folder" in self._config else list(self._struck.archives)[-STRUCK_FOLDERS_SENT:]
-            )
-            return {f"{STRUCK}/{archive.name}": archive for archive in last}
-        place = Path(self.launch["folder"]).parent
-        room = MAX_KEPT_BYTES
         kept = {}
-        files = [path for name in ("folder", "home") for path in files_under(Path(self._config[name]))]
+        files = list(files_under(Path(self._config["home"])))
+        if self._failed:
+            files += files_under(Path(self._config["folder"]))
+        else:
+            files = [path for path in files if LOG_NAME.search(path.name)]
+            if "nodes_folder" not in self._config:
+                last = list(self._struck.archives)[-STRUCK_FOLDERS_SENT:]
+                kept = {f"{STRUCK}/{archive.name}": archive for archive in last}
+        place = Path(self.launch["folder"]).parent
+        room = MAX_KEPT_BYTES if self._failed else MAX_OWN_LOG_BYTES
         for size, path in sorted((path.stat().st_size, path) for path in files):
             if (room := room - size) >= 0:
                 kept[str(path.relative_to(place))] = path
@@ -309,6 +324,9 @@ class ServerProcess(NodeProcess):
     def reaped(self) -> Incarnation:
         """Also read the last events, and end the commands that ran in its container."""
         self._events.flush()
+        if self._output is not None:
+            self._output.close()
+            self._output = None
         incarnation = super().reaped()
         while self._executing:
             self._executing.popitem()[1](
@@ -324,6 +342,8 @@ class ServerProcess(NodeProcess):
 
     def log_end(self, incarnation: Incarnation) -> str:
         """Return why an incarnation ended, with the stack of any core dump that it left."""
+        if self._output is not None:
+            self._output.flush()
         with suppress(OSError):
             folders = self.devices.real_folder, Path(self.launch["home"])
             is_plain = not (self._config["sandbox"] or "container" in self.launch)
