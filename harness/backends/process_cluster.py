@@ -48,7 +48,7 @@ from .lives import ChildCrash, NodeRecord
 from .orders import Orders
 from .parts import Placement, Setup
 from .probes import Probes
-from .reachability import await_links
+from .reachability import await_links, check_ports_of_servers
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -232,7 +232,11 @@ class ProcessCluster:
                 are_linked = True  # before the cluster is formed, which a blocked link would prevent
                 await_links(self)
             up = [role for role, nodes in roles.items() if nodes <= self._came_up]
-            serving = self.clients.form(up, are_all_up=are_all_up)
+            try:
+                serving = self.clients.form(up, are_all_up=are_all_up)
+            except UndecidedError:
+                check_ports_of_servers(self)
+                raise
 
     def _start_deadline(self) -> int:
         return self.clock() + round((self.startup + SILENCE_SECONDS) * SECOND)

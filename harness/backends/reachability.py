@@ -13,6 +13,8 @@ from .base import Probe
 from .events import Aborted, ActionDone, NodeExited
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from .process_cluster import ProcessCluster
 
 LINK_SECONDS = 10.0
@@ -20,16 +22,28 @@ LINK_SECONDS = 10.0
 
 
 def await_links(cluster: ProcessCluster) -> None:
-    """Wait until clients and peers can reach every node. Raises UsageError if a link is blocked."""
+    """Wait until clients and peers can reach every node. Raises UsageError if a link is blocked.
+
+    An unmodified server's port is left alone, since it may take an empty connection for that of a peer.
+    """
     addresses = cluster.placement.addresses
+    links = {(source, node) for source in addresses for node in addresses if source != node}
+    _await(cluster, links, [node for node in addresses if not cluster.records[node].is_server])
+
+
+def check_ports_of_servers(cluster: ProcessCluster) -> None:
+    """Raise UsageError if a blocked port explains why the servers of a new cluster did not serve."""
+    _await(cluster, set(), [node for node in cluster.placement.addresses if cluster.records[node].is_server])
+
+
+def _await(cluster: ProcessCluster, missing: set[tuple[str, str]], ports_of: Collection[str]) -> None:
     events = cluster.events
     deadline = cluster.clock() + round(stretched(LINK_SECONDS) * SECOND)
     clients = {
         node: connect(cluster.selector, address, lambda _data: None, lambda: None)
         for node, address in cluster.listening.items()
-        if node in addresses and address and address[1]
+        if node in ports_of and address and address[1]
     }
-    missing = {(source, node) for source in addresses for node in addresses if source != node}
     unreached = set(clients)
     # A node that exits at once is no problem of the network. The run reports it.
     while (missing or unreached) and not any(isinstance(event, NodeExited | Aborted) for event in events):

@@ -99,6 +99,8 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
     if slow := only_slow(outcome, resolved, judgement.checks):
         judgement = judge_run(replace(run, second_run=SecondRun(only_slow=slow)), timeout=CHECK_TIMEOUT)
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
-    failed = [gate for gate in judgement.gates if not gate.held and gate.gate not in (*GATE_CAUSES, *POOLED_GATES)]
+    failed = [
+        gate for gate in judgement.gates if not gate.held and gate.gate not in (*GATE_CAUSES, *POOLED_GATES)
+    ]
     is_script = outcome.case.operations is not None
     return Assessment([*aborted, *judgement.checks], judgement, () if is_script else failed)

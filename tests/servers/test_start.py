@@ -34,3 +34,24 @@ def test_a_role_of_the_clients_starts_only_when_another_of_them_is_ready(tmp_pat
     ended = splitbrain("run", variant(tmp_path, SEED_AND_MEMBER), *options, folder=tmp_path)
     assert ended.stdout, ended.stderr
     assert json.loads(ended.stdout)["operations"] > 0
+
+
+ONE_CONNECTION = """def start(self, node):
+        listens = f"import socket; server = socket.create_server(({node.address!r}, {node.port}))"
+        return [PYTHON, "-ISc", f"{listens}; raise SystemExit(server.accept()[0].recv(5) or 'an empty one')"]
+
+    def connect(self, node, timeout):
+        time.sleep(0.3)
+        link = socket.create_connection((node.address, node.port), timeout)
+        link.sendall(b"hello")
+        link.recv(1)
+        raise ConnectionError
+"""
+
+
+@pytest.mark.parametrize("on", ["local", pytest.param("netns", marks=pytest.mark.needs("nft"))])
+def test_the_first_connection_that_a_server_gets_is_that_of_a_client(tmp_path, on):
+    ended = splitbrain(
+        "run", variant(tmp_path, ONE_CONNECTION), "--on", on, "--faults", "none", folder=tmp_path
+    )
+    assert "b'hello'" in ended.stderr
