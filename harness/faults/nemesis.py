@@ -2,7 +2,7 @@
 
 Like the interpreter it is sans-IO. It has three methods, and none of them blocks:
 
-    deliver      takes an event of the backend or the clients, or an order of the run: `AddFault` or `EndAll`
+    deliver      takes an event of the backend or the clients, or an order of the run, such as `AddFault`
     advance      does what is due at a time
     next_wake    says when that is
 
@@ -72,6 +72,14 @@ class AddFault:
     entry: PlannedFault
 
 
+@dataclass(frozen=True)
+class EndFault:
+    """The order to end a fault that is on at another time than planned. A test that drives a run gives it."""
+
+    id: str
+    at: int
+
+
 class Served(NamedTuple):
     """The news that a node has answered an operation with success. A chase waits for it (`chase.py`)."""
 
@@ -135,7 +143,7 @@ class Nemesis:
         self._wake = NEVER
         self._refresh()
 
-    def deliver(self, event: BackendEvent | Served | AddFault | EndAll, now: int) -> None:
+    def deliver(self, event: BackendEvent | Served | AddFault | EndFault | EndAll, now: int) -> None:
         """Handle an event of the backend, or an order. The backend's events for clients are ignored."""
         if isinstance(event, Served):
             self._count_served(event.node, now)
@@ -153,6 +161,8 @@ class Nemesis:
             self._nodes.failed(event.node)
         elif isinstance(event, AddFault):
             self._plan_entry(event.entry)
+        elif isinstance(event, EndFault):
+            self.status.occurrences[event.id].due = event.at
         elif isinstance(event, EndAll):
             self._end_all(now)
         self._refresh()
@@ -180,6 +190,10 @@ class Nemesis:
     def next_wake(self) -> int | None:
         """Return when `advance` next has work, or None if it is only waiting for events."""
         return None if self._wake == NEVER else self._wake
+
+    def leading(self) -> Mapping[str, tuple[str, ...]]:
+        """Return the leaders by kind, one for each group, as a fault's target would find them."""
+        return self._nodes.leading()
 
     def _refresh(self) -> None:
         """Work out `next_wake` and the flags of `status` after a change."""
