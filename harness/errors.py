@@ -8,6 +8,8 @@ from signal import SIGTERM
 from time import monotonic
 from typing import TYPE_CHECKING, Any
 
+from .picklable import PicklableError
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator
 
@@ -41,7 +43,7 @@ def meant(name: str, known: Collection[str]) -> str:
     return f" (did you mean {near[0]}?)" if near else ""
 
 
-class UsageError(Exception):
+class UsageError(PicklableError):
     """The caller's mistake: unknown name, unreadable input, impossible combination. Exit 64."""
 
     exit_code = USAGE
@@ -61,7 +63,7 @@ def check_limit(limit: Limit, found: float, advice: str) -> None:
         raise UsageError(f"{words[0].upper()}{words[1:]}; {advice}.")
 
 
-class UndecidedError(Exception):
+class UndecidedError(PicklableError):
     """The machine kept a run from being decided, such as by a full disk. Trying again may help. Exit 2."""
 
     exit_code = UNKNOWN
@@ -75,7 +77,7 @@ class HostsAwayError(UndecidedError):
         self.away = away or {}
 
 
-class HarnessError(Exception):
+class HarnessError(PicklableError):
     """No test could be made: the cluster never became ready, or splitbrain failed. The exit code is 70."""
 
     exit_code = HARNESS

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Self
 
+from splitbrain.picklable import PicklableError
 from splitbrain.remarks import Caveat as Caveat  # noqa: PLC0414  readers take all their remarks from here
 
 if TYPE_CHECKING:
@@ -13,7 +14,7 @@ CONVERSION_GUIDE = "docs/histories.md#no-option-reads-my-log"
 HOW_TO_CONVERT = f"If no option fits your log, convert it with a few lines of Python: see {CONVERSION_GUIDE}"
 
 
-class HistoryError(Exception):
+class HistoryError(PicklableError):
     """A history is malformed or unreadable.
 
     `path` names the file, `line` is its 1-based line (None when the file as a whole is meant), and

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ...agent.time_limits import VARIABLE, setup_factor
 from ...errors import HostsAwayError, UndecidedError, UsageError
+from ...picklable import PicklableError
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -24,7 +25,7 @@ class HostFailure(NamedTuple):
         return f"{self.step}: {self.why.removesuffix('.')}. {self.advice}"
 
 
-class HostError(Exception):
+class HostError(PicklableError):
     """A host can't be reached. `failure` has the reason."""
 
     def __init__(self, failure: HostFailure) -> None:
