@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
     from .ssh_config import SshConfig
+    from .transport import CommandTransport
 
 CHUNK_BYTES = 1 << 16
 CALL_TIMEOUT_SECONDS = 60.0
@@ -34,10 +35,13 @@ logging.getLogger("paramiko").addHandler(logging.NullHandler())  # it would prin
 
 
 class ParamikoTransport:
-    """One SSH connection, for one command."""
+    """One SSH connection, for one command. If paramiko can't log in, the `fallback` takes over."""
 
-    def __init__(self, config: SshConfig) -> None:
+    def __init__(self, config: SshConfig, fallback: CommandTransport | None = None) -> None:
         self._config = config
+        self._fallback = fallback
+        self._successor: CommandTransport | None = None
+        """The fallback, once it has taken over."""
         self._transport: paramiko.Transport | None = None
         self._socket: socket.socket | None = None
         self._failure: HostFailure | None = None
@@ -48,16 +52,20 @@ class ParamikoTransport:
         output, tell = os.pipe()
         orders, order = os.pipe()
         errors = os.dup(log.fileno())
-        threading.Thread(
-            target=self._serve, args=(shlex.join(command), tell, orders, errors), daemon=True
-        ).start()
+        threading.Thread(target=self._serve, args=(command, tell, orders, errors), daemon=True).start()
         return Ends(output, order)
 
-    def _serve(self, command: str, tell: int, orders: int, errors: int) -> None:
+    def _serve(self, command: Sequence[str], tell: int, orders: int, errors: int) -> None:
         """Log in, start the command, and carry its output until it ends."""
         threads = []
         try:
-            channel = self._start(command)
+            try:
+                self._log_in()
+            except Exception as error:
+                if not self._hand_over(error, command, (orders, tell, errors)):
+                    raise
+                return
+            channel = self._start(shlex.join(command))
             for carry in (
                 lambda: _copy_from_channel(channel.recv_stderr, errors),
                 lambda: _copy_to_channel(channel, orders),
@@ -76,7 +84,7 @@ class ParamikoTransport:
                 threads[1].join()  # ends when the other end of `told` is closed
             os.close(orders)
 
-    def _start(self, command: str) -> paramiko.Channel:
+    def _log_in(self) -> None:
         config = self._config
         host = config.one("hostname")
         port = int(config.one("port", "22"))
@@ -86,7 +94,27 @@ class ParamikoTransport:
         self._socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         transport = self._transport = paramiko.Transport(self._socket)
         log_in(transport, config, stretched(CALL_TIMEOUT_SECONDS))
-        channel = transport.open_session(timeout=stretched(CALL_TIMEOUT_SECONDS))
+
+    def _hand_over(self, error: Exception, command: Sequence[str], streams: tuple[int, int, int]) -> bool:
+        """Run the command to its end through the fallback, if that may do better. Return whether it ran.
+
+        A host that is not trusted, or does not answer, gets no second try.
+        """
+        lacks_algorithms = isinstance(error, paramiko.ssh_exception.IncompatiblePeer)
+        may_do_better = lacks_algorithms or self._why(error).step == "login"
+        if self._fallback is None or not may_do_better:
+            return False
+        self._disconnect()
+        process = self._fallback.start(command, *streams)
+        self._successor = self._fallback
+        if self._closed:  # before there was a successor to close
+            process.kill()
+        process.wait()
+        return True
+
+    def _start(self, command: str) -> paramiko.Channel:
+        assert self._transport is not None
+        channel = self._transport.open_session(timeout=stretched(CALL_TIMEOUT_SECONDS))
         channel.exec_command(command)
         return channel
 
@@ -109,6 +137,8 @@ class ParamikoTransport:
 
     def failure(self, stderr: str) -> HostFailure:
         """Return why the login failed or the command ended."""
+        if self._successor is not None:
+            return self._successor.failure(stderr)
         return self._failure or HostFailure(
             "agent", stderr.strip() or "it exited without a message", "Try again.", passing=True
         )
@@ -116,6 +146,11 @@ class ParamikoTransport:
     def close(self) -> None:
         """Close the connection in any state. Idempotent."""
         self._closed = True
+        self._disconnect()
+        if self._successor is not None:
+            self._successor.close()
+
+    def _disconnect(self) -> None:
         if self._socket is not None:
             with suppress(OSError):
                 self._socket.shutdown(socket.SHUT_RDWR)

@@ -17,8 +17,11 @@ Which client is used, by what the configuration has:
     hardware keys, CertificateFile, PKCS11Provider, HostbasedAuthentication
         By default: `ssh`. With `via=paramiko`: other keys are tried.
 
-For a Kerberos login, set `via=openssh`. Both clients differ from plain `ssh` in two ways: they never prompt,
-and they refuse an unknown or changed host key whatever `StrictHostKeyChecking` says.
+The configuration does not show all: an agent may hold certificates, and a server may restrict its algorithms
+or ask for Kerberos. So by default `ssh` is also tried after paramiko has failed to log in.
+
+Both clients differ from plain `ssh` in two ways: they never prompt, and they refuse an unknown or changed
+host key whatever `StrictHostKeyChecking` says.
 """
 
 from __future__ import annotations
@@ -28,6 +31,7 @@ import re
 import shlex
 import socket
 from dataclasses import replace
+from importlib.util import find_spec
 from typing import TYPE_CHECKING
 
 from ...agent.bootstrap import DEFAULT_FOLDER
@@ -114,8 +118,11 @@ def default_folder(user: str) -> str:
 
 def _transport(config: SshConfig) -> Transport:
     via = config.named.via
-    if via == "openssh":
+    if via == "openssh" or (via is None and find_spec("paramiko") is None):
         return OpenSsh(config)
+    if find_spec("paramiko") is None:
+        advice = "Leave out via=paramiko to use the system's ssh."
+        raise HostError(HostFailure("configuration", "paramiko is not installed", advice))
     from .paramiko_login import logs_in_otherwise, unsupported
     from .paramiko_transport import ParamikoTransport
 
@@ -125,7 +132,7 @@ def _transport(config: SshConfig) -> Transport:
     if lacking:
         advice = "Leave out via=paramiko to use the system's ssh."
         raise HostError(HostFailure("configuration", f"paramiko does not support {lacking}", advice))
-    return ParamikoTransport(config)
+    return ParamikoTransport(config, OpenSsh(config) if via is None else None)
 
 
 def _address(config: SshConfig) -> str:

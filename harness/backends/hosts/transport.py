@@ -56,19 +56,24 @@ class CommandTransport:
         self._process: subprocess.Popen[bytes] | None = None
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
-        words = [shlex.join(command)] if self._one_line else command
-        process = self._process = subprocess.Popen(  # noqa: S603  the caller's own command
-            [*self._prefix, *words],
-            stdin=subprocess.PIPE,
-            stdout=subprocess.PIPE,
-            stderr=log,
-            bufsize=0,
-            start_new_session=True,  # a terminal's Ctrl-C reaches the controller alone
-        )
+        process = self.start(command, subprocess.PIPE, subprocess.PIPE, log.fileno())
         assert process.stdin is not None
         assert process.stdout is not None
         with process.stdin, process.stdout:
             return Ends(os.dup(process.stdout.fileno()), os.dup(process.stdin.fileno()))
+
+    def start(self, command: Sequence[str], stdin: int, stdout: int, stderr: int) -> subprocess.Popen[bytes]:
+        """Start a command there, with these file descriptors."""
+        words = [shlex.join(command)] if self._one_line else command
+        self._process = subprocess.Popen(  # noqa: S603  the caller's own command
+            [*self._prefix, *words],
+            stdin=stdin,
+            stdout=stdout,
+            stderr=stderr,
+            bufsize=0,
+            start_new_session=True,  # a terminal's Ctrl-C reaches the controller alone
+        )
+        return self._process
 
     def failure(self, stderr: str) -> HostFailure:
         with suppress(subprocess.TimeoutExpired):
