@@ -11,7 +11,8 @@ sys.path.insert(0, str(ROOT))
 
 from kernel_build.command import BuildKernels, extensions, whole_modules  # noqa: E402 - needs the line above
 
-names = tomllib.loads((ROOT / "pyproject.toml").read_text())["tool"]["setuptools"]["package-dir"]
+project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
+names = project["tool"]["setuptools"]["package-dir"]
 folders = {package: ROOT / folder for package, folder in names.items()}
 subpackages = [f"{package}.{name}" for package, folder in folders.items() for name in find_packages(folder)]
 compiled = [*extensions(folders), *whole_modules(folders["splitbrain"])]

@@ -1,7 +1,8 @@
 """The setuptools command that compiles kernels and whole modules, in parallel and with a cache.
 
 Built modules are cached by a hash of all their inputs, in `build/kernels` or in the directory that
-SPLITBRAIN_BUILD_CACHE names. Without a working C compiler the package is built without them.
+SPLITBRAIN_BUILD_CACHE names. On Windows, or without a working C compiler, the package is built without
+them.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ from contextlib import suppress
 from functools import cached_property
 from hashlib import sha256
 from importlib.metadata import version
-from multiprocessing import get_context
+from multiprocessing import get_all_start_methods, get_context
 from pathlib import Path
 from runpy import run_path
 from typing import TYPE_CHECKING
@@ -137,6 +138,11 @@ class BuildKernels(build_ext):
 
     def build_extensions(self) -> None:
         """Build all, or none if there is no compiler."""
+        # The flags are those of GCC and Clang, and Cython runs in forked processes.
+        if self.compiler.compiler_type != "unix" or "fork" not in get_all_start_methods():
+            _tell("splitbrain: the kernels need a Unix compiler; they stay uncompiled")
+            self.extensions = []
+            return
         missing = [each for each in self.extensions if not self._cached(each).exists()]
         if missing and not self._compiler_works():
             _tell("splitbrain: no C compiler or no Python.h; the kernels stay uncompiled")
