@@ -31,6 +31,7 @@ import msgspec
 from ..errors import UsageError
 from ..report.text import plural
 from ..search.real.records import moved
+from ..support.installing import install_command
 from .code import code_of
 from .fresh_process import Done
 from .worker import carry_out, finished_runs, run_slice, stop_slice
@@ -88,7 +89,7 @@ class DaskCluster:
         try:
             import distributed  # noqa: F401  an extra
         except ImportError as error:
-            raise UsageError("`--cluster` needs Dask: pip install distributed.") from error
+            raise UsageError(f"`--cluster` needs Dask: {install_command('distributed')}") from error
         for name in DASK_LOGS:
             logging.getLogger(name).setLevel(logging.CRITICAL + 1)
         self._runs = runs

@@ -55,6 +55,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..compat.moved import REGISTERED
 from ..errors import HarnessError, UsageError, meant
+from ..support.installing import install_command
 from .allowed_code import admit, allow
 from .kinds import KINDS, NODE, is_a, validated
 from .loaded_code import refuse_if_edited
@@ -409,7 +410,7 @@ def _place(value: type, error: BaseException) -> str:
 def _missing(error: ModuleNotFoundError) -> str:
     """Name a module that is not installed, with its package if it is a known client library."""
     package = CLIENT_LIBRARIES.get(error.name or "")
-    return _error_text(error) + (f"; install it with `pip install {package}`" if package else "")
+    return _error_text(error) + (f"; install it with `{install_command(package)}`" if package else "")
 
 
 def _error_text(error: BaseException) -> str:

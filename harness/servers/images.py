@@ -41,6 +41,7 @@ from typing import TYPE_CHECKING, Any
 from ..agent.commands import WHERE
 from ..agent.servers.account import has_one_user
 from ..errors import UsageError
+from ..support import state
 from ..support.subordinate_ids import with_subordinate_ids
 
 if TYPE_CHECKING:
@@ -238,7 +239,7 @@ class Image:
 
 def cache_folder() -> Path:
     """Return the folder of unpacked images."""
-    return Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "splitbrain" / "images"
+    return state.cache_folder() / "images"
 
 
 def with_own_mounts() -> tuple[str, ...]:

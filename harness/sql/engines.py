@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from ..errors import UsageError
 from ..running.sql_servers import mysql, postgresql, postgresql_dumps
+from ..support.installing import install_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -126,7 +127,7 @@ def _driver(module: str, package: str) -> Any:
     try:
         return import_module(module)
     except ModuleNotFoundError as error:
-        raise UsageError(f"This database needs its driver: pip install {package}") from error
+        raise UsageError(f"This database needs its driver: {install_command(package)}") from error
 
 
 class PostgreSQL(Engine):

@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from ...agent.bootstrap import ARCHIVE_TTL_SECONDS
+from ...support.state import cache_folder
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -40,7 +41,7 @@ def cached_file(kind: str, sources: object, make: Callable[[], bytes]) -> Path:
 def _folder() -> Path:
     """Return the folder. A user without a home gets one that lasts as long as this process."""
     with suppress(OSError, RuntimeError):
-        folder = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "splitbrain", "hosts")
+        folder = cache_folder() / "hosts"
         folder.mkdir(parents=True, exist_ok=True)
         if os.access(folder, os.W_OK):
             return folder.absolute()
