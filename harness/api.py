@@ -19,7 +19,7 @@ from .judging.judge import judge
 from .plugins.source_files import LOADING
 from .replay.simulated_run import execute_simulated
 from .runner.prepare import Prepared, prepare, prepare_again
-from .runner.run import execute
+from .runner.run import execute, passing_interrupts_on
 from .spec.keywords import run_options
 from .spec.members import as_typed
 from .spec.options import RunKeywords as RunKeywords  # noqa: PLC0414, TC001  it was released here
@@ -57,6 +57,7 @@ def run(
     Raises:
         UsageError: an option is wrong, or the options do not fit together.
         HarnessError: the run could not be carried out, such as when the cluster never became ready.
+        KeyboardInterrupt: Ctrl-C was pressed. The cluster is gone by then, and the run is kept in `store`.
     """
     name = system if isinstance(system, str) else _reference(system)
     asked = run_options(name, options, others=("store", "fail_fast", "install"))
@@ -67,7 +68,8 @@ def run(
             raise UsageError("`install` is for SSH hosts; name them in `hosts`.")
         with installation_allowed():
             return run(system, store=store, fail_fast=fail_fast, **options)
-    with parts.secrets_forgotten() if names_running_system(asked.settings) else nullcontext():
+    secrets = parts.secrets_forgotten() if names_running_system(asked.settings) else nullcontext()
+    with passing_interrupts_on(), secrets:
         verdict, _ = execute_run(prepare(asked), Path(store), fail_fast=fail_fast)
     return verdict
 

@@ -213,6 +213,17 @@ class Verdict:
     def __bool__(self) -> bool:
         return truth_of(self.valid, "verdict.valid", self.reason)
 
+    def __str__(self) -> str:
+        """Return the text that the command prints, without colours."""
+        from .report.output_files import with_context
+        from .report.verdict import render_verdict
+
+        return render_verdict(with_context(self), colour=False)
+
+    def _repr_pretty_(self, printer: Any, _cycle: object) -> None:
+        """Let IPython and notebooks show that text too."""
+        printer.text(str(self))
+
     @property
     def certificate(self) -> Certificate | None:
         """The proof of the verdict on a history, if there is one. A run has one in each of `checks`."""

@@ -27,6 +27,7 @@ import contextlib
 import gc
 import shutil
 import signal
+import threading
 from copy import deepcopy
 from functools import cached_property
 from pathlib import Path
@@ -364,18 +365,43 @@ def first_crash(exits: Sequence[NodeExited]) -> str | None:
     return f"{exits[0].node} exited unexpectedly" if exits else None
 
 
+_taken_signals: list[int] = []
+"""Those that `interrupts` has taken as a request to end a run."""
+
+
+@contextlib.contextmanager
+def passing_interrupts_on() -> Iterator[None]:
+    """After the block, hand the program a signal that has ended a run in it, as a library should.
+
+    So Ctrl-C raises `KeyboardInterrupt`, and SIGTERM ends the program, unless that has handlers of its own.
+    """
+    before = len(_taken_signals)
+    try:
+        yield
+    finally:
+        if threading.current_thread() is threading.main_thread() and len(_taken_signals) > before:
+            number = _taken_signals[before]
+            del _taken_signals[before:]
+            signal.raise_signal(number)
+
+
 @contextlib.contextmanager
 def interrupts() -> Iterator[Callable[[], bool]]:
     """Yield a predicate for whether SIGINT, SIGTERM or SIGHUP arrived; restore the handlers afterwards.
 
     The first asks a run to end in order, and the second interrupts whatever is under way.
     An ignored signal stays ignored, so that a script's background job survives Ctrl-C in the foreground.
+    Only the main thread hears signals, so in any other the predicate stays false.
     """
     seen: list[int] = []
+    if threading.current_thread() is not threading.main_thread():
+        yield lambda: False
+        return
 
     @ignoring_repeated_sigterm
     def handle(number: int, _frame: object) -> None:
         seen.append(number)
+        _taken_signals.append(number)
         if len(seen) > 1:
             raise KeyboardInterrupt
 

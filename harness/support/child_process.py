@@ -41,7 +41,7 @@ def call_in_child(
         file = Path(folder, "call")
         file.write_bytes(pickle.dumps((sys.path, pickle.dumps(function))))
         command = [*prefix, sys.executable, "-P", "-m", __name__, str(file)]
-        status = subprocess.call(command, env={**os.environ, **(environment or {})})  # noqa: S603  this module
+        status = _run_to_end(command, {**os.environ, **(environment or {})})
         if status:
             raise HarnessError(f"The child process that carried out the test ended with status {status}.")
         result: Result
@@ -52,6 +52,19 @@ def call_in_child(
     error = kind.__new__(kind, *error_arguments)
     vars(error).update(attributes)
     raise error
+
+
+def _run_to_end(command: Sequence[str], environment: Mapping[str, str]) -> int:
+    """Return the status of a command. Ctrl-C reaches it too, so it may clean up until a second one comes."""
+    with subprocess.Popen(command, env=environment) as child:  # noqa: S603  this module
+        try:
+            try:
+                return child.wait()
+            except KeyboardInterrupt:
+                child.wait()
+                raise
+        finally:
+            child.kill()
 
 
 def call_pinned(seed: str, function: Callable[..., Result], *arguments: Any, **options: Any) -> Result:

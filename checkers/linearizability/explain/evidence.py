@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import json
 from bisect import bisect_left
+from collections.abc import Mapping
 from itertools import islice
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
 from ...isolation.levels import REGISTERS
+from ...result import Violation
 from ...values import same, show
 from ..calls import FOREVER, Calls, Kinds
 from ..search import plain_graph
@@ -20,7 +22,7 @@ from .data_type import data_type_of
 from .sentences import Explanation
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Sequence
 
     import networkx as nx
 
@@ -271,19 +273,57 @@ def _plain(state: Any) -> Any:
     return state
 
 
-def witness_graph(evidence: Mapping[str, Any]) -> nx.DiGraph[int]:
-    """Return the graph of a violation of linearizability or isolation, from its evidence.
+class HasViolations(Protocol):
+    """A verdict, or the result of one check."""
+
+    @property
+    def violations(self) -> Sequence[Violation]:
+        """The leading one is first."""
+
+
+def witness_graph(evidence: HasViolations | Violation | Mapping[str, Any]) -> nx.DiGraph[int]:
+    """Return the graph of a violation of linearizability or isolation.
+
+    Pass a verdict to get the graph of its leading violation, which is empty if it has none. You can also pass
+    one of its `violations`. networkx can write these graphs as GraphML, GEXF or GML: a field whose values are
+    lists, or of several types, is JSON text in them. If you pass a violation's `evidence`, fields keep their
+    types.
 
     Each node of the graph is an operation, named by its position in the history, and has that operation's
-    fields. An edge says that one operation must come before another. The edge's `why` gives the reason in a
-    word, such as "real-time", and joins several reasons with "+". Its `text` gives the reason as a sentence.
-    Edges with `on_cycle` form a cycle, which proves that no order is possible.
+    fields, except those that are None. An edge says that one operation must come before another. The edge's
+    `why` gives the reason in a word, such as "real-time", and joins several reasons with "+". Its `text`
+    gives the reason as a sentence. Edges with `on_cycle` form a cycle, which proves that no order is
+    possible. Some violations need no cycle, such as a read of a value that nobody wrote.
     """
+    if isinstance(evidence, Mapping):
+        return _graph_of(evidence)
+    violations = [evidence] if isinstance(evidence, Violation) else evidence.violations
+    graph = _graph_of(violations[0].evidence if violations else {})
+    _make_writable([graph.graph])
+    _make_writable([fields for _, fields in graph.nodes(data=True)])
+    return graph
+
+
+def _make_writable(records: Sequence[dict[str, Any]]) -> None:
+    """Turn each field into JSON text unless it has one plain type in all records, as graph formats demand."""
+    for name in {name for fields in records for name in fields}:
+        holders = [fields for fields in records if name in fields]
+        types = {type(fields[name]) for fields in holders}
+        if len(types) > 1 or not types <= {bool, int, float, str}:
+            for fields in holders:
+                fields[name] = json.dumps(fields[name], default=repr)
+
+
+def _without_none(fields: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+def _graph_of(evidence: Mapping[str, Any]) -> nx.DiGraph[int]:
     import networkx as nx
 
-    graph: nx.DiGraph[int] = nx.DiGraph(key=evidence.get("key"))
+    graph: nx.DiGraph[int] = nx.DiGraph(**_without_none({"key": evidence.get("key")}))
     for operation in evidence.get("operations", ()):
-        graph.add_node(operation["position"], **operation)
+        graph.add_node(operation["position"], **_without_none(operation))
     cycle = evidence.get("circle", ())
     reasons: dict[tuple[int, int], dict[str, str]] = {}
     for edge in (*evidence.get("edges", ()), *cycle):
