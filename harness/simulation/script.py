@@ -1,17 +1,20 @@
-"""The generator of a case that lists its operations, as a shrunk one does."""
+"""The generator and the clients of a case that lists its operations, as a shrunk or a driven one does."""
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from operator import attrgetter
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from ..generators import Answer, Context, Generator, Invocation, Pending
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Iterable, Mapping, Sequence
 
-    from ..spec.run_spec import ScriptedOperation
+    from splitbrain.systems.contract import Client
+
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec, ScriptedOperation
 
 
 @dataclass(frozen=True, slots=True)
@@ -41,3 +44,18 @@ def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
     for operation in sorted(operations, key=attrgetter("at")):
         threads[operation.thread].append(operation)
     return Script(tuple(map(tuple, threads)))
+
+
+def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
+    """Return the parts of a run, with a system whose clients on the `tied_threads` know only one node."""
+    tied_threads = case.tied_threads
+    if not tied_threads:
+        return resolved
+    system = resolved.system
+
+    def client(name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Any]) -> Client:
+        thread = int(name.removeprefix("c")) % case.concurrency  # as in `runner/client_threads.py`
+        return system.client(name, [preferred] if thread < tied_threads else nodes, preferred, settings)
+
+    attributes = {"__module__": system.__module__, "client": staticmethod(client)}
+    return replace(resolved, system=type(system.__name__, (system,), attributes))

@@ -33,6 +33,7 @@ from ..spec.run_spec import RunSpec, settled_at
 from .load import Load, excuse_for_silence
 from .mishaps import mishaps_of
 from .programs import refusals_as_usage_errors, simulated_classes
+from .script import with_tied_clients
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -167,8 +168,29 @@ def simulate(
         UsageError: a node's program or library can't be simulated.
     """
     classes = simulated_classes(case, resolved)
+    world = cluster_of(case, resolved, classes, Trace(keep) if trace else None, record=record, census=census)
+    with _supervised(world, classes.values()):
+        if prepare is not None:
+            prepare(world)
+        world.open()
+        session = Session(case, resolved, world, said)
+        session.connect(watch, interrupted, enough)
+        session.drive(case)
+    return session.outcome(is_untouched=prepare is None)
+
+
+def cluster_of(
+    case: RunSpec,
+    resolved: Resolved,
+    classes: Mapping[str, type[BaseNode]],
+    trace: Trace | None,
+    *,
+    record: bool = False,
+    census: bool = False,
+) -> SimulatedCluster:
+    """Return the cluster of a case, whose nodes have not started yet."""
     check_simulable(resolved.system)
-    world = SimulatedCluster(
+    return SimulatedCluster(
         resolved.members(case),
         classes,
         seed=case.seed,
@@ -178,20 +200,13 @@ def simulate(
         crash_points=case.crash_points,
         watch=resolved.leader_notes,
         omits_repeats=bool(case.omits_repeats),
-        trace=Trace(keep) if trace else None,
+        trace=trace,
         record=record,
         census=census,
     )
-    with _supervised(world, classes.values()):
-        if prepare is not None:
-            prepare(world)
-        world.open()
-        session = _Session(case, resolved, world, said)
-        session.drive(watch, interrupted, enough)
-    return session.outcome(is_untouched=prepare is None)
 
 
-class _Session:
+class Session:
     """The clients and the nemesis of one run, connected to its cluster."""
 
     def __init__(
@@ -212,11 +227,14 @@ class _Session:
         self._load = Load(case, resolved, self._recorder)
         self._is_enough = False
 
-    def drive(self, watch: Watcher, interrupted: Callable[[], bool], enough: Enough | None) -> None:
-        """Take the run through its phases."""
-        case = self._case
+    @property
+    def lines(self) -> Sequence[Mapping[str, Any]]:
+        """The history so far."""
+        return self._history.lines
+
+    def connect(self, watch: Watcher, interrupted: Callable[[], bool], enough: Enough | None) -> Phases:
+        """Make the clients and the nemesis, and return the loop that runs them."""
         world = self._world
-        workload = self._load.workload
 
         def look(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             watch(phase, now, interpreter, nemesis)
@@ -224,9 +242,16 @@ class _Session:
             if enough is not None and not self._is_enough:
                 self._is_enough = enough(self._history, world.notes)
 
-        self._phases = phases = self._connect(
+        self._phases = self._loop(
             look, lambda: self._is_enough or interrupted(), fail_fast=enough is not None
         )
+        return self._phases
+
+    def drive(self, case: RunSpec) -> None:
+        """Take the run through its phases. `case` is what remains to be done: usually all of the run."""
+        world = self._world
+        workload = self._load.workload
+        phases = self._phases
         if has_old_phases(case):
             lines = self._history.lines
             self._ending = OldPhases(phases, case, self._resolved, workload, lines, world.reach).drive()
@@ -235,7 +260,7 @@ class _Session:
             self._ending = Driver(phases, self._recorder, nodes, case, workload, machine=Machine()).drive()
         self._course = phases.course()
 
-    def _connect(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:
+    def _loop(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:
         case = self._case
         resolved = self._resolved
         world = self._world
@@ -248,7 +273,7 @@ class _Session:
             planned = replace(case, plan=replace(case.plan, faults=()))  # the driver hands them over
         if case.operations is None:
             operations = with_every_kind(operations, case, resolved, lambda: nemesis.status.last_change)
-        interpreter = interpreter_for(case, resolved, operations, self._recorder)
+        interpreter = interpreter_for(case, with_tied_clients(resolved, case), operations, self._recorder)
         if excuse := excuse_for_silence(case, resolved):
             interpreter.record_nemesis("environment", excuse, world.now())
         nemesis = nemesis_for(

@@ -87,6 +87,8 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     mix: Mix | UnsetType = UNSET
     """Which operations the workload draws. A run from before 0.8.0 names none, and has the first."""
     concurrency: Positive = 5
+    tied_threads: Count | UnsetType = UNSET
+    """The clients of so many first threads know only their preferred node. Left out of files if unset."""
     rate: Annotated[float, Meta(ge=0)] = 10.0
     bursts: tuple[Burst, ...] | UnsetType = UNSET
     """Periods with another rate. Left out of files if unset."""

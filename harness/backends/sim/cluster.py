@@ -16,6 +16,7 @@ from ..capabilities import any_can
 from ..events import BackendEvent, NodeExited
 from .actions import Actions
 from .adversary import Interceptor
+from .chosen_messages import ChosenMessages
 from .clients import Clients
 from .event_queue import EventQueue
 from .host import Host, SimulatedClock
@@ -82,6 +83,7 @@ class SimulatedCluster:
     ) -> None:
         self.nodes: Sequence[str] = tuple(each.name for each in members)
         self.trace = trace
+        self._environment = environment
         self.census: dict[tuple[str, str], int] | None = {} if census or crash_points else None
         only = None if steps is None else StepFilter(steps, self.nodes)
         self.schedule = Schedule(seed, environment, overrides, peers=self.nodes, record=record, only=only)
@@ -96,8 +98,8 @@ class SimulatedCluster:
             hosts[name] = Host(name, clock, build, stream(own, "life", name))
         self.notes = {name: host.notes for name, host in hosts.items()}
         self.queue = queue = EventQueue(trace)
-        self._has_sockets = any_can(classes.values(), OWN_SOCKETS)
-        tcp = ProgramNetwork(queue, self.schedule, hosts, seed) if self._has_sockets else None
+        self.has_sockets = any_can(classes.values(), OWN_SOCKETS)
+        tcp = ProgramNetwork(queue, self.schedule, hosts, seed) if self.has_sockets else None
         self._network = network = tcp or Network(queue, self.schedule, hosts)
         if isinstance(environment.settles, int):
             queue.at(environment.settles, self.schedule.settle)
@@ -138,7 +140,7 @@ class SimulatedCluster:
             if not self.processes.start(host) and not host.returning:
                 exits = [event for event in self.queue.events if isinstance(event, NodeExited)]
                 status = exits[-1].status if exits else "its log is corrupt"
-                if exits and self._has_sockets:
+                if exits and self.has_sockets:
                     raise UsageError(f"{host.name} did not start: it {status}.\n{exits[-1].log.rstrip()}")
                 raise HarnessError(f"The simulated node {host.name} did not come up: {status}.")
 
@@ -170,6 +172,15 @@ class SimulatedCluster:
                 host.blocked = host.node is not None
 
         self.queue.at(time, halt)
+
+    def choose_messages(self) -> ChosenMessages:
+        """Let the caller decide which messages arrive from now on. The cluster must keep its whole trace."""
+        return ChosenMessages(self.queue, self._network, self.nodes, self._environment)
+
+    def next_instant(self) -> int | None:
+        """Return the time of the next scheduled call, if there is one."""
+        scheduled = self.queue._heap  # noqa: SLF001  the cluster's own queue
+        return scheduled[0][0] if scheduled else None
 
     def now(self) -> int:
         """Return the virtual time in nanoseconds."""

@@ -1,0 +1,114 @@
+"""Holds, drops and copies the messages that a test chooses, and records that as overrides.
+
+A message is chosen when it would arrive, so a rule also meets those that are in flight. Its fate becomes an
+`Override` at its address, with which the same run repeats without the test. For that, a message that arrives
+late keeps the place in the queue that an override would give it.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from dataclasses import dataclass, field
+from functools import partial
+from typing import TYPE_CHECKING, Any, Literal, NamedTuple
+
+from .json_copy import json_copy
+from .overrides import Address, Override
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection
+
+    from .environment import Environment
+    from .event_queue import EventQueue
+    from .network import Network, Receive
+
+
+@dataclass(frozen=True)
+class Message:
+    """A message that a node has sent, to another node or to a client. `number` is unique in its run."""
+
+    source: str
+    dest: str
+    body: dict[str, Any] = field(compare=False)
+    number: int = field(repr=False)
+
+    @property
+    def type(self) -> str:
+        """The `type` of its body."""
+        return str(self.body.get("type", ""))
+
+
+@dataclass(frozen=True, eq=False)
+class Rule:
+    """What happens to the messages that match. "copy" delivers a message, and holds a duplicate of it."""
+
+    action: Literal["hold", "drop", "copy"]
+    matches: Callable[[Message], object]
+
+
+class _Held(NamedTuple):
+    receive: Receive
+    due: int
+    """When it would have arrived."""
+    is_copy: bool
+
+
+class ChosenMessages:
+    """Stands between the network and its receivers. The first of the `rules` that matches applies."""
+
+    def __init__(
+        self, queue: EventQueue, network: Network, nodes: Collection[str], environment: Environment
+    ) -> None:
+        self.rules: list[Rule] = []
+        self.held: dict[Message, _Held] = {}
+        """In the order in which they would have arrived."""
+        self._queue = queue
+        self._network = network
+        self._nodes = nodes
+        self._latency = environment.network.latency
+        self._fates: dict[int, tuple[int | None, int | None]] = {}
+        """By number, the delays of a message and of its duplicate."""
+        network.to_node = partial(self._arrive, network.to_node)
+        network.to_client = partial(self._arrive, network.to_client)
+
+    def deliver(self, message: Message, at: int) -> None:
+        """Let a held message arrive at some time."""
+        held = self.held.pop(message)
+        delay = self._latency + at - held.due
+        self._fates[message.number] = (self._latency, delay) if held.is_copy else (delay, None)
+        arrive = partial(held.receive, message.source, message.dest, json_copy(message.body), message.number)
+        self._queue.in_place_of(message.number, at, arrive)
+
+    def sent(self) -> list[Message]:
+        """Return all messages that nodes have sent so far."""
+        assert self._queue.trace is not None
+        return [
+            Message(entry.node, entry.peer, entry.fields, entry.message)
+            for entry in self._queue.trace.entries
+            if entry.kind == "send" and entry.node in self._nodes
+        ]
+
+    def overrides(self) -> tuple[Override, ...]:
+        """Return the fates of the chosen messages. One that is still held counts as lost."""
+        counts: Counter[tuple[str, str, str]] = Counter()
+        overrides = []
+        for message in self.sent():
+            lane = (message.source, message.dest, message.type)
+            if message.number in self._fates:
+                overrides.append(Override(Address(*lane, counts[lane]), *self._fates[message.number]))
+            counts[lane] += 1
+        return tuple(overrides)
+
+    def _arrive(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:
+        network = self._network
+        rule = None
+        # A node's messages to itself use no link, and those on a cut one are lost anyway.
+        if self.rules and source != dest and network.link(source, dest) not in network.links.cuts:
+            message = Message(source, dest, json_copy(body), number)
+            rule = next((rule for rule in self.rules if rule.matches(message)), None)
+        if rule is None or rule.action == "copy":
+            receive(source, dest, body, number)
+        else:
+            self._fates[number] = (None, None)
+        if rule is not None and rule.action != "drop":
+            self.held[message] = _Held(receive, self._queue.time, is_copy=rule.action == "copy")

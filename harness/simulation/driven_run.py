@@ -1,0 +1,260 @@
+"""A simulated run whose operations and faults are not planned, but given one by one while it goes on.
+
+It uses the cluster, the clients, the nemesis and the loop of any other simulated run. Each order is planned
+for the next `TICK`, just as a case would have planned it, and is then carried out by the loop. So the orders
+add up to a case (`DrivenRun.case`) that gives the same run again, and which all commands can read.
+"""
+
+from __future__ import annotations
+
+import dataclasses
+from collections import Counter
+from typing import TYPE_CHECKING, Any
+
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from splitbrain.systems.contract import SECOND
+
+from ..backends.external_nodes import prepare_nodes
+from ..backends.sim.trace import Trace
+from ..backends.sim.watchdog import watching_steps
+from ..errors import UsageError
+from ..faults.lookup import find_fault
+from ..faults.nemesis import AddFault, EndFault
+from ..faults.occurrence import Phase
+from ..faults.plan import Plan, PlannedFault
+from ..limits import DURATION
+from ..runner.prepare import prepare_again
+from ..spec.run_spec import ScriptedOperation
+from .programs import refusals_as_usage_errors, simulated_classes
+from .script import script
+from .simulate import Session, cluster_of, simulate
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping, Sequence
+
+    from ..backends.sim.chosen_messages import Message
+    from ..faults.base import Fault
+    from ..faults.occurrence import Occurrence
+    from ..faults.plan import Target, Trigger
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+    from .simulate import SimulatedOutcome
+
+TICK = 1_000
+"""Nanoseconds from an order to its effect. Orders at one instant would not keep their sequence in a case."""
+OPEN_END = 100_000.0
+"""The seconds for which a fault is planned while its end is not known."""
+SAMPLES = 64
+
+
+def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int) -> RunSpec:
+    """Return a case without operations or faults, with which a driven run can begin.
+
+    Each node has so many clients that know no other node, and so many that do. The system need not serve,
+    since a test may ask only nodes that have to refuse. The test says itself what it waits for.
+    """
+    tied_threads = clients_per_node * len(resolved.served(case))
+    return replace(
+        case,
+        operations=(),
+        concurrency=2 * tied_threads,
+        tied_threads=tied_threads,
+        probes=False,
+        plan=Plan(case.seed, 0.0, resolved.system.recovery, safety_only=True),
+    )
+
+
+def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]:
+    """Return what the workload of a case sends on its most frequent key, in a short run without faults.
+
+    On one key, a handful of operations meet each other.
+    """
+    plan = Plan(case.seed, resolved.system.recovery, 0.0, safety_only=True)
+    calm = replace(case, operations=None, tied_threads=UNSET, concurrency=4, brief=True, plan=plan)
+    invocations = [line for line in simulate(calm, resolved).lines if line["type"] == "invoke"]
+    keys = dict(Counter(repr(line.get("key")) for line in invocations).most_common(1))
+    return [
+        {"f": line["f"], "key": line.get("key"), "value": line["value"]}
+        for line in invocations
+        if repr(line.get("key")) in keys
+    ][:SAMPLES]
+
+
+class DrivenRun:
+    """A run that began with an `empty_case`. Times are nanoseconds since then.
+
+    Raises:
+        HarnessError: a node raised before it was first ready.
+        UsageError: a node's program or library can't be simulated.
+    """
+
+    def __init__(self, case: RunSpec, resolved: Resolved) -> None:
+        self._case = case
+        self._fault_kinds: dict[str, Fault] = {}
+        self.resolved = resolved = dataclasses.replace(resolved, faults=self._fault_kinds)
+        classes = simulated_classes(case, resolved)
+        self.world = world = cluster_of(case, resolved, classes, Trace("entries"))
+        self.messages = world.choose_messages()
+        self._operations: list[ScriptedOperation] = []
+        self._faults: dict[str, PlannedFault] = {}
+        self._fault_counts: Counter[str] = Counter()
+        self._duration: float | None = None
+        prepare_nodes(classes.values())
+        try:
+            with refusals_as_usage_errors(), watching_steps():
+                world.open()
+            self._session = Session(case, resolved, world, lambda _line: None)
+            self._phases = self._session.connect(lambda *_, **__: None, lambda: False, None)
+        except BaseException:
+            world.close()
+            raise
+        self.nemesis = self._phases.nemesis
+
+    @property
+    def lines(self) -> Sequence[Mapping[str, Any]]:
+        """The history so far."""
+        return self._session.lines
+
+    @property
+    def has_crashed(self) -> bool:
+        """Whether a node has raised an exception."""
+        return bool(self._phases.exits)
+
+    def run_until(self, condition: Callable[[], object], limit: int) -> bool:
+        """Go on until a condition holds, a node crashes, or the time is `limit`; return whether it holds.
+
+        The condition is asked after each instant in which something happened.
+        """
+        world = self.world
+        next_look = [limit]
+        holds = False
+
+        def is_over(now: int) -> bool:
+            nonlocal holds
+            scheduled = world.next_instant()
+            if scheduled is not None and scheduled <= now:
+                next_look[0] = now + 1  # more happens in this instant
+                return False
+            holds = bool(condition())
+            next_look[0] = limit if scheduled is None else min(scheduled, limit)
+            return holds or now >= limit or self.has_crashed
+
+        self._advance(is_over, next_look)
+        return holds
+
+    def invoke(self, f: str, key: Any, value: Any, node: str | None) -> Mapping[str, Any]:
+        """Begin an operation, and return its line of the history.
+
+        Raises:
+            UsageError: all clients that could send it are busy.
+        """
+        threads = self.free_threads(node)
+        if not threads:
+            raise UsageError(
+                f"All clients{f' of {node}' if node else ''} have an open operation; wait for one of them, "
+                "or give the cluster more `clients`."
+            )
+        operation = ScriptedOperation(self.world.now() + TICK, threads[0], f, key, value)
+        self._operations.append(operation)
+        first_line = len(self.lines)
+        self._phases.interpreter.go_on(script([operation], self._case.concurrency))
+        self._tick()
+        return next(line for line in self.lines[first_line:] if line["type"] == "invoke")
+
+    def begin_fault(
+        self,
+        name: str,
+        target: Target,
+        parameters: Mapping[str, Any],
+        *,
+        seconds: float | None,
+        when: Trigger | None,
+    ) -> Occurrence:
+        """Begin a fault, or arm its trigger. Without `seconds` it lasts until `end_faults`.
+
+        Raises:
+            UsageError: there is no such fault, or it does not fit the cluster or the simulator.
+        """
+        start = (self.world.now() + TICK) / SECOND
+        entry = PlannedFault(
+            f"{name.rpartition(':')[2]}-{self._fault_counts[name] + 1}",
+            name,
+            OPEN_END if seconds is None else seconds,
+            at=start if when is None else None,
+            when=None if when is None else replace(when, after=start),
+            target=target,
+            parameters=parameters,
+        )
+        prepare_again(replace(self._case, plan=Plan(self._case.seed, DURATION.most, faults=(entry,))))
+        self._fault_kinds[name] = find_fault(self.resolved.system, name).make()
+        self._fault_counts[name] += 1
+        self._faults[entry.id] = entry
+        self.nemesis.deliver(AddFault(entry), self.world.now())
+        self._tick()
+        return self.nemesis.status.occurrences[entry.id]
+
+    def end_faults(self, faults: Iterable[Occurrence]) -> None:
+        """Begin to end those of some faults that are on."""
+        now = self.world.now()
+        end = now + TICK
+        for fault in faults:
+            if fault.phase is Phase.ON and fault.due is not None:
+                lasts = fault.lasts - (fault.due - end)
+                self._faults[fault.entry.id] = replace(fault.entry, lasts=lasts / SECOND)
+                self.nemesis.deliver(EndFault(fault.entry.id, end), now)
+        self._tick()
+
+    def deliver(self, message: Message) -> None:
+        """Let a held message arrive."""
+        self.messages.deliver(message, self.world.now() + TICK)
+        self._tick()
+
+    def finish(self) -> SimulatedOutcome:
+        """End the run as any that lists its operations: end its faults, and let it recover."""
+        self._tick()
+        self.messages.rules.clear()
+        self._duration = self.world.now() / SECOND
+        case = self.case()
+        with refusals_as_usage_errors(), watching_steps():
+            self._session.drive(replace(case, plan=replace(case.plan, faults=())))
+        outcome = self._session.outcome(is_untouched=True)
+        return dataclasses.replace(outcome, case=case, ending=replace(outcome.ending, warm=0))
+
+    def case(self) -> RunSpec:
+        """Return the case of the run so far."""
+        duration = self._duration or (self.world.now() + TICK) / SECOND
+        # A fault that is still on ends with all others. Its own end must come after that.
+        faults = [
+            replace(entry, lasts=min(entry.lasts, round(duration - entry.instant + 0.001, 9)))
+            for entry in self._faults.values()
+        ]
+        return replace(
+            self._case,
+            operations=tuple(self._operations),
+            overrides=self.messages.overrides(),
+            plan=replace(self._case.plan, duration=duration, faults=tuple(faults)),
+        )
+
+    def _tick(self) -> None:
+        """Go on until what is planned for the next tick has begun."""
+        tick = self.world.now() + TICK
+        self._advance(lambda now: now > tick, [tick + TICK])
+
+    def _advance(self, is_over: Callable[[int], bool], by: Sequence[int]) -> None:
+        with refusals_as_usage_errors(), watching_steps():
+            self._phases.phase("main", is_over, by=by)
+
+    def free_threads(self, node: str | None) -> list[int]:
+        """Return the threads without an open operation whose clients know only that node, or else all."""
+        case = self._case
+        tied_threads = case.tied_threads or 0
+        served = self.resolved.served(case)
+        if node is None:
+            threads = range(tied_threads, case.concurrency)
+        else:
+            threads = range(served.index(node), tied_threads, len(served))
+        open_operations = self._phases.interpreter.open_operations
+        busy = {operation.process % case.concurrency for operation in open_operations}
+        return [thread for thread in threads if thread not in busy]
