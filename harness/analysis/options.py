@@ -40,8 +40,8 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
 """The options that take one of a few words, by the names of their flags."""
 
 
-class CheckKeywords(TypedDict, total=False):
-    """The options of `splitbrain.check`, named after the command's flags. None means the default."""
+class CommonKeywords(TypedDict, total=False):
+    """The options of `splitbrain.check` for which no assertion of `splitbrain.testing` has an argument."""
 
     format: Format | None
     order: Literal["lines", "time", "clocks"] | None
@@ -55,13 +55,23 @@ class CheckKeywords(TypedDict, total=False):
     rename: dict[Any, str] | None
     ignore: Collection[str] | None
     reading: str | os.PathLike[str] | None
-    initial: Any
     initials: dict[Any, Any] | None
     null: Any
-    consistency: str | None
-    timeout: float | str | None
     max_memory: int | None
     sensitivity: bool | None
+
+
+class UntimedKeywords(CommonKeywords, total=False):
+    """The options of `splitbrain.check` but for its `timeout`."""
+
+    initial: Any
+    consistency: str | None
+
+
+class CheckKeywords(UntimedKeywords, total=False):
+    """The options of `splitbrain.check`, named after the command's flags. None means the default."""
+
+    timeout: float | str | None
 
 
 KEYWORDS = tuple(CheckKeywords.__annotations__)

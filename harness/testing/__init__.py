@@ -7,15 +7,16 @@
 
 `simulate` searches simulated runs, `deploy` makes one run on real processes, `replay` repeats a failure that
 you have kept, and `assert_consistent` checks a history. Each raises an `AssertionError` unless the verdict is
-VALID.
+VALID. A `Cluster` is a simulated cluster that a test drives step by step.
 
 With Hypothesis, draw simulated runs from the strategy `cases`, and pass each to `simulate_case`. Hypothesis
 then shrinks your own operations and settings together with the faults. Switch Hypothesis's `deadline` off,
-since some runs take a second. docs/examples/test_quorums.py is an example.
+since some runs take a second. A `ClusterMachine` is a state machine that drives a `Cluster`.
 
-Under pytest, the fixtures `simulator` and `deployer` take the same arguments as `simulate` and `deploy`.
-`simulator` also obeys the options `--splitbrain-seeds N` and `--splitbrain-replays DIR`, which are called
-`splitbrain_seeds` and `splitbrain_replays` in the ini file.
+Under pytest, `--splitbrain-seed N` chooses the first seed, and `--splitbrain-replays DIR` the folder for all
+failures. The fixtures `simulator` and `deployer` take the same arguments as `simulate` and `deploy`.
+`simulator` also obeys `--splitbrain-seeds N`. The ini file can set `splitbrain_seeds` and
+`splitbrain_replays`.
 
 For maintainers: each name is imported on first use, since pytest loads this package whenever it starts.
 """
@@ -26,9 +27,13 @@ from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
+    from ..backends.sim.chosen_messages import Message
+    from .case import Case
+    from .cluster import Cluster
     from .deploying import Deployment, deploy
     from .failures import (
         Inconclusive,
+        NeverHappened,
         NotConsistent,
         NotDeterministic,
         NotLinearizable,
@@ -36,18 +41,26 @@ if TYPE_CHECKING:
         ViolationFound,
     )
     from .histories import assert_consistent, assert_linearizable
+    from .machine import ClusterMachine
+    from .operations import Operation
     from .replaying import replay
     from .simulating import Simulation, simulate
-    from .simulator import Simulator
-    from .strategies import Case, cases, simulate_case
+    from .simulator import Deployer, Simulator
+    from .strategies import cases, simulate_case
 
 _HOMES = {
-    "Case": "splitbrain.testing.strategies",
+    "Case": "splitbrain.testing.case",
+    "Cluster": "splitbrain.testing.cluster",
+    "ClusterMachine": "splitbrain.testing.machine",
+    "Deployer": "splitbrain.testing.simulator",
     "Deployment": "splitbrain.testing.deploying",
     "Inconclusive": "splitbrain.testing.failures",
+    "Message": "splitbrain.backends.sim.chosen_messages",
+    "NeverHappened": "splitbrain.testing.failures",
     "NotConsistent": "splitbrain.testing.failures",
     "NotDeterministic": "splitbrain.testing.failures",
     "NotLinearizable": "splitbrain.testing.failures",
+    "Operation": "splitbrain.testing.operations",
     "Simulation": "splitbrain.testing.simulating",
     "SimulationFailure": "splitbrain.testing.failures",
     "Simulator": "splitbrain.testing.simulator",
@@ -63,11 +76,17 @@ _HOMES = {
 
 __all__ = [
     "Case",
+    "Cluster",
+    "ClusterMachine",
+    "Deployer",
     "Deployment",
     "Inconclusive",
+    "Message",
+    "NeverHappened",
     "NotConsistent",
     "NotDeterministic",
     "NotLinearizable",
+    "Operation",
     "Simulation",
     "SimulationFailure",
     "Simulator",

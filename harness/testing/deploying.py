@@ -8,9 +8,7 @@ own, not the test's module, and import no part of splitbrain but `splitbrain.sys
 
 from __future__ import annotations
 
-import tempfile
 from dataclasses import replace
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
 from splitbrain.systems.system import System
@@ -21,14 +19,18 @@ from ..errors import MISSED, VALID, UsageError
 from ..plugins import registry
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare
+from ..runner.run import passing_interrupts_on
 from ..servers.endpoints import secrets_forgotten
 from ..spec.keywords import run_options
 from ..spec.record import read_record
 from ..support.durations import as_seconds
 from .failures import Inconclusive, SimulationFailure, ViolationFound
+from .session_defaults import failure_folder, first_seed
 from .simulating import reference
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
     from ..spec.options import RunKeywords
     from ..verdict import Verdict
 
@@ -55,29 +57,29 @@ def deploy(
     Args:
         tested: a system as a class, by name ("raft"), or as "./file.py:Class".
         seconds: how long it is under load and faults, unless a `plan` or `time_limit` says that.
-        directory: the store in which the run is kept; by default a new temporary directory.
+        directory: the store for the run; by default that of `--splitbrain-replays`, or a temporary one.
         **options: those of `splitbrain.run`, such as `workload`, `nodes`, `faults`, `bugs`, `settings`,
-            `concurrency` or `at`. The default `seed` is 0. `on` is "local" or "netns"; by default the first
-            for nodes, and the second for servers.
+            `concurrency` or `at`. The default `seed` is that of `--splitbrain-seed`, or 0. `on` is "local"
+            or "netns"; by default the first for nodes, and the second for servers.
 
     Raises:
         ViolationFound: a property was violated; the text is that of `splitbrain run`.
         Inconclusive: nothing broke, but too little happened for a pass.
         SimulationFailure: the run was valid, but missed a bound of `require`.
         UsageError: the arguments don't fit together.
+        KeyboardInterrupt: Ctrl-C was pressed. The cluster is gone by then, and the run is kept.
     """
     __tracebackhide__ = True
     system = tested if isinstance(tested, str) else _findable(tested)
     if (on := options.get("on")) not in (None, LOCAL, NETNS):
         raise UsageError(f'`on` must be "{LOCAL}" or "{NETNS}", not {on!r}.')
-    asked = run_options(system, {"seed": 0, **options}, others=("seconds", "directory"))
+    asked = run_options(system, {"seed": first_seed(), **options}, others=("seconds", "directory"))
     if asked.on is None and not (asked.hosts or options.get("at")):  # a bug's default may be simulation
         asked = replace(asked, on=usual_backend(registry.find("systems", system).value))
     if asked.plan is None and asked.time_limit is None:
         asked = replace(asked, time_limit=as_seconds(seconds, "`seconds`"))
-    store = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
-    with secrets_forgotten():
-        verdict, run = execute_run(prepare(asked), store)
+    with passing_interrupts_on(), secrets_forgotten():
+        verdict, run = execute_run(prepare(asked), failure_folder(directory))
     if verdict.exit_code == VALID:
         return Deployment(verdict, run.path)
     text = render_verdict(verdict.to_json(), width=WIDTH, colour=False)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..picklable import PicklableError
 from ..support.terminal import plain
 
 if TYPE_CHECKING:
@@ -14,8 +15,8 @@ if TYPE_CHECKING:
     from ..simulation.determinism import Divergence
 
 
-class SimulationFailure(AssertionError):  # noqa: N818  tests have failures, not errors
-    """The base class of the failures of `simulate`, `replay` and `deploy`."""
+class SimulationFailure(PicklableError, AssertionError):  # noqa: N818  tests have failures, not errors
+    """The base class of the failures of `simulate`, `replay`, `deploy` and a `Cluster`."""
 
     def __str__(self) -> str:
         return plain(super().__str__())  # it quotes nodes, and pytest prints it as it is
@@ -39,7 +40,11 @@ class ViolationFound(SimulationFailure):
         self.path = path
 
 
-class NotConsistent(AssertionError):  # noqa: N818  as above
+class NeverHappened(SimulationFailure):
+    """What a test waited for in a `Cluster` did not come. The message says what may have been in the way."""
+
+
+class NotConsistent(PicklableError, AssertionError):  # noqa: N818  as above
     """A history does not have the consistency level that was asked for. `result` has the evidence."""
 
     def __init__(self, text: str, result: CheckResult) -> None:

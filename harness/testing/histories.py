@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Unpack
 
 from splitbrain.checkers.linearizability.check import UNSET
 
@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
     from splitbrain.checkers.result import CheckResult
 
+    from ..analysis.options import CommonKeywords, UntimedKeywords
     from ..verdict import Verdict
 
 TIMEOUT = 60.0
@@ -31,7 +32,7 @@ def assert_consistent(
     model: str | type[Model] | Model | None = None,
     *,
     timeout: float = TIMEOUT,
-    **options: Any,
+    **options: Unpack[UntimedKeywords],
 ) -> Verdict:
     """Fail unless a history has a consistency level, and show the operations that contradict each other.
 
@@ -60,7 +61,7 @@ def assert_linearizable(
     *,
     initial: Any = UNSET,
     timeout: float = TIMEOUT,
-    **options: Any,
+    **options: Unpack[CommonKeywords],
 ) -> CheckResult:
     """Fail unless a history is linearizable. The arguments are those of `assert_consistent`.
 

@@ -18,13 +18,15 @@ from ..support.child_process import call_pinned
 from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
 from .failures import Inconclusive, ViolationFound
-from .simulating import subject_of
+from .simulating import names_in, subject_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from splitbrain.systems.contract import BaseNode, Client
     from splitbrain.systems.system import System
+
+    from .keywords import Several
 
 
 @dataclass(frozen=True)
@@ -43,7 +45,7 @@ def replay(
     tested: type[System | BaseNode] | str | None = None,
     *,
     client: type[Client] | None = None,
-    bugs: Sequence[str] | None = None,
+    bugs: Several[str] | None = None,
     seconds: float | str | None = None,
 ) -> Replayed:
     """Run a replay file again, and fail if a property is still violated.
@@ -62,6 +64,7 @@ def replay(
     """
     __tracebackhide__ = True
     path = Path(path)
+    seeded = None if bugs is None else names_in(bugs)
     seconds = None if seconds is None else as_seconds(seconds, "`seconds`")
     replayed, code = read_with_code(path)
     which = [code.sentence] if code.sentence and tested is None else []
@@ -71,13 +74,13 @@ def replay(
     )
     hash_seed = hash_seed_of(replayed.case.settings)
     if subject.findable and has_python_programs(subject.system) and not is_pinned(hash_seed):
-        result: Replayed = call_pinned(hash_seed, replay, path, subject.name, bugs=bugs, seconds=seconds)
+        result: Replayed = call_pinned(hash_seed, replay, path, subject.name, bugs=seeded, seconds=seconds)
         return result
     if tested is not None:
         replayed = replace(replayed, case=replace(replayed.case, system=subject.name))
         lent = dict(subject.lent)
     with registry.lending(lent):
-        regression = retest(replayed, bugs=bugs, seconds=seconds)
+        regression = retest(replayed, bugs=seeded, seconds=seconds)
         story = (
             story_of_run(trace_lines(regression.shown.case)) if regression.shown.assessment.kinds else None
         )

@@ -13,11 +13,10 @@ from __future__ import annotations
 import inspect
 import re
 import sys
-import tempfile
 from dataclasses import dataclass, field
 from pathlib import Path
 from time import process_time
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from splitbrain.systems.contract import BaseNode, Client
 from splitbrain.systems.system import System, system_of
@@ -26,6 +25,7 @@ from ..backends.sim.watchdog import StuckError
 from ..errors import HarnessError, UsageError
 from ..plugins import registry
 from ..report.explore import extent_in_words
+from ..report.run_page import write_report
 from ..report.simulated_failure import write_failure
 from ..report.stored_story import read_story
 from ..report.text import plural
@@ -38,11 +38,13 @@ from ..shrink.shrinker import shrink
 from ..simulation.determinism import HASH_SEEDS
 from ..simulation.programs import has_python_programs
 from ..spec.members import as_typed
+from ..store.directory import RunDirectory
 from ..store.recognise import RUN_SUFFIX
 from ..support.child_process import call_pinned
 from ..support.durations import as_seconds
 from ..support.hash_seed import hash_seed_of, is_pinned
 from .failures import Inconclusive, NotDeterministic, ViolationFound
+from .session_defaults import chosen_folder, failure_folder, first_seed
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -51,6 +53,9 @@ if TYPE_CHECKING:
     from ..search.tally import SearchResult
     from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
+    from .keywords import Several
+
+T = TypeVar("T")
 
 SEEDS = 100
 SHRINK_SECONDS = 5.0
@@ -86,8 +91,8 @@ def simulate(
     workload: str | type[Workload] | None = None,
     nodes: int | str | None = None,
     seeds: int | Iterable[int] = SEEDS,
-    faults: Sequence[str | type[Fault]] | None = None,
-    bugs: Sequence[str] = (),
+    faults: Several[str | type[Fault]] | None = None,
+    bugs: Several[str] = (),
     settings: Mapping[str, Any] | None = None,
     workload_options: Mapping[str, Any] | None = None,
     client: type[Client] | None = None,
@@ -106,7 +111,7 @@ def simulate(
         tested: a class that follows the node contract, a system, or the name of one ("raft").
         workload: a workload by name or class; by default each of the system's own takes its turn.
         nodes: how many nodes; by default any size up to the system's usual one.
-        seeds: how many, from 0 on, or which.
+        seeds: which, or how many. The first is then that of `--splitbrain-seed`, or 0.
         faults: those that may happen, by name or class; by default all that the system tolerates.
         bugs: seeded bugs of the system, to see that the test finds them.
         settings: node settings that override the system's own and the random variations.
@@ -115,7 +120,7 @@ def simulate(
         seconds: real seconds after which no new run begins. At least one run is made.
         check_determinism: whether the first run is repeated in other processes to compare the traces.
         shrink_seconds: processor seconds that shrinking a violation may take.
-        directory: where replay files go; by default a new temporary directory.
+        directory: where a failure is kept; by default that of `--splitbrain-replays`, or a temporary one.
 
     Raises:
         ViolationFound: a property was violated; the text describes the shrunk run and names its replay file.
@@ -129,11 +134,12 @@ def simulate(
     limit = None if seconds is None else as_seconds(seconds, "`seconds`")
     shrinking = as_seconds(shrink_seconds, "`shrink_seconds`")
     subject = subject_of(tested, client)
-    numbers = list(range(seeds)) if isinstance(seeds, int) else list(seeds)
+    numbers = list(range(first_seed(), first_seed() + seeds)) if isinstance(seeds, int) else list(seeds)
     if not numbers:
         raise UsageError("At least one seed is needed.")
     workloads, lent_workloads = named("workloads", [] if workload is None else [workload])
-    allowed, lent_faults = named("faults", list(faults or ()))
+    allowed, lent_faults = named("faults", names_in(faults or ()))
+    bugs = names_in(bugs)
     limits = Limits(
         None if nodes is None else str(nodes),
         next(iter(workloads), None),
@@ -142,6 +148,7 @@ def simulate(
     )
     if subject.findable and has_python_programs(subject.system) and not is_pinned(hash_seed_of(settings)):
         given |= {"workload": limits.workload, "seeds": numbers, "faults": limits.faults}
+        given["directory"] = chosen_folder(directory)
         return call_pinned(hash_seed_of(settings), simulate, **given | {"tested": subject.name})
     with registry.lending({**subject.lent, **lent_workloads, **lent_faults}):
         vocabulary = survey(subject.name, tuple(bugs), limits).vocabulary
@@ -175,8 +182,7 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
         case = search.case(seed)
         if shrink_seconds > 0:
             case = shrink(case, kind, seconds=shrink_seconds, clock=process_time).case
-        folder = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
-        raise found(case, seed=seed, kind=kind, directory=folder)
+        raise found(case, seed=seed, kind=kind, directory=failure_folder(directory))
     if search.stuck:
         raise StuckError(search.stuck)
     for doubt in (doubt.sentence for doubt in conclude_search(search, may_be_short=True).doubts):
@@ -190,8 +196,24 @@ def _conclude(search: SearchResult, shrink_seconds: float, directory: Path | str
     )
 
 
+def is_tried_by_hypothesis() -> bool:
+    """Return whether Hypothesis is running an example other than the one that it will report."""
+    if "hypothesis" not in sys.modules:
+        return False
+    from hypothesis.control import current_build_context, currently_in_test_context
+
+    return currently_in_test_context() and not current_build_context().is_final
+
+
+def violation_of(case: RunSpec, kinds: tuple[str, ...], directory: Path | str | None) -> ViolationFound:
+    """Return the failure of a case. Of Hypothesis's examples, only the reported one gets files."""
+    if is_tried_by_hypothesis():
+        return ViolationFound(", ".join(kinds), kinds=kinds, seed=case.seed, narrative="", path=Path())
+    return found(case, seed=case.seed, kind=kinds[0], directory=failure_folder(directory))
+
+
 def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationFound:
-    """Write a case's replay file, story and diagram, and return the failure that names them."""
+    """Write a case's replay file, story, diagram and page, and return the failure that names them."""
     name = re.sub(r"[^\w-]+", "-", f"{case.system.rpartition(':')[2]}-{kind}-{seed}")
     path = directory / f"{name}.json"
     replayed, narrative = write_failure(case, path)
@@ -199,10 +221,11 @@ def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationF
     diagram = path.with_suffix(".svg")
     story = read_story(path)
     assert story is not None
+    page, _ = write_report(RunDirectory(path.with_suffix(RUN_SUFFIX)))
     text = (
         f"{', '.join(kinds)} with seed {seed}\n\n{story.brief}\n\n"
         f"replay file: {path}\ndiagram:     {diagram}\nwhole story: {path.with_suffix('.txt')}\n"
-        f"run folder:  {path.with_suffix(RUN_SUFFIX)}\n"
+        f"run folder:  {path.with_suffix(RUN_SUFFIX)}\npage:        {page}\n"
         "To keep it as a test: commit the replay file, and call splitbrain.testing.replay with its path."
     )
     return ViolationFound(text, kinds=kinds, seed=seed, narrative=narrative, path=path)
@@ -239,6 +262,13 @@ def subject_of(tested: Any, client: type[Client] | None = None) -> Subject:
     system = system_of(tested, client) if issubclass(tested, BaseNode) else tested
     name, findable = reference(tested)
     return Subject(name, system, {("systems", name): system}, findable and client is None)
+
+
+def names_in(given: Iterable[T] | str) -> list[T | str]:
+    """Return a list of names. One text is read as on the command line, and as `splitbrain.run` reads it."""
+    if isinstance(given, str):
+        return [name for name in map(str.strip, given.split(",")) if name not in ("", "none")]
+    return list(given)
 
 
 def named(kind: str, things: Sequence[str | type]) -> tuple[tuple[str, ...], Mapping[tuple[str, str], type]]:

@@ -1,8 +1,8 @@
-"""The type of the fixture `simulator`. It is apart from the plugin, so that naming it needs no pytest."""
+"""The types of the fixtures. They are apart from the plugin, so that naming them needs no pytest."""
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Unpack
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -10,6 +10,9 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import BaseNode
     from splitbrain.systems.system import System
 
+    from ..spec.options import RunKeywords
+    from .deploying import Deployment
+    from .keywords import ReplayKeywords, SimulateKeywords
     from .replaying import Replayed
     from .simulating import Simulation
 
@@ -23,7 +26,9 @@ class Simulator:
         self.usual = usual
         self.directory = directory
 
-    def __call__(self, tested: type[System | BaseNode] | str, **options: Any) -> Simulation:
+    def __call__(
+        self, tested: type[System | BaseNode] | str, **options: Unpack[SimulateKeywords]
+    ) -> Simulation:
         """Simulate; the options are those of `splitbrain.testing.simulate`.
 
         The command line's number of seeds wins over that of the call, which wins over the ini file's.
@@ -38,9 +43,36 @@ class Simulator:
         options.setdefault("directory", self.directory)
         return simulate(tested, **options)
 
-    def replay(self, path: Path | str, *arguments: Any, **options: Any) -> Replayed:
+    def replay(
+        self,
+        path: Path | str,
+        tested: type[System | BaseNode] | str | None = None,
+        **options: Unpack[ReplayKeywords],
+    ) -> Replayed:
         """Replay a file; the options are those of `splitbrain.testing.replay`."""
         __tracebackhide__ = True
         from .replaying import replay
 
-        return replay(path, *arguments, **options)
+        return replay(path, tested, **options)
+
+
+class Deployer:
+    """`splitbrain.testing.deploy` with the directory that pytest was given."""
+
+    def __init__(self, directory: Path) -> None:
+        self.directory = directory
+
+    def __call__(
+        self,
+        tested: type[System] | str,
+        *,
+        seconds: float | str | None = None,
+        directory: Path | str | None = None,
+        **options: Unpack[RunKeywords],
+    ) -> Deployment:
+        """Deploy; the options are those of `splitbrain.testing.deploy`."""
+        __tracebackhide__ = True
+        from .deploying import DEFAULT_SECONDS, deploy
+
+        seconds = DEFAULT_SECONDS if seconds is None else seconds
+        return deploy(tested, seconds=seconds, directory=directory or self.directory, **options)

@@ -13,9 +13,7 @@ its shrinker can remove faults one by one, and its database remembers the seed w
 from __future__ import annotations
 
 import dataclasses
-import tempfile
 from collections.abc import Mapping
-from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
 from hypothesis import currently_in_test_context, reject
@@ -27,7 +25,6 @@ from msgspec.structs import replace
 from splitbrain.systems.contract import SECOND
 
 from ..backends.sim.environment import EVEN
-from ..backends.sim.overrides import CrashPoint
 from ..errors import UsageError
 from ..plugins import registry
 from ..search.generate.cases import draw as draw_case
@@ -39,89 +36,31 @@ from ..simulation.simulate import simulate
 from ..spec.members import as_typed, read_members, read_settings
 from ..spec.run_spec import RunSpec, ScriptedOperation
 from ..support.hash_seed import VARIABLE, is_pinned
-from .failures import Inconclusive, ViolationFound
-from .simulating import Simulation, found, named, subject_of
+from .case import Case as Case  # noqa: PLC0414  it was released here
+from .failures import Inconclusive
+from .session_defaults import first_seed
+from .simulating import Simulation, named, names_in, subject_of, violation_of
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from pathlib import Path
 
     from splitbrain.systems.contract import BaseNode, Client
     from splitbrain.systems.system import System
 
     from ..faults.base import Fault
-    from ..faults.plan import PlannedFault
     from ..search.generate.space import Space
     from ..workloads.base import Workload
+    from .keywords import Several
 
 T = TypeVar("T")
 
 MAX_OPERATIONS = 100
 MILLISECOND = SECOND // 1000
 SEEDS = st.integers(0, 2**16 - 1)
-STAYS = st.sampled_from([False, *[True] * 31])
-"""Whether a part of a case stays. It nearly always does, and shrinks to False."""
-ANOTHER = st.sampled_from([False, *[True] * 63])
-"""Whether another operation follows. `st.lists` draws about five, which seldom meet a fault."""
-
-
-@dataclasses.dataclass(frozen=True, repr=False)
-class Case:
-    """A simulated run, for `simulate_case`. Hypothesis prints its nodes, settings, operations and faults."""
-
-    spec: RunSpec
-    _space: Space
-    _lent: Mapping[tuple[str, str], type]
-
-    @property
-    def nodes(self) -> tuple[str, ...]:
-        """The names of the nodes."""
-        return self.spec.names
-
-    @property
-    def settings(self) -> Mapping[str, Any]:
-        """The settings that differ from the system's own."""
-        return self.spec.settings
-
-    @property
-    def operations(self) -> list[dict[str, Any]] | None:
-        """The test's own operations, in order, with `at` in seconds. None if the workload makes them."""
-        if self.spec.operations is None:
-            return None
-        return [
-            {"at": each.at / SECOND, "client": each.thread, "f": each.f, "key": each.key, "value": each.value}
-            for each in self.spec.operations
-        ]
-
-    @property
-    def faults(self) -> list[str]:
-        """Each fault in a few words."""
-        faults = [_in_words(each) for each in incidents(self.spec)]
-        if self.spec.environment != EVEN or self.spec.overrides:
-            faults.append("uneven network, disks or clocks")
-        return faults
-
-    def __repr__(self) -> str:
-        lines = [f"nodes={list(self.nodes)}", f"settings={dict(self.settings)}"]
-        for name, items in (("faults", self.faults), ("operations", self.operations)):
-            if items is not None:
-                listed = "".join(f"\n        {each!r}," for each in items)
-                lines.append(f"{name}=[{listed}\n    ]" if items else f"{name}=[]")
-        return "Case(\n" + "".join(f"    {line},\n" for line in lines) + ")"
-
-    def _repr_pretty_(self, printer: Any, _cycle: object) -> None:
-        """Without this hook, Hypothesis prints each field of a dataclass, whatever its `repr` is."""
-        for number, line in enumerate(repr(self).splitlines()):
-            if number:
-                printer.break_()
-            printer.text(line)
-
-
-def _in_words(fault: PlannedFault | CrashPoint) -> str:
-    if isinstance(fault, CrashPoint):
-        return f"{'power-cut' if fault.power else 'kill'} of {fault.node} after `{fault.label}`"
-    target = fault.target if isinstance(fault.target, str) else ", ".join(fault.target or ())
-    start = f"after `{fault.when.effect}`" if fault.when else f"at {fault.instant:g} s"
-    return f"{fault.fault}{target and ' of '}{target} {start} for {fault.lasts:g} s"
+STAYS = 31 / 32
+"""The chance that a part of a case stays."""
+ANOTHER = 63 / 64
+"""The chance that another operation follows. `st.lists` draws about five, which seldom meet a fault."""
 
 
 def cases(
@@ -132,8 +71,8 @@ def cases(
     max_operations: int = MAX_OPERATIONS,
     nodes: int | str | st.SearchStrategy[int | str] | None = None,
     workload: str | type[Workload] | None = None,
-    faults: Sequence[str | type[Fault]] | None = None,
-    bugs: Sequence[str] = (),
+    faults: Several[str | type[Fault]] | None = None,
+    bugs: Several[str] = (),
     client: type[Client] | None = None,
 ) -> st.SearchStrategy[Case]:
     """Return a strategy of simulated runs of a system, with faults.
@@ -155,7 +94,7 @@ def cases(
     """
     subject = subject_of(tested, client)
     workloads, lent_workloads = named("workloads", [] if workload is None else [workload])
-    allowed, lent_faults = named("faults", list(faults or ()))
+    allowed, lent_faults = named("faults", names_in(faults or ()))
     lent = {**subject.lent, **lent_workloads, **lent_faults}
     limits = Limits(
         None if nodes is None or isinstance(nodes, st.SearchStrategy) else str(nodes),
@@ -163,7 +102,7 @@ def cases(
         None if faults is None else allowed,
     )
     with registry.lending(lent):
-        whole = survey(subject.name, tuple(bugs), limits)
+        whole = survey(subject.name, tuple(names_in(bugs)), limits)
     if whole.has_python_programs and not is_pinned("0"):
         raise UsageError(f"Python programs repeat only with one hash seed: run the tests with {VARIABLE}=0.")
 
@@ -172,11 +111,11 @@ def cases(
         size = str(draw(nodes)) if isinstance(nodes, st.SearchStrategy) else limits.nodes
         space = _narrowed(whole, size, draw(_strategy({} if settings is None else settings)))
         with registry.lending(lent):
-            spec = _thinned(draw, draw_case(space, draw(SEEDS)), given=space.settings)
+            spec = _thinned(draw_case(space, first_seed() + draw(SEEDS)), given=space.settings)
         if operations is not None:
             script = _script(draw, spec, operations, max_operations, space)
             spec = replace(spec, operations=script, bursts=UNSET)
-        return Case(spec, space, lent)
+        return Case(spec, space, lent, tested, client)
 
     return case()
 
@@ -193,12 +132,23 @@ def _narrowed(space: Space, nodes: str | None, settings: Mapping[str, Any]) -> S
     return dataclasses.replace(space, limits=limits).with_settings(settings)
 
 
-def _thinned(draw: st.DrawFn, spec: RunSpec, given: Mapping[str, Any]) -> RunSpec:
+def _happens(chance: float) -> bool:
+    """Draw a boolean with that chance of being true, which shrinks to False.
+
+    Hypothesis has no public way to do that. With a choice among many that mean the same, it would take each
+    for a new example. And it varies an example by copying between the draws of one strategy, which would
+    spend most examples on one seed with a fault more or less.
+    """
+    return bool(current_build_context().data.draw_boolean(chance))
+
+
+def _thinned(spec: RunSpec, given: Mapping[str, Any]) -> RunSpec:
     """Let Hypothesis choose which of a seed's faults, conditions and varied settings stay."""
-    if not draw(STAYS):
+    if not _happens(STAYS):
         spec = replace(spec, environment=EVEN, overrides=())
-    settings = {name: value for name, value in spec.settings.items() if name in given or draw(STAYS)}
-    return with_incidents(replace(spec, settings=settings), [each for each in incidents(spec) if draw(STAYS)])
+    settings = {name: value for name, value in spec.settings.items() if name in given or _happens(STAYS)}
+    staying = [incident for incident in incidents(spec) if _happens(STAYS)]
+    return with_incidents(replace(spec, settings=settings), staying)
 
 
 def _script(
@@ -208,7 +158,9 @@ def _script(
     times = st.integers(0, int(spec.plan.duration * 1000))
     threads = st.integers(0, spec.concurrency - 1)
     # One draw for each operation, so that the shrinker can delete it as a whole.
-    slot = ANOTHER.flatmap(lambda more: st.tuples(operations, times, threads) if more else st.none())
+    slot = st.none().flatmap(
+        lambda _: st.tuples(operations, times, threads) if _happens(ANOTHER) else st.none()
+    )
     script: list[ScriptedOperation] = []
     while len(script) < most and (drawn := draw(slot)):
         operation, time, thread = drawn
@@ -222,7 +174,7 @@ def _script(
         script.append(
             ScriptedOperation(at, thread, operation["f"], operation.get("key"), operation.get("value"))
         )
-    return tuple(sorted(script, key=lambda each: each.at))
+    return tuple(sorted(script, key=lambda operation: operation.at))
 
 
 def simulate_case(case: Case, *, directory: Path | str | None = None) -> Simulation:
@@ -233,7 +185,7 @@ def simulate_case(case: Case, *, directory: Path | str | None = None) -> Simulat
 
     Args:
         case: drawn from `cases`.
-        directory: where a failure is stored; by default a new temporary directory.
+        directory: where a failure is kept; by default that of `--splitbrain-replays`, or a temporary one.
 
     Raises:
         ViolationFound: a property was violated.
@@ -241,10 +193,10 @@ def simulate_case(case: Case, *, directory: Path | str | None = None) -> Simulat
     """
     __tracebackhide__ = True
     with registry.lending(case._lent):  # noqa: SLF001  this module's own
-        resolved = case._space.resolve(case.spec)  # noqa: SLF001  as above
+        resolved = case._resolve()  # noqa: SLF001  as above
         outcome, assessment, _ = settle(resolved, simulate(case.spec, resolved))
         if assessment.kinds:
-            raise _failure(outcome.case, assessment.kinds, directory)
+            raise violation_of(outcome.case, assessment.kinds, directory)
     outcomes = {kind: sum(line["type"] == kind for line in outcome.lines) for kind in ("ok", "fail", "info")}
     if assessment.valid is not True or not outcomes["ok"]:
         if currently_in_test_context():
@@ -252,11 +204,3 @@ def simulate_case(case: Case, *, directory: Path | str | None = None) -> Simulat
         undecided = [check.reason for check in assessment.checks if check.valid is not True]
         raise Inconclusive(next(iter(undecided), "No operation succeeded."))
     return Simulation(1, outcome.ended / SECOND, outcome.steps, outcomes)
-
-
-def _failure(spec: RunSpec, kinds: tuple[str, ...], directory: Path | str | None) -> ViolationFound:
-    """Return the failure of a case. Only the example that Hypothesis reports gets a story and files."""
-    if currently_in_test_context() and not current_build_context().is_final:
-        return ViolationFound(", ".join(kinds), kinds=kinds, seed=spec.seed, narrative="", path=Path())
-    folder = Path(directory or tempfile.mkdtemp(prefix="splitbrain-"))
-    return found(spec, seed=spec.seed, kind=kinds[0], directory=folder)

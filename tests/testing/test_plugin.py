@@ -61,6 +61,42 @@ def test_a_failure_prints_the_story_without_the_frames_of_the_harness(project):
     assert kept.parent.name == "test_a_failure_prints_the_story_without_the_frames_of_the_harness.py-test_it"
 
 
+@pytest.mark.slow
+def test_the_seed_and_the_folder_reach_calls_without_a_fixture(project):
+    project.makepyfile(
+        """
+        from stores import HastySingle
+        from splitbrain.testing import Cluster, simulate
+
+        def test_search():
+            simulate(HastySingle, faults="power-cut", check_determinism=False, shrink_seconds=0)
+
+        def test_scenario():
+            with Cluster("raft") as cluster:
+                assert not cluster.leader()
+        """
+    )
+    options = ("--splitbrain-replays", "kept", "--splitbrain-seed", "7000")
+    result = project.runpytest_inprocess("-p", "no:cacheprovider", *options)
+    result.assert_outcomes(failed=2)
+    assert list(project.path.glob("kept/*test_search/*-LIN-70??.json"))
+    assert list(project.path.glob("kept/*test_scenario/raft/*-7000/report.html"))
+
+
+@pytest.mark.slow
+def test_pytest_rewrites_the_users_assertions_but_not_the_harness(project):
+    project.makepyfile(
+        """
+        def test_it():
+            from splitbrain import limits
+
+            assert "@pytest_ar" in globals()
+            assert "@pytest_ar" not in vars(limits)
+        """
+    )
+    project.runpytest_subprocess("-p", "no:cacheprovider").assert_outcomes(passed=1)
+
+
 @pytest.mark.parametrize("number", ["0", "-3", "many"])
 def test_a_number_of_seeds_that_is_none_is_refused(project, number):
     result = project.runpytest_inprocess("--splitbrain-seeds", number)
@@ -76,7 +112,7 @@ def test_loading_the_plugin_imports_nothing_of_the_harness():
     )
     ended = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True)
     forwarding = ["splitbrain.compat", "splitbrain.compat.forwarding", "splitbrain.compat.moved"]
-    plugin = ["splitbrain.testing", "splitbrain.testing.plugin", "splitbrain.testing.simulator"]
+    plugin = [f"splitbrain.testing{name}" for name in ("", ".plugin", ".session_defaults", ".simulator")]
     assert ended.stdout.strip() == str(["splitbrain", *forwarding, *plugin])
 
 

@@ -11,7 +11,7 @@ from hypothesis.errors import Unsatisfiable
 
 from splitbrain.errors import UsageError
 from splitbrain.systems import TEMPORARILY_UNAVAILABLE, KeyValueMachine, Node, Role, System
-from splitbrain.testing import ViolationFound, cases, replay, simulate_case
+from splitbrain.testing import Case, ViolationFound, cases, replay, simulate_case
 
 READS = st.just({"f": "read", "key": "x"})
 WRITES = st.fixed_dictionaries({"f": st.just("write"), "key": st.just("x"), "value": st.integers(1, 999)})
@@ -80,8 +80,35 @@ def test_settings_operations_and_faults_shrink_together_and_are_remembered(tmp_p
     assert "RunSpec" not in printed
     with pytest.raises(ViolationFound):
         replay(failure.path)
+    with pytest.raises(ViolationFound):
+        simulate_case(Case.from_replay(failure.path, Limited), directory=tmp_path)
     again, failure = run_test(strategy, tmp_path, **remembering, phases=[Phase.reuse])
     assert (failure.kinds, again[0].spec) == (("LIN",), smallest.spec)
+
+
+def drawn(strategy, examples):
+    found = []
+
+    @given(strategy)
+    @settings(max_examples=examples, database=None, deadline=None, suppress_health_check=list(HealthCheck))
+    def collect(case):
+        found.append(case)
+
+    collect()
+    return found
+
+
+def test_nearly_all_examples_are_different_runs():
+    assert len({repr(case.spec) for case in drawn(cases(Limited), 100)}) >= 90
+
+
+def test_a_printed_case_can_be_pasted(tmp_path):
+    case = drawn(cases(Limited, operations=READS | WRITES), 5)[-1]
+    pasted = eval(repr(case), {"Case": Case, "Limited": Limited})
+    assert repr(pasted) == repr(case)
+    assert simulate_case(pasted, directory=tmp_path) == simulate_case(case, directory=tmp_path)
+    with pytest.raises(UsageError, match="damaged"):
+        Case.decode(Limited, "eNqL")
 
 
 @pytest.mark.slow

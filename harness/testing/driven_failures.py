@@ -1,0 +1,86 @@
+"""Ends a run that a test has driven: hands it to the judge, and keeps its files if the test fails."""
+
+from __future__ import annotations
+
+from datetime import UTC, datetime
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from ..replay.simulated_run import keep_case
+from ..report.run_page import write_report
+from ..simulation.check_case import assess
+from ..simulation.simulate import simulate
+from ..verdict import Cause
+from .failures import Inconclusive, ViolationFound
+from .session_defaults import failure_folder
+from .simulating import is_tried_by_hypothesis, violation_of
+
+if TYPE_CHECKING:
+    from ..simulation.check_case import Assessment
+    from ..simulation.driven_run import DrivenRun
+    from ..simulation.simulate import SimulatedOutcome
+
+NOTHING_TO_CHECK = (Cause.TESTED_TOO_LITTLE, Cause.NOT_CHECKED, Cause.DID_NOT_SERVE)
+"""A scenario is about one thing, and need not give every check something to decide."""
+
+NO_REPLAY = (
+    "The run can't be repeated from its steps, so it has no story or replay file. Either the test has "
+    "changed a node, or the nodes are not deterministic, which `simulate` can show."
+)
+
+
+def judge_driven_run(run: DrivenRun, directory: Path | str | None) -> None:
+    """Finish a run, and fail unless it passes.
+
+    Raises:
+        ViolationFound: a property was violated.
+        Inconclusive: a check was not decided.
+    """
+    __tracebackhide__ = True
+    outcome = run.finish()
+    assessment = assess(run.resolved, outcome)
+    if assessment.kinds:
+        raise _violation(run, outcome, assessment, directory)
+    if outcome.aborted:
+        raise Inconclusive(outcome.aborted)
+    has_answers = any(line["type"] == "ok" for line in outcome.lines)
+    for cause, sentence in assessment.doubts.items():
+        is_about_empty_history = cause == Cause.NOT_DECIDED and not has_answers
+        if cause not in NOTHING_TO_CHECK and not is_about_empty_history:
+            raise Inconclusive(sentence)
+
+
+def keep_for_reading(run: DrivenRun, error: AssertionError, directory: Path | str | None) -> None:
+    """Finish the run of a test that has failed by itself, keep it, and name it in a note on the error.
+
+    Raises:
+        ViolationFound: a property was violated too.
+    """
+    __tracebackhide__ = True
+    outcome = run.finish()
+    assessment = assess(run.resolved, outcome)
+    if assessment.kinds:
+        raise _violation(run, outcome, assessment, directory) from error
+    if is_tried_by_hypothesis() or not _repeats(run, outcome):
+        return
+    _, kept = keep_case(outcome.case, failure_folder(directory), datetime.now(UTC))
+    page, _ = write_report(kept)
+    error.add_note(
+        f"The run violated no property of the system.\nrun folder:  {kept.path}\npage:        {page}"
+    )
+
+
+def _violation(
+    run: DrivenRun, outcome: SimulatedOutcome, assessment: Assessment, directory: Path | str | None
+) -> ViolationFound:
+    kinds = assessment.kinds
+    if is_tried_by_hypothesis() or _repeats(run, outcome):
+        return violation_of(outcome.case, kinds, directory)
+    text = f"{', '.join(kinds)}: {assessment.violations[0].summary}\n\n{NO_REPLAY}"
+    return ViolationFound(text, kinds=kinds, seed=outcome.case.seed, narrative="", path=Path())
+
+
+def _repeats(run: DrivenRun, outcome: SimulatedOutcome) -> bool:
+    """Return whether the run's case gives the same history and notes without the test."""
+    again = simulate(outcome.case, run.resolved)
+    return again.lines == outcome.lines and again.notes == outcome.notes

@@ -1,0 +1,114 @@
+"""What a test holds of a driven cluster (`cluster.py`): its operations, and its choices of messages."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict
+
+from ..backends.base import CLIENTS
+from ..errors import UsageError, meant
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Collection, Mapping, Sequence
+
+    from ..backends.sim.chosen_messages import Message
+
+Names: TypeAlias = "str | Collection[str]"
+"""One name, or several."""
+
+
+class Operation:
+    """An operation that a test has begun. It follows the run: its `outcome` is None until it has ended."""
+
+    def __init__(self, invocation: Mapping[str, Any], history: Sequence[Mapping[str, Any]]) -> None:
+        self._invocation = invocation
+        self._history = history
+        self._next_line: int = invocation["index"] + 1
+        self._completion: Mapping[str, Any] = {}
+
+    @property
+    def outcome(self) -> Literal["ok", "fail", "info"] | None:
+        """How it ended: "ok", "fail" if it had no effect, or "info" if nobody knows."""
+        return self._ending().get("type")
+
+    @property
+    def value(self) -> Any:
+        """Its result if it is "ok", and otherwise None."""
+        return self._ending()["value"] if self.outcome == "ok" else None
+
+    @property
+    def error(self) -> Any:
+        """Why it is not "ok", as its client recorded that."""
+        return self._ending().get("error")
+
+    def __repr__(self) -> str:
+        state = {None: "open", "ok": f"ok {self.value!r}"}.get(self.outcome, f"{self.outcome}: {self.error}")
+        return f"<{self}, {state}>"
+
+    def __str__(self) -> str:
+        operands = (self._invocation.get("key"), self._invocation["value"])
+        return " ".join([self._invocation["f"], *(repr(part) for part in operands if part is not None)])
+
+    def _ending(self) -> Mapping[str, Any]:
+        while not self._completion and self._next_line < len(self._history):
+            line = self._history[self._next_line]
+            self._next_line += 1
+            if line["process"] == self._invocation["process"]:
+                self._completion = line
+        return self._completion
+
+
+class MessageKeywords(TypedDict, total=False):
+    """Which messages are meant, beside their type. A message has to meet all that is given.
+
+    `source` and `dest` each name a node, a role or a group, or several. Answers to clients are meant only
+    with `dest="clients"`. `where` is a function that is given the `Message`.
+    """
+
+    source: Names | None
+    dest: Names | None
+    where: Callable[[Message], object] | None
+
+
+@dataclass(frozen=True)
+class MessageChoice:
+    """A choice of messages, whose names are resolved. `types` is None for any type."""
+
+    types: Collection[str] | None
+    sources: Collection[str]
+    destinations: Collection[str]
+    where: Callable[[Message], object] | None
+    nodes: Collection[str]
+
+    def __call__(self, message: Message) -> bool:
+        """Return whether a message is among those chosen."""
+        dest = message.dest if message.dest in self.nodes else CLIENTS
+        is_on_link = message.source in self.sources and dest in self.destinations
+        has_type = self.types is None or message.type in self.types
+        return is_on_link and has_type and (self.where is None or bool(self.where(message)))
+
+    def __str__(self) -> str:
+        words = [" and ".join(self.types or ["messages"])]
+        for word, names in (("from", self.sources), ("to", self.destinations)):
+            if set(names) != set(self.nodes):
+                words.append(f"{word} {' and '.join(names)}")
+        return " ".join([*words, "with a condition"] if self.where else words)
+
+
+def listed(names: Names) -> list[str]:
+    """Return one name or several as a list."""
+    return [names] if isinstance(names, str) else list(names)
+
+
+def members_named(names: Names, sets: Mapping[str, Sequence[str]]) -> tuple[str, ...]:
+    """Return the nodes that some names stand for. `sets` has those of each node, role and group.
+
+    Raises:
+        UsageError: a name is unknown.
+    """
+    for name in listed(names):
+        if name not in sets:
+            raise UsageError(
+                f"The cluster has no node or role {name!r}{meant(str(name), sets)}; it has {', '.join(sets)}."
+            )
+    return tuple(dict.fromkeys(node for name in listed(names) for node in sets[name]))

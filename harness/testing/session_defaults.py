@@ -1,0 +1,47 @@
+"""The defaults that pytest's options set for the test that is running. Importing them needs no pytest."""
+
+from __future__ import annotations
+
+import tempfile
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+class Defaults(NamedTuple):
+    """The seed of a call that names none, and the folder for its failures."""
+
+    seed: int = 0
+    directory: Path | None = None
+
+
+_stack = [Defaults()]
+"""Not a context variable: a test may call from another thread."""
+
+
+@contextmanager
+def using(defaults: Defaults) -> Iterator[None]:
+    """Set the defaults for the time of a block."""
+    _stack.append(defaults)
+    try:
+        yield
+    finally:
+        _stack.pop()
+
+
+def first_seed() -> int:
+    """Return the seed with which a test begins unless it names one."""
+    return _stack[-1].seed
+
+
+def chosen_folder(directory: Path | str | None) -> Path | None:
+    """Return where failures are kept, by the call or else by pytest's option; None if neither says."""
+    return Path(directory) if directory else _stack[-1].directory
+
+
+def failure_folder(directory: Path | str | None) -> Path:
+    """Return the `chosen_folder`, or else a new temporary one."""
+    return chosen_folder(directory) or Path(tempfile.mkdtemp(prefix="splitbrain-"))
