@@ -253,6 +253,17 @@ def test_an_unknown_host_is_refused_even_where_ssh_would_accept_it(configure, vi
 
 
 @pytest.mark.slow
+def test_ssh_takes_over_where_paramiko_cannot_log_in(configure, server, tmp_path):
+    """The key was signed after the agent got it, so only its certificate is in a file."""
+    key = shutil.copy(server["dir"] / "other.pub", tmp_path / "key.pub")
+    keygen("-s", server["dir"] / "ca", "-I", "user", "-n", tmp_path.owner(), key)
+    config = configure(Case("IdentitiesOnly yes", identity="{here}/key", agent=True))
+    assert "accepts no key" in attempt(config, "paramiko")
+    assert attempt(config, None) is None
+    assert "accepts no key" in attempt(configure(Case(identity="{dir}/other")), None)
+
+
+@pytest.mark.slow
 def test_a_certificate_in_a_file_of_its_own_is_left_to_ssh(configure, server, tmp_path):
     shutil.copy(server["dir"] / "certified", tmp_path / "key")
     config = configure(Case("CertificateFile {dir}/certified-cert.pub", identity="{here}/key"))
