@@ -23,6 +23,7 @@ from ..faults.plan import Trigger
 from ..plugins import registry
 from ..replay.replay import MAX_CASE_SECONDS
 from ..runner.prepare import named_bugs, prepare
+from ..simulation.administration import Administration
 from ..simulation.driven_run import DrivenRun, empty_case, sample_operations
 from ..simulation.programs import has_python_programs
 from ..spec.keywords import run_options
@@ -357,6 +358,20 @@ class Cluster:
             place = f" at {at}" if at else ""
             raise self._failure(f"{operation}{place} ended as {operation.outcome}: {operation.error}.")
         return operation.value
+
+    def administer(
+        self, request: Mapping[str, Any], *, at: str, within: float | str = 1.0
+    ) -> Mapping[str, Any] | None:
+        """Send a node an administrator's request, such as `{"type": "remove_server", "server": "n3"}`.
+
+        Return its answer, or None if none came `within` so many seconds. It is no part of the history.
+        """
+        __tracebackhide__ = True
+        seconds = as_seconds(within, "`within`")
+        asked = self.begin(Administration, self._node(at), seconds=seconds, request=request, within=seconds)
+        self.end(asked)
+        answer: Mapping[str, Any] | None = asked.observations[0].outcome.get("answer")
+        return answer
 
     def sample_operations(self) -> list[dict[str, Any]]:
         """Return operations of the workload on one key, each as the arguments of `invoke`."""

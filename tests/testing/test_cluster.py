@@ -97,6 +97,18 @@ def test_one_of_several_killed_nodes_can_be_restarted():
         assert cluster.leader() in cluster.up
 
 
+def test_an_administrators_request_is_answered_and_repeats():
+    cluster = Cluster("raft", nodes=3).start()
+    leader = cluster.leader()
+    cluster.call("write", "x", 1)
+    removal = {"type": "remove_server", "server": cluster.others(leader)[0]}
+    assert cluster.administer(removal, at=leader)["type"] == "remove_server_ok"
+    cluster.isolate(leader)
+    assert cluster.administer({**removal, "type": "add_server"}, at=leader, within=0.1) is None
+    driven = cluster._run.finish()
+    assert simulate(driven.case, cluster._run.resolved).lines == driven.lines
+
+
 def test_a_wait_in_vain_says_what_is_in_the_way_and_leaves_its_run(tmp_path):
     def wait_without_votes():
         with Cluster("raft", nodes=3, directory=tmp_path) as cluster:

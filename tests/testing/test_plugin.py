@@ -116,6 +116,13 @@ def test_loading_the_plugin_imports_nothing_of_the_harness():
     assert ended.stdout.strip() == str(["splitbrain", *forwarding, *plugin])
 
 
+@pytest.mark.slow
+def test_the_scenarios_and_the_machine_of_the_manual_hold(pytester):
+    pytester.makepyfile((EXAMPLES / "test_scenarios.py").read_text())
+    result = pytester.runpytest_inprocess("-p", "no:cacheprovider", "-k", "not under_all_faults")
+    result.assert_outcomes(passed=3)
+
+
 @pytest.mark.nightly
 @pytest.mark.timeout(600)
 def test_the_example_of_the_guide_holds(pytester):
