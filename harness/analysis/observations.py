@@ -18,7 +18,6 @@ from splitbrain.checkers.isolation.levels import BANKS
 from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.values import freeze, listed, same, show, show_name
 from splitbrain.histories.conventions import is_transaction
-from splitbrain.histories.dialects.vocabulary import kind_of
 from splitbrain.histories.errors import Caveat
 from splitbrain.histories.history import FAIL, INFO, OK
 
@@ -197,6 +196,8 @@ def _is_never_changed(history: History, initial: Any) -> bool:
 
 def error_of_every_write(history: History) -> str:
     """Return a sentence that quotes the commonest error of the writes, if none of them succeeded."""
+    from splitbrain.histories.dialects.vocabulary import kind_of
+
     is_write = [kind_of(function) != "read" for function in history.functions]
     writes = [index for index, function in enumerate(history.f) if is_write[function]]
     if any(history.status[index] == OK for index in writes):

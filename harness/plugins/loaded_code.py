@@ -25,7 +25,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
-from .siblings import imports_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping
@@ -147,6 +146,8 @@ def _is_plain_import(module: ModuleType) -> bool:
 
 def _names_imported_by(module: ModuleType) -> Iterator[str]:
     """Yield every name that one of its imports may mean, relative or not, and the packages above those."""
+    from .siblings import imports_of  # `check` of a file loads this module, and has no use for that one
+
     own = module.__name__.split(".")
     for name in imports_of(Path(module.__file__ or ""), relative=True):
         for depth in range(len(own) + 1):

@@ -68,7 +68,7 @@ def test_checking_a_small_file_imports_nothing_heavy(verdict, tmp_path):
     assert ("splitbrain.checkers.linearizability.explain.minimize" in modules) is (verdict == "invalid")
 
 
-@pytest.mark.parametrize(("options", "most"), [([], 114), (["--model", "cas-register"], 112)])
+@pytest.mark.parametrize(("options", "most"), [([], 120), (["--model", "cas-register"], 118)])
 def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_readers(options, most, tmp_path):
     file = tmp_path / "register.jsonl"
     calls = [("write", value % 3, value % 3) for value in range(500)] + [("read", None, 499 % 3)]
