@@ -11,6 +11,7 @@ import pytest
 FOLDER = Path(__file__).parents[2] / "benchmarks"
 
 IN_CI = {
+    "acceptor_restart": "100",
     "findings": "quorum-kv --failures 1",
     "invalid_memory": "2000",
     "lines": "kv --time 0.2 --only seeded",

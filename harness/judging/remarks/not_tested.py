@@ -103,7 +103,8 @@ def exposure(facts: Facts) -> dict[str, int]:
     starts = [start for start, _ in windows]
     latest_ends = [*accumulate((end for _, end in windows), max)]
     met = writes = exposed = 0
-    for attempt in facts.attempts.all:
+    # The writes at the very end test only that keys take writes, and nobody expects a fault after them.
+    for attempt in facts.attempts.all.invoked_during(0, facts.ending.read_back or FOREVER):
         faults_begun = bisect_left(starts, attempt.ended)
         if faults_begun and attempt.invoked < latest_ends[faults_begun - 1]:
             met += 1
