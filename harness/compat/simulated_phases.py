@@ -109,7 +109,7 @@ class OldPhases:
             lambda key: self.workload.read_back(key, options) or {},
             control=readable[-1],
             patience=simulated_patience(self.resolved.system.recovery),
-            is_service_owed=lambda: False,
+            must_serve_kind=lambda: False,
             is_divided=False,
             needs_ok=True,
         )

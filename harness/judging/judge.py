@@ -300,13 +300,15 @@ def _coverage(
 ) -> dict[str, Any]:
     """Return what the run has tested, and what it has left out."""
     of_members = {member.name: notes.get(member.name, []) for member in facts.members}
-    return (
-        {"notes": dict(sorted(count_kinds(notes).items()))}
-        | coverage_of_faults(facts, unsent_values(spec))
-        | {"exposure": exposure(facts), "leader_changes": leader_changes(facts, of_members)}
-        | ({"crash_points": points} if (points := to_json(outcome.crash_points)) else {})
-        | ({"assertions": covered} if (covered := coverage_of(notes)) else {})
-    )
+    coverage: dict[str, Any] = {"notes": dict(sorted(count_kinds(notes).items()))}
+    coverage |= coverage_of_faults(facts, unsent_values(spec))
+    coverage["exposure"] = exposure(facts)
+    coverage["leader_changes"] = leader_changes(facts, of_members)
+    if crash_points := to_json(outcome.crash_points):
+        coverage["crash_points"] = crash_points
+    if assertions := coverage_of(notes):
+        coverage["assertions"] = assertions
+    return coverage
 
 
 def _sensitivity(

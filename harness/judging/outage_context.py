@@ -9,7 +9,7 @@ from .rules.counted_attempts import back_at, counted_in
 from .rules.facts import Facts, Span
 from .rules.judgement import RESTING_ON_SILENCE
 from .rules.rates import spans_with_a_rise
-from .rules.timeline import owed_spans
+from .rules.timeline import spans_to_serve
 
 if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult
@@ -50,7 +50,7 @@ def _were_refused_at_once(facts: Facts) -> bool:
 
     Those of a node that has not served since its restart don't count: it may still be reading its files.
     """
-    must_serve_in = [(Span(span.start, span.end), span.nodes) for span in owed_spans(facts)]
+    must_serve_in = [(Span(span.start, span.end), span.nodes) for span in spans_to_serve(facts)]
     failures = [
         attempt
         for span, nodes in [(facts.before_faults, facts.nodes.keys()), *must_serve_in]

@@ -29,7 +29,7 @@ from ..faults.kinds.process import Kill
 from ..generators import Liftable, time_limit
 from ..judging.rules import waiting
 from ..judging.rules.exits import stay_up_time
-from ..judging.rules.service import holders_of_a_role, owes_service
+from ..judging.rules.service import holders_of_a_role, must_serve
 from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.rules.waiting import Next
 from ..spec.ending import Ending
@@ -346,7 +346,7 @@ class Driver:
         facts = self._facts()
         has_servers = any(node.is_server for node in self._nodes.values())
         fails_over = bool(facts.system.leaders) and Kill.name in facts.system.tolerated()
-        return has_servers and fails_over and self._phases.nemesis.status.settled and owes_service(facts)
+        return has_servers and fails_over and self._phases.nemesis.status.settled and must_serve(facts)
 
     def _await_survivors(self) -> None:
         """If the other nodes serve in time after a crash, allow the final reads: data may be lost too."""

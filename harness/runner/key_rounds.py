@@ -134,7 +134,7 @@ class KeyRounds:
             operation,
             control=last.key if last is not None and last.key in keys else keys[-1],
             patience=waiting.patience_with_keys(facts),
-            is_service_owed=lambda: waiting.is_service_owed(self._facts(), kind, facts.now),
+            must_serve_kind=lambda: waiting.must_serve_kind(self._facts(), kind, facts.now),
             is_divided=divides_keys(facts, kind),
             needs_ok=kind != "cas",  # its comparison is meant to fail
         )

@@ -37,7 +37,7 @@ class Round:
     control: Any
     patience: int
     """The nanoseconds for which a key is tried while its node serves others."""
-    is_service_owed: Callable[[], bool]
+    must_serve_kind: Callable[[], bool]
     """Says whether to wait for a node that serves no key at all. A standby is not waited for."""
     is_divided: bool
     """Whether it is enough that any one node serves a key."""
@@ -109,7 +109,7 @@ class Visitor:
             else:
                 # Where keys are divided, the control may be another node's, and that node may be behind.
                 has_time = is_serving or (self._round.is_divided and self._now - began < self._round.patience)
-            if not has_time and (is_serving or not self._round.is_service_owed()):
+            if not has_time and (is_serving or not self._round.must_serve_kind()):
                 break
             for key in list(failing):
                 if (yield from self._try(key)):

@@ -444,7 +444,7 @@ class Run:
             lambda key: key,
             control=self.attempts.all.last_served().key,
             patience=waiting.patience_with_keys(facts),
-            is_service_owed=lambda: waiting.is_service_owed(self.facts(), f, facts.now),
+            must_serve_kind=lambda: waiting.must_serve_kind(self.facts(), f, facts.now),
             is_divided=divides_keys(facts, f),
             needs_ok=True,
         )

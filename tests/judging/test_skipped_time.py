@@ -22,7 +22,7 @@ def test_an_outage_is_proved_only_in_true_time():
         Next.WAIT,
         Next.STOP,
     ]
-    assert [waiting.is_service_owed(story, "read", ns(6)) for story in (early, late)] == [True, False]
+    assert [waiting.must_serve_kind(story, "read", ns(6)) for story in (early, late)] == [True, False]
 
 
 def test_so_is_an_unreadable_key():

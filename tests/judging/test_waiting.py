@@ -169,23 +169,23 @@ def test_final_reads_are_worth_it_only_while_the_run_is_unknown_and_somebody_ser
 def test_the_read_back_waits_for_a_node_until_its_outage_is_proved():
     def is_owed(end, kind="read"):
         story = facts(BEFORE, asked("n1 n3", 6, end), asked("n2", 6, end, "fail", "read"))
-        return waiting.is_service_owed(story, kind, ns(6))
+        return waiting.must_serve_kind(story, kind, ns(6))
 
     assert (is_owed(35), is_owed(36), is_owed(35, "write")) == (True, False, False)
-    assert not waiting.is_service_owed(facts(asked("n1", 0, 96), asked("n2", 6, 96, "fail")), "read", ns(6))
+    assert not waiting.must_serve_kind(facts(asked("n1", 0, 96), asked("n2", 6, 96, "fail")), "read", ns(6))
 
 
 def test_the_read_back_does_not_end_on_a_refusal_by_a_node_that_has_just_served():
     sound = asked("n1 n2 n3", 0, 8)
     refusal = asked("n2", 8, 8.5, "info")
-    assert waiting.is_service_owed(facts(sound, refusal), "write", ns(6))
-    assert not waiting.is_service_owed(facts(sound, refusal, asked("n2", 8.5, 9)), "write", ns(6))
+    assert waiting.must_serve_kind(facts(sound, refusal), "write", ns(6))
+    assert not waiting.must_serve_kind(facts(sound, refusal, asked("n2", 8.5, 9)), "write", ns(6))
 
 
 def test_a_run_waits_until_each_node_has_committed():
     aborting = [*BEFORE, *asked("n1 n3", 6, 8), *asked("n2", 6, 8, "fail", error=CONFLICT)]
     assert waiting.after_faults(facts(aborting), ns(6), stay_up=0) is WAIT
-    assert [waiting.is_service_owed(facts(aborting), f, ns(6)) for f in ("read", "write")] == [False, True]
+    assert [waiting.must_serve_kind(facts(aborting), f, ns(6)) for f in ("read", "write")] == [False, True]
     assert waiting.after_faults(facts(aborting, asked("n2", 8, 9)), ns(6), stay_up=0) is GO_ON
 
 
@@ -200,7 +200,7 @@ def test_keys_are_written_back_only_after_faults_from_which_the_system_recovered
 def test_the_bounds_on_waiting_hold_however_late_the_run_asks():
     never_asked_before = asked("n1", 0, 99), asked("n2", 6, 99, "fail")
     assert after(*never_asked_before) == STOP
-    owed = [waiting.is_service_owed(facts(*never_asked_before), "read", ns(since)) for since in (8, 9, 10)]
+    owed = [waiting.must_serve_kind(facts(*never_asked_before), "read", ns(since)) for since in (8, 9, 10)]
     assert owed == [False, False, True]
     assert at_first(now=5) == at_first(BEFORE, now=61, **JOBS) == GO_ON
     assert at_first(BEFORE, now=25, jobs={"w1": [10, 20]}, **JOBS) == GO_ON

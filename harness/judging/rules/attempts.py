@@ -167,7 +167,7 @@ def _was_aborted(attempt: Attempt) -> bool:
     return attempt.status != "ok" and attempt.served and attempt.f in WRITES
 
 
-def _needing_commit(attempt: Attempt) -> Attempt:
+def _count_abort_as_failure(attempt: Attempt) -> Attempt:
     return replace(attempt, is_abort=True, served=False) if _was_aborted(attempt) else attempt
 
 
@@ -185,7 +185,7 @@ class Attempts:
         self.needing_commits: Attempts | None = None
         """The same attempts, but an aborted write or transaction counts as refused. None if there is none."""
         if any(map(_was_aborted, self.all)):
-            self.needing_commits = Attempts(map(_needing_commit, self.all))
+            self.needing_commits = Attempts(map(_count_abort_as_failure, self.all))
 
     def _copy(self) -> Attempts:
         """Return a copy. The first abort may come after hours, when building one would hold up the run."""
@@ -200,7 +200,7 @@ class Attempts:
         if self.needing_commits is None and _was_aborted(attempt):
             self.needing_commits = self._copy()
         if self.needing_commits is not None:
-            self.needing_commits.add(_needing_commit(attempt))
+            self.needing_commits.add(_count_abort_as_failure(attempt))
         self.all.add(attempt)
         self.by_function[attempt.f].add(attempt)
         self.by_node[attempt.node].add(attempt)

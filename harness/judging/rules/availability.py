@@ -94,7 +94,9 @@ class Availability:
             for stretch in filter(self._is_testable, during):
                 asked += 1
                 absent[fault.id] |= without_any(self._successes[stretch])
-                if unserved := self._unserved(stretch, ok_under[fault.fault]) or self._given_up(stretch):
+                if unserved := self._functions_tried_in_vain(
+                    stretch, ok_under[fault.fault]
+                ) or self._given_up(stretch):
                     missing[fault.id] = unserved
         counts = {"asked": asked, "claimed": claimed, "of": lasted}
         return with_gaps(gate_with("served-during-faults", counts, missing), absent)
@@ -116,7 +118,9 @@ class Availability:
         for stretch, faults in preceding.items():
             suspects = self._not_served_since(faults, stretch)
             absent |= dict.fromkeys((fault.id for fault in faults), without_any(self._successes[stretch]))
-            unserved = self._unserved(stretch, [f for f, start in last_ok.items() if start > stretch.start])
+            unserved = self._functions_tried_in_vain(
+                stretch, [f for f, start in last_ok.items() if start > stretch.start]
+            )
             if self._was_silent(Span(stretch.start, stretch.start + self._time_to_recover)):
                 at_last = min(stretch.end, stretch.start + LATE_FACTOR * self._time_to_recover)
                 if len(late) < asked // FAULTS_FOR_A_LATE_RECOVERY and self._any_ok(
@@ -204,7 +208,7 @@ class Availability:
             track.within(*span) or track.open_during(in_time, in_time) for track in self._functions.values()
         )
 
-    def _unserved(self, stretch: Stretch, ok_elsewhere: Collection[str]) -> list[str]:
+    def _functions_tried_in_vain(self, stretch: Stretch, ok_elsewhere: Collection[str]) -> list[str]:
         """Return the functions that were tried in vain in a stretch. Some were ok in stretches like it."""
         counts = self._successes[stretch]
         if not any(counts.values()):
@@ -226,8 +230,8 @@ class Availability:
         others = [attempt for name in self._functions if name != f for attempt in self._tries(name, stretch)]
         back = min((attempt.invoked for attempt in others if attempt.status == "ok"), default=FOREVER)
         tries = [attempt for attempt in self._tries(f, stretch) if attempt.invoked >= back]
-        owed_from = stretch.start + self._facts.recovery
-        if len(tries) < MIN_REFUSALS and all(attempt.invoked < owed_from for attempt in tries):
+        must_serve_from = stretch.start + self._facts.recovery
+        if len(tries) < MIN_REFUSALS and all(attempt.invoked < must_serve_from for attempt in tries):
             return False  # reads may be back before writes are
         beside = _not_ok([attempt for attempt in others if attempt.invoked >= back])
         failed = Share(len(tries), len(tries))

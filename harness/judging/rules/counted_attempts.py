@@ -119,12 +119,10 @@ def without_broken_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
     for attempt in attempts:
         by_key[attempt.node, attempt.kind, repr(attempt.key)].append(attempt)
     working = {(attempt.node, attempt.kind) for attempt in attempts if attempt.served}
-    return [
-        attempt
-        for (node, kind, _), of_key in by_key.items()
-        if len(of_key) < MIN_REFUSALS
-        or kind not in NEVER_REFUSED
-        or (node, kind) not in working
-        or any(attempt.served for attempt in of_key)
-        for attempt in of_key
-    ]
+    kept = []
+    for (node, kind, _), of_key in by_key.items():
+        is_always_refused = len(of_key) >= MIN_REFUSALS and not any(attempt.served for attempt in of_key)
+        is_broken_key = is_always_refused and kind in NEVER_REFUSED and (node, kind) in working
+        if not is_broken_key:
+            kept += of_key
+    return kept

@@ -103,19 +103,19 @@ def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
             return harm  # nobody has added it again, and it may learn of its removal at any time
         if harm.condition in LEFT_ON_DISK:
             # Nodes that run in our runtime are tested for just this, so only servers may refuse.
-            is_affected = node.is_server and life.started <= _served_again(facts, node, harm.cleared)
+            is_affected = node.is_server and life.started <= _time_of_serving_again(facts, node, harm.cleared)
         elif harm.condition is Condition.REMOVED:
             is_affected = life.started <= harm.cleared
         else:
             # The fault ends with a restart on a sound disk, so its span doesn't tell which process met it.
             is_affected = life.had_bad_disk and life.started <= harm.cleared
         # A process may answer one more request while it is shutting down.
-        if is_affected and life.end <= _served_again(facts, node, harm.cleared) + SETTLE:
+        if is_affected and life.end <= _time_of_serving_again(facts, node, harm.cleared) + SETTLE:
             return harm
     return None
 
 
-def _served_again(facts: Facts, node: NodeRecord, since: int) -> int:
+def _time_of_serving_again(facts: Facts, node: NodeRecord, since: int) -> int:
     if facts.first_work(node.name) is not None:
         return facts.first_work(node.name, since) or FOREVER
     # Nobody sees this node serve, as with a database behind a gateway. It has when it has stayed up.
@@ -167,23 +167,25 @@ def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
         return True
     if facts.has_served_beside:
         return False
-    start = min(each.invoked for each in refusals)
-    end = max(each.invoked for each in refusals)
+    start = min(refusal.invoked for refusal in refusals)
+    end = max(refusal.invoked for refusal in refusals)
     failing = {attempt.node for attempt in refusals}
 
     def are_steady(answers: Sequence[Attempt], among: Sequence[Attempt]) -> bool:
-        parts = {(each.invoked - start) * PARTS_OF_AN_OUTAGE // (end - start + 1) for each in answers}
+        parts = {(answer.invoked - start) * PARTS_OF_AN_OUTAGE // (end - start + 1) for answer in answers}
         return len(parts) == PARTS_OF_AN_OUTAGE and 2 * len(answers) > len(among)
 
     by_node = ([attempt for attempt in refusals if attempt.node == node] for node in failing)
     are_prompt = all(
-        are_steady([each for each in failures if each.is_prompt], failures) for failures in by_node
+        are_steady([attempt for attempt in failures if attempt.is_prompt], failures) for failures in by_node
     )
     if are_prompt and not _may_be_recovering(facts, failing, end):
         return False
     kinds = {attempt.kind for attempt in refusals}
-    meanwhile = [each for each in facts.attempts.all.invoked_during(start, end) if each.kind in kinds]
-    if facts.has_hosts or any(each.served for each in meanwhile if each.node in failing):
+    meanwhile = [
+        attempt for attempt in facts.attempts.all.invoked_during(start, end) if attempt.kind in kinds
+    ]
+    if facts.has_hosts or any(attempt.served for attempt in meanwhile if attempt.node in failing):
         return True  # its own host may be the slow one, or it is not silent
     elsewhere = [attempt for attempt in meanwhile if attempt.node not in failing]
     return not are_steady([attempt for attempt in elsewhere if attempt.served], elsewhere)
@@ -217,7 +219,9 @@ def excuse_for_silence(
 
 def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | None:
     """Return why a node may keep exiting. A starved machine is no reason while the others serve."""
-    attempts = [each for each in facts.attempts.all.within(facts.horizon, facts.now) if each.node != node]
+    attempts = [
+        attempt for attempt in facts.attempts.all.within(facts.horizon, facts.now) if attempt.node != node
+    ]
     are_up = all(
         life.up is not None for name, peer in facts.nodes.items() if name != node for life in peer.lives[-1:]
     )
@@ -258,6 +262,7 @@ def _may_have_a_fault_on(facts: Facts) -> bool:
     for fault in facts.faults:
         # Maintenance fails on a system that is down, and leaves nothing behind.
         is_maintenance = any(action["action"] == "Maintain" for action in fault.evidence)
-        if fault.began is not None and not is_maintenance and (fault.error or fault.has_ended is False):
+        is_unfinished = fault.error or fault.has_ended is False
+        if fault.began is not None and is_unfinished and not is_maintenance:
             return True
     return False

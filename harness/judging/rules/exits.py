@@ -75,7 +75,7 @@ def judge_exits(facts: Facts, since: int = -FOREVER) -> Rulings:
     rulings = Rulings()
     ended = [(life, node) for node in facts.nodes.values() for life in node.lives if life.ended is not None]
     for life, node in sorted(ended, key=lambda pair: pair[0].end):
-        ruling = _ruling(facts, node, life) if life.end >= since else None
+        ruling = _rule_on_exit(facts, node, life) if life.end >= since else None
         if isinstance(ruling, str):
             rulings.allowed[f"{node.name} {ruling}"].append(life)
         elif ruling is not None:
@@ -86,7 +86,8 @@ def judge_exits(facts: Facts, since: int = -FOREVER) -> Rulings:
 
 def _judge_children(facts: Facts, rulings: Rulings) -> None:
     # A wrapper script ends with the status of its child, and that is one crash.
-    crashed = {each.evidence.get("node") for each in rulings.objections if isinstance(each, Violation)}
+    violations = [objection for objection in rulings.objections if isinstance(objection, Violation)]
+    crashed = {violation.evidence.get("node") for violation in violations}
     for node in facts.nodes.values():
         # Some programs try at each start, in a child, which instructions the processor has.
         probes = {child.status for life in node.lives[:1] for child in life.child_crashes if not child.was_up}
@@ -109,25 +110,29 @@ def _judge_children(facts: Facts, rulings: Rulings) -> None:
 def crashes(facts: Facts) -> list[NodeExited]:
     """Return the exits that are crashes, for the properties that ask."""
     found = [
-        each for each in judge_exits(facts).objections if isinstance(each, Violation) and each.kind == "CRASH"
+        objection
+        for objection in judge_exits(facts).objections
+        if isinstance(objection, Violation) and objection.kind == "CRASH"
     ]
     return [
-        NodeExited(each.evidence["node"], each.evidence["status"], each.evidence["log"]) for each in found
+        NodeExited(objection.evidence["node"], objection.evidence["status"], objection.evidence["log"])
+        for objection in found
     ]
 
 
-def _ruling(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | None:  # noqa: PLR0911  a case for each exception
+def _rule_on_exit(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | None:  # noqa: PLR0911  a case for each exception
     """Return an objection to an exit, or what to remark on it, or None if there is nothing to say."""
     if life.asked == KILL or (life.asked == STOP and life.obeyed):
         return None
     if life.finished:
-        return _finished(facts, node, life)
+        return _rule_on_finished_container(facts, node, life)
     harm = excuse_for_exit(facts, node, life)
     # Our runtime reports a failed call on the disk as an error, so any other exit of it is the node's own.
-    if harm and (node.writes_own_files or life.error) and not is_crash(life.status, life.log):
-        return _stopped_for(harm, node, life)
+    may_be_deliberate = node.writes_own_files or life.error
+    if harm and may_be_deliberate and not is_crash(life.status, life.log):
+        return _rule_on_deliberate_stop(harm, node, life)
     if life.asked == STOP:
-        return _stopped(node, life)
+        return _rule_on_requested_stop(node, life)
     if life.restarts and not is_fatal_signal(life.status, life.log):
         return None  # `judge_staying_up` sees whether that goes on
     if life.overdue:
@@ -149,7 +154,7 @@ def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> 
     return Violation("CRASH", f"{node} {how or 'exited unexpectedly'}: {status}.", evidence)
 
 
-def _stopped_for(harm: Harm, node: NodeRecord, life: Life) -> Objection | str:
+def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, life: Life) -> Objection | str:
     """Rule on a deliberate stop. Only what has certainly happened to the node can make that a pass."""
     if harm.condition is not Condition.IN_DOUBT:
         return f"stopped {harm.condition.value}"
@@ -161,7 +166,7 @@ def _stopped_for(harm: Harm, node: NodeRecord, life: Life) -> Objection | str:
     )
 
 
-def _stopped(node: NodeRecord, life: Life) -> Objection | str:
+def _rule_on_requested_stop(node: NodeRecord, life: Life) -> Objection | str:
     if is_unclean_stop(life.status, life.log):
         return crash(node.name, life.status, life.log, life.end, "crashed when it was asked to stop")
     if life.overdue:
@@ -170,7 +175,7 @@ def _stopped(node: NodeRecord, life: Life) -> Objection | str:
     return "stopped with an error when asked"
 
 
-def _finished(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | None:
+def _rule_on_finished_container(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | None:
     """Rule on status 0 from a container, of which its file doesn't say whether it is meant to go on."""
     if node.up_when == "finished":
         return None
@@ -230,12 +235,15 @@ def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
     """Return an objection to each server that has not been up for long enough since the last fault."""
     if facts.after_faults is None:
         return []
-    found = (_staying_up(facts, node, facts.after_faults, at_least) for node in facts.nodes.values())
+    found = (
+        _judge_node_staying_up(facts, node, facts.after_faults, at_least) for node in facts.nodes.values()
+    )
     return [objection for objection in found if objection is not None]
 
 
-def _staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Objection | None:
-    if not node.is_server or not node.lives or node.is_down or node.has_finished:
+def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Objection | None:
+    has_stopped_for_good = node.is_down or node.has_finished
+    if not node.is_server or not node.lives or has_stopped_for_good:
         return None
     current = node.lives[-1]
     patience = facts.patience_with(node.name)

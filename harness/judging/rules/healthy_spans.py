@@ -78,22 +78,24 @@ class Serving:
         certain: bool,  # noqa: FBT001  a part of the state, as `sets` knows it
     ) -> list[frozenset[str]]:
         """Return the largest sets of healthy members."""
-        alive = [each.name for each in self._members if each.name not in silent]
+        alive = [member.name for member in self._members if member.name not in silent]
         non_peers = {CLIENTS, *silent}
-        excused = (
-            {end for link in strained if non_peers.isdisjoint(link) for end in link} if certain else set()
-        )
-        unreachable = {name for name in self._clients_need if not impaired.isdisjoint(_both(CLIENTS, name))}
+        excused: set[str] = set()
+        if certain:
+            excused = {end for link in strained if non_peers.isdisjoint(link) for end in link}
+        unreachable = {
+            name for name in self._clients_need if not impaired.isdisjoint(_both_directions(CLIENTS, name))
+        }
         excused |= unreachable
         if self._system.redirects_clients:
             for hidden in unreachable - silent:
-                excused.update(name for name in alive if impaired.isdisjoint(_both(hidden, name)))
+                excused.update(name for name in alive if impaired.isdisjoint(_both_directions(hidden, name)))
         healthy = [name for name in alive if name not in excused]
         if all(CLIENTS in link for link in impaired):
             return [frozenset(healthy)]
         if self._tolerates_outsiders:
             return _cliques(healthy, impaired)
-        return _alike(healthy, alive, impaired)
+        return _classes_by_neighbours(healthy, alive, impaired)
 
 
 def _cliques(healthy: Sequence[str], impaired: Collection[Link]) -> list[frozenset[str]]:
@@ -103,22 +105,31 @@ def _cliques(healthy: Sequence[str], impaired: Collection[Link]) -> list[frozens
     """
     cliques = [frozenset(healthy)] if healthy else []
     for one, other in combinations(healthy, 2):
-        if any(link in impaired for link in _both(one, other)):
-            whole = [each for each in cliques if not {one, other} <= each]
-            split = [each - {name} for each in cliques if {one, other} <= each for name in (other, one)]
-            cliques = whole + [part for part in split if not any(part <= each for each in whole)]
+        if any(link in impaired for link in _both_directions(one, other)):
+            whole = [clique for clique in cliques if not {one, other} <= clique]
+            split = [clique - {name} for clique in cliques if {one, other} <= clique for name in (other, one)]
+            cliques = whole + [part for part in split if not any(part <= clique for clique in whole)]
     return cliques
 
 
-def _alike(healthy: Sequence[str], alive: Sequence[str], impaired: Collection[Link]) -> list[frozenset[str]]:
+def _classes_by_neighbours(
+    healthy: Sequence[str], alive: Sequence[str], impaired: Collection[Link]
+) -> list[frozenset[str]]:
     """Return the largest sets of members that reach each other and, beyond that, the same outsiders."""
     classes: dict[frozenset[str], set[str]] = {}
     for name in healthy:
-        links = {other: [link in impaired for link in _both(name, other)] for other in alive if other != name}
-        if all(any(each) == all(each) for each in links.values()):
-            neighbours = frozenset(other for other, each in links.items() if not any(each)) | {name}
+        links = {
+            other: [link in impaired for link in _both_directions(name, other)]
+            for other in alive
+            if other != name
+        }
+        has_one_way_link = any(any(directions) != all(directions) for directions in links.values())
+        if not has_one_way_link:
+            neighbours = frozenset(other for other, directions in links.items() if not any(directions)) | {
+                name
+            }
             classes.setdefault(neighbours, set()).add(name)
-    return [frozenset(each) for each in classes.values()]
+    return [frozenset(names) for names in classes.values()]
 
 
 def healthy_spans(
@@ -139,7 +150,7 @@ def healthy_spans(
         return []
     found: dict[tuple[int, int], tuple[str, ...]] = {}
     for start, end, healthy in _stretches(reaches, Serving(members, system), ended):
-        names = tuple(each.name for each in members if each.name in healthy)
+        names = tuple(member.name for member in members if member.name in healthy)
         for span in _without((start, end), membership):
             if span[1] - span[0] >= least:
                 # Of several sets that serve all the time any will do, but always the same one.
@@ -159,11 +170,11 @@ def _stretches(
         found = serving.sets(reach)
         now = dict.fromkeys(found, reach.time)
         for names, start in running.items():
-            left = {names & each for each in found if serving.claims(names & each)}
+            left = {names & serving_now for serving_now in found if serving.claims(names & serving_now)}
             if not left:
                 yield start, reach.time, names
-            for each in left:
-                now[each] = min(start, now.get(each, start))
+            for remaining in left:
+                now[remaining] = min(start, now.get(remaining, start))
         running = _largest(now)
     for names, start in running.items():
         yield start, ended, names
@@ -191,7 +202,7 @@ def membership_changes(records: Sequence[FaultRecord], ended: int) -> list[tuple
     ]
 
 
-def _both(one: str, other: str) -> tuple[Link, Link]:
+def _both_directions(one: str, other: str) -> tuple[Link, Link]:
     return (one, other), (other, one)
 
 

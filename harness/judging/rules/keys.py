@@ -4,7 +4,7 @@ Linearizability allows any operation to fail. So a store that answers a damaged 
 would pass unless somebody insisted. A run therefore ends by reading and writing its keys, and some new
 ones, through each node (`runner/read_back.py`), and this module judges those attempts.
 
-A node that serves other keys owes this one too, unless the cluster divides its keys among its nodes. Then any
+A node that serves other keys must serve this one, unless the cluster divides its keys among nodes. Then any
 one node will do.
 
 A shrunk run only lists its operations, and has no such phase. Then the failures with which the attempts on a
@@ -25,7 +25,7 @@ from ...verdict import Cause, Gate
 from .attempts import FOREVER, READS, WRITES, Attempt, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .service import has_lasted, holders_of_a_role, most_at_once, owes_service
+from .service import has_lasted, holders_of_a_role, most_at_once, must_serve
 from .thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:
@@ -49,7 +49,7 @@ def _judge_keys(facts: Facts) -> Iterator[Objection]:
         return
     if ending.read_back is not None:
         yield from _judge_last_attempts(facts, facts.attempts.all.invoked_during(ending.read_back, FOREVER))
-    elif not ending.insisted and facts.after_faults is not None and owes_service(facts):
+    elif not ending.insisted and facts.after_faults is not None and must_serve(facts):
         last_attempts = _last_attempts_on_keys(facts.attempts.all.within(*facts.after_faults))
         objections = _judge_last_attempts(facts, last_attempts)
         yield from (objection for objection in objections if isinstance(objection, Violation))
@@ -75,7 +75,7 @@ def _judge_last_attempts(facts: Facts, final: Sequence[Attempt]) -> Iterator[Obj
         is_divided = divides_keys(facts, kind)
         for key, attempts in _by_key(attempt for attempt in final if attempt.kind == kind).items():
             is_served = any(attempt.served for attempt in attempts)
-            refusing = _refusing_only_this(facts, attempts)
+            refusing = _refusals_of_only_this_key(facts, attempts)
             if refusing and not (is_served and is_divided):
                 yield from _objections(facts, refusing, histories[key], is_served=is_served)
 
@@ -108,7 +108,7 @@ def _redirections(facts: Facts, kind: str) -> int:
     return count
 
 
-def _refusing_only_this(facts: Facts, attempts: Sequence[Attempt]) -> dict[str, list[Attempt]]:
+def _refusals_of_only_this_key(facts: Facts, attempts: Sequence[Attempt]) -> dict[str, list[Attempt]]:
     """Return the attempts on a key of each node that refused them all, while it served other keys."""
     refusing = {}
     for node in sorted({attempt.node for attempt in attempts}):
@@ -133,7 +133,8 @@ def _objections(
     written = _last_write(earlier)
     if written is None and first.kind not in WRITES:
         return  # an adapter may raise for what is absent. But a store that took new keys has to take this one
-    if written and first.kind not in CHANGES and not is_served and _may_be_deleted(earlier, written):
+    is_unreadable_everywhere = first.kind not in CHANGES and not is_served
+    if written and is_unreadable_everywhere and _may_be_deleted(earlier, written):
         return  # as above
     kind = "UNREADABLE"
     verb = "read"
@@ -161,7 +162,8 @@ def _objections(
         if attempt.served and attempt.node == first.node and attempt.kind == first.kind
     ]
     excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, max(worked, default=0), (), refusals)
-    if excuse is None and is_served and not worked and _redirections(facts, first.kind):
+    works_only_elsewhere = is_served and not worked
+    if excuse is None and works_only_elsewhere and _redirections(facts, first.kind):
         excuse = Excuse(Cause.DID_NOT_SERVE, "the key may belong to another node")
     cited = [(first, str(first.error)), (last, str(last.error))]
     if written is not None:
@@ -196,27 +198,27 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
     observed: dict[str, Any] = {}
     ending = facts.ending
     held = True
-    owing = set(facts.must_converge)
+    must_answer = set(facts.must_converge)
     finals = [attempt for f in FINAL_READS for attempt in facts.attempts.by_function[f]]
-    if ending.healed is not None and owes_service(facts):
-        owing |= _owing_a_final_read(facts, finals, ending.healed)
+    if ending.healed is not None and must_serve(facts):
+        must_answer |= _nodes_that_must_answer(facts, finals, ending.healed)
         if ending.read_back is not None:
             reads = facts.attempts.all.invoked_during(ending.read_back, FOREVER)
             keys = _by_key(read for read in reads if read.status == "ok" and read.kind not in CHANGES)
             observed = {"keys": len(keys), "of": ending.keys}
             held = len(keys) >= ending.keys
-    missing = sorted(owing - {attempt.node for attempt in finals if attempt.status == "ok"})
-    if owing and not observed:
-        observed = {"answered": len(owing) - len(missing), "of": len(owing)}
+    missing = sorted(must_answer - {attempt.node for attempt in finals if attempt.status == "ok"})
+    if must_answer and not observed:
+        observed = {"answered": len(must_answer) - len(missing), "of": len(must_answer)}
     if missing:
         observed["missing"] = missing
     return [Gate("final-reads-answered", held and not missing, observed)] if observed else []
 
 
-def _owing_a_final_read(facts: Facts, finals: Sequence[Attempt], healed: int) -> set[str]:
+def _nodes_that_must_answer(facts: Facts, finals: Sequence[Attempt], healed: int) -> set[str]:
     """Return the nodes that have to answer a final read. None was asked for one before the faults."""
     asked = {attempt.node for attempt in finals}
-    serving = {node for node in asked if _served_to_the_end(facts, node, healed)}
+    serving = {node for node in asked if _has_served_to_the_end(facts, node, healed)}
     answered = {attempt.node for attempt in finals if attempt.status == "ok"}
     if answered <= serving:
         # The lead may have moved on since the others were last asked.
@@ -226,7 +228,7 @@ def _owing_a_final_read(facts: Facts, finals: Sequence[Attempt], healed: int) ->
     return {node for node in asked - down if facts.attempts.by_node[node].last_served()}
 
 
-def _served_to_the_end(facts: Facts, node: str, since: int) -> bool:
+def _has_served_to_the_end(facts: Facts, node: str, since: int) -> bool:
     """Return whether a node served one of the last of the workload's usual operations that it was given."""
     attempts = facts.attempts.by_node[node].invoked_during(since, FOREVER)
     usual = [attempt for attempt in attempts if attempt.f in facts.functions]

@@ -4,7 +4,7 @@
 that does not serve under a fault which it claims to tolerate.
 
     baseline   the attempts before the faults
-    window     the end of a span in which service is owed (`timeline.owed_spans`)
+    window     the end of a span in which the system must serve (`timeline.spans_to_serve`)
     group      the attempts that are compared: of one kind or of all, through one node or through all
     rise       a group whose share of failures is higher in a window than in the baseline
 
@@ -35,7 +35,7 @@ from .default_claims import with_default_named
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .service import owes_service
+from .service import must_serve
 from .shares import Share, chance_of_rise
 from .thresholds import (
     ATTEMPTS_AFTER_A_RETURN,
@@ -52,7 +52,7 @@ from .thresholds import (
     UNEXPLAINED_SHARE,
     USUAL_REFUSALS,
 )
-from .timeline import OwedSpan, owed_now, owed_spans
+from .timeline import SpanToServe, span_to_serve_now, spans_to_serve
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
@@ -126,21 +126,21 @@ class Rise:
 
 
 def judge_rates(facts: Facts) -> list[Objection]:
-    """Return an objection to the worst rise of each span in which service was owed."""
-    found = (_objection_in(facts, span) for span in owed_spans(facts))
+    """Return an objection to the worst rise of each span in which the system had to serve."""
+    found = (_objection_in(facts, span) for span in spans_to_serve(facts))
     return [objection for objection in found if objection is not None]
 
 
-def spans_with_a_rise(facts: Facts) -> list[OwedSpan]:
+def spans_with_a_rise(facts: Facts) -> list[SpanToServe]:
     """Return the spans to which `judge_rates` objects."""
-    return [span for span in owed_spans(facts) if _objection_in(facts, span) is not None]
+    return [span for span in spans_to_serve(facts) if _objection_in(facts, span) is not None]
 
 
 def remarks_on_excused_failures(facts: Facts) -> list[str]:
-    """Account for the failures in the spans in which service was owed, of a run that passes all the same."""
+    """Account for the failures in the spans to serve, in a run that passes all the same."""
     reasons: Counter[str] = Counter()
-    if owes_service(facts):
-        for span in owed_spans(facts):
+    if must_serve(facts):
+        for span in spans_to_serve(facts):
             window = Span(span.start, span.end)
             if not has_failures(facts, window, span.nodes):
                 continue
@@ -173,7 +173,7 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
     This is what a run waits for. It also looks at the time in which the system may still be recovering, since
     a run that sees no failure then does not wait for the rest.
     """
-    span = owed_now(facts)
+    span = span_to_serve_now(facts)
     if span is None:
         return None
     since_change = Span(span.changed, span.end)
@@ -192,7 +192,7 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
     return objection
 
 
-def _has_just_come_back(facts: Facts, span: OwedSpan) -> bool:
+def _has_just_come_back(facts: Facts, span: SpanToServe) -> bool:
     """Return whether a node refused often or late, and has been asked too seldom since then to tell."""
     for node in span.nodes & facts.attempts.by_node.keys():
         track = facts.attempts.by_node[node]
@@ -200,26 +200,27 @@ def _has_just_come_back(facts: Facts, span: OwedSpan) -> bool:
         if first is None:
             continue
         refusals = track.within(span.changed, first.invoked)
-        is_suspect = len(refusals) >= MIN_REFUSALS or any(each.invoked >= span.start for each in refusals)
+        has_refused_too_late = any(refusal.invoked >= span.start for refusal in refusals)
+        is_suspect = len(refusals) >= MIN_REFUSALS or has_refused_too_late
         if is_suspect and len(track.within(first.invoked, span.end)) < ATTEMPTS_AFTER_A_RETURN:
             return True
     return False
 
 
-def _recent(attempts: Sequence[Attempt], span: OwedSpan) -> list[Attempt]:
+def _recent(attempts: Sequence[Attempt], span: SpanToServe) -> list[Attempt]:
     """Return the attempts that tell how it is going now. A node's count from its first success on.
 
     They are those of the later half of the time since the change, the last ones of each node, and the last
-    ones of each kind of operation through each node since service has been owed.
+    ones of each kind of operation through each node since the system has had to serve.
     """
     by_node = defaultdict(list)
-    owed_by_kind = defaultdict(list)
+    due_by_kind = defaultdict(list)
     for attempt in attempts:
         if attempt.served or attempt.node in by_node:
             by_node[attempt.node].append(attempt)
             if attempt.invoked >= span.start:
-                owed_by_kind[attempt.node, attempt.kind].append(attempt)
-    series = (*by_node.values(), *owed_by_kind.values())
+                due_by_kind[attempt.node, attempt.kind].append(attempt)
+    series = (*by_node.values(), *due_by_kind.values())
     last = {id(attempt) for node_attempts in series for attempt in node_attempts[-RECENT_ATTEMPTS:]}
     middle = (span.changed + span.end) // 2
     return [
@@ -230,7 +231,7 @@ def _recent(attempts: Sequence[Attempt], span: OwedSpan) -> list[Attempt]:
     ]
 
 
-def _objection_in(facts: Facts, span: OwedSpan) -> Objection | None:
+def _objection_in(facts: Facts, span: SpanToServe) -> Objection | None:
     def patience(rise: Rise) -> int:
         return max(map(facts.patience_with, rise.nodes_to_blame), default=facts.patience)
 
@@ -272,7 +273,7 @@ def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
     """
     if facts.ending.final is None or (spans := len(_judged_spans(facts))) <= FEW_SPANS:
         return False
-    shares = _shares_while_owed(facts)
+    shares = _shares_in_spans_to_serve(facts)
     own = rise.share
     groups = {(attempt.node, attempt.kind) for attempt in rise.attempts}
     whole = sum((shares[group] for group in groups), Share(0, 0))
@@ -282,12 +283,12 @@ def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
 
 
 @once_for_facts
-def _judged_spans(facts: Facts) -> list[OwedSpan]:
-    return [span for span in owed_spans(facts) if span.end - span.start >= MIN_WINDOW]
+def _judged_spans(facts: Facts) -> list[SpanToServe]:
+    return [span for span in spans_to_serve(facts) if span.end - span.start >= MIN_WINDOW]
 
 
 @once_for_facts
-def _shares_while_owed(facts: Facts) -> dict[tuple[str, str], Share]:
+def _shares_in_spans_to_serve(facts: Facts) -> dict[tuple[str, str], Share]:
     """Return the share of failures in all spans together, by node and kind of operation."""
     groups = defaultdict(list)
     for span in _judged_spans(facts):
@@ -298,7 +299,7 @@ def _shares_while_owed(facts: Facts) -> dict[tuple[str, str], Share]:
     )
 
 
-def _windows(span: OwedSpan) -> Iterator[Span]:
+def _windows(span: SpanToServe) -> Iterator[Span]:
     """Yield a span, then its last half and so on, since a rise may begin late."""
     length = span.end - span.start
     if length >= MIN_WINDOW:
@@ -313,7 +314,7 @@ def _windows(span: OwedSpan) -> Iterator[Span]:
 def _rises(facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Collection[str]) -> Iterator[Rise]:
     """Yield each group of some attempts that fails notably more often than before the faults."""
     failing = {(attempt.node, attempt.kind) for attempt in attempts if not attempt.served}
-    if not failing or not owes_service(facts):
+    if not failing or not must_serve(facts):
         return
     baseline = baseline_of(facts)
     is_unheard_of = all(attempt.served for attempt in baseline)
@@ -344,7 +345,7 @@ def _rises(facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Colle
 # From a rise to a sentence.
 
 
-def _summary(facts: Facts, span: OwedSpan, rise: Rise) -> str:
+def _summary(facts: Facts, span: SpanToServe, rise: Rise) -> str:
     share, before = rise.share, rise.before
     kinds = sorted({attempt.kind for attempt in rise.attempts})
     what = f"{kinds[0]} operations" if len(kinds) == 1 else "operations"

@@ -48,29 +48,35 @@ REMARKS_SHOWN = 3
 def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list[Gate]:
     """Return the sanity checks that every run has. `notes` has each node's notes."""
     functions = {f: facts.attempts.by_function[f] for f in facts.functions}
-    is_dense = facts.has_dense_faults
+    if facts.has_dense_faults:
+        # Many of these never get their turn, and a request to change the members may find no leader.
+        effects = _check_some_took_effect(facts)
+        due_faults = [fault for fault in facts.faults if fault.began]
+        accountable_faults = [fault for fault in facts.faults if fault.took_effect]
+        kinds = {"operation": facts.attempts.all}
+    else:
+        effects = _check_all_took_effect(facts)
+        due_faults = accountable_faults = list(facts.faults)
+        kinds = functions
+    service = [] if facts.is_safety_only else _check_service(Availability(facts))
     return [
-        _completed(facts, functions),
-        _overlapped(facts.attempts.all, but_last_reads=facts.reads_keys_back),
-        _moved(notes, facts.system),
-        _some_took_effect(facts) if is_dense else _took_effect(facts),
-        _ended(facts.faults),
-        _fired([each for each in facts.faults if each.began or not is_dense], facts.aimed_series),
-        _attempted(
-            _windows(facts.faults, as_one=is_dense),
-            {"operation": facts.attempts.all} if is_dense else functions,
-        ),
-        *(() if facts.is_safety_only else _served(Availability(facts))),
-        # Among dense faults, a request to change the members may find no leader.
-        _sound([each for each in facts.faults if each.took_effect or not is_dense], facts.errors),
+        _check_completions(facts, functions),
+        _check_overlap(facts.attempts.all, but_last_reads=facts.reads_keys_back),
+        _check_progress(notes, facts.system),
+        effects,
+        _check_faults_ended(facts.faults),
+        _check_triggers(due_faults, facts.aimed_series),
+        _check_attempts(_windows(facts.faults, as_one=facts.has_dense_faults), kinds),
+        *service,
+        _check_soundness(accountable_faults, facts.errors),
     ]
 
 
-def _served(availability: Availability) -> list[Gate]:
+def _check_service(availability: Availability) -> list[Gate]:
     return [availability.during_faults(), availability.after_faults(), availability.while_healthy()]
 
 
-def _completed(facts: Facts, functions: Mapping[str, Track]) -> Gate:
+def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> Gate:
     counts = Counter(attempt.status for attempt in facts.attempts.all)
     succeeded = {f: track.succeeded_during(0, FOREVER) for f, track in functions.items()}
     # Without faults, no other check would notice that, for example, no write ever succeeded.
@@ -96,7 +102,7 @@ def _failed_without_a_fault(track: Track, facts: Facts) -> bool:
     return any(not attempt.served for span in calm_spans(facts) for attempt in track.within(*span))
 
 
-def _overlapped(attempts: Track, *, but_last_reads: bool) -> Gate:
+def _check_overlap(attempts: Track, *, but_last_reads: bool) -> Gate:
     """Count the operations that were invoked before an earlier, completed one had returned.
 
     `but_last_reads` leaves out the reads after the last change, which overlap however idle the run was.
@@ -111,7 +117,7 @@ def _overlapped(attempts: Track, *, but_last_reads: bool) -> Gate:
     return Gate("operations-overlapped", overlapping > 0, {"overlapping": overlapping, "of": len(attempts)})
 
 
-def _moved(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gate:
+def _check_progress(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gate:
     seen = {}
     for pattern in system.progress:
         title = " ".join([pattern.kind, *(f"{name}={value!r}" for name, value in pattern.where.items())])
@@ -121,7 +127,7 @@ def _moved(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gat
     return Gate("protocol-moved", all(seen.values()), seen)
 
 
-def _took_effect(facts: Facts) -> Gate:
+def _check_all_took_effect(facts: Facts) -> Gate:
     # Triggers that never fired have their own check. One that fired must lead to a fault.
     expected = [
         fault
@@ -159,7 +165,7 @@ def _could_not_reach(facts: Facts, fault: FaultRecord) -> bool:
     return fault.fault in facts.unclaimed_faults and went_as_planned and not fault.took_effect
 
 
-def _some_took_effect(facts: Facts) -> Gate:
+def _check_some_took_effect(facts: Facts) -> Gate:
     effective = effective_faults(facts)
     # After a lapse nobody knows when a fault was on.
     missing = {fault.id: _why_not(facts, fault) for fault in facts.faults if fault.lapsed or not effective}
@@ -200,7 +206,7 @@ def _why_not(facts: Facts, record: FaultRecord) -> str:
     return "it had no effect" if record.took_effect is False else "its effect could not be observed"
 
 
-def _ended(records: Sequence[FaultRecord]) -> Gate:
+def _check_faults_ended(records: Sequence[FaultRecord]) -> Gate:
     began = [record for record in records if record.began is not None]
     missing = {
         record.id: record.error or "its end could not be confirmed"
@@ -210,7 +216,7 @@ def _ended(records: Sequence[FaultRecord]) -> Gate:
     return _counted("faults-ended", "ended", len(began), missing)
 
 
-def _fired(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> Gate:
+def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> Gate:
     triggered = [record for record in records if record.triggered]
     missing = {
         record.id: record.error or "its trigger never fired"
@@ -227,13 +233,13 @@ def _counted(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Ga
     return gate_with(name, {word: total - len(missing), "of": total}, missing)
 
 
-def _attempted(asked: Mapping[tuple[str, str], tuple[int, int]], kinds: Mapping[str, Track]) -> Gate:
+def _check_attempts(asked: Mapping[tuple[str, str], tuple[int, int]], kinds: Mapping[str, Track]) -> Gate:
     missing: dict[str, list[str]] = {}
     windows: dict[str, list[tuple[int, int]]] = defaultdict(list)
     untried: dict[str, set[str]] = {}
     for (name, fault), (start, end) in asked.items():
         windows[fault].append((start, end))
-        counts = {kind: each.open_during(start, end) for kind, each in kinds.items()}
+        counts = {kind: track.open_during(start, end) for kind, track in kinds.items()}
         if end - start >= LONG_FAULT or not any(counts.values()):
             untried[name] = without_any(counts)
     for fault, spans in windows.items():
@@ -265,7 +271,7 @@ def _windows(records: Sequence[FaultRecord], *, as_one: bool) -> dict[tuple[str,
     return windows
 
 
-def _sound(records: Sequence[FaultRecord], remarks: Sequence[str]) -> Gate:
+def _check_soundness(records: Sequence[FaultRecord], remarks: Sequence[str]) -> Gate:
     # A fault that never began (no leader, or no trigger) is not an error of the harness.
     errors = [
         f"{record.id}: {record.error}" for record in records if record.error and record.began is not None

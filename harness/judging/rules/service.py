@@ -1,8 +1,8 @@
 """What worked before the faults works after them: each kind of operation, through each node.
 
 Nodes are not pooled, but a role may move. So the rule counts: as many nodes must serve a kind of operation
-as have served it at the same time. Where all of them did, each owes it. Where only a leader did, any one will
-do, and a standby that never served owes nothing.
+as have served it at the same time. Where all of them did, each must serve. Where only a leader did, any one
+will do, and a standby that never served need not.
 
 A history can't refute "eventually", and a silent node may be a slow one. So an outage is a violation only
 when clients have asked, without a fault, for longer than `Facts.patience`. Until then it is an open doubt.
@@ -74,13 +74,13 @@ def outages(facts: Facts, quiet: Span, since: int, *, allows_hiccups: bool = Tru
 
     With `allows_hiccups`, a node still serves until it has refused for as long as a recovery may take.
     """
-    if not owes_service(facts):
+    if not must_serve(facts):
         return []
     found = (_outage(facts, kind, quiet, since, allows_hiccups=allows_hiccups) for kind in facts.tracks)
     return [outage for outage in found if outage is not None]
 
 
-def owes_service(facts: Facts) -> bool:
+def must_serve(facts: Facts) -> bool:
     """Return whether the system claims to serve with the nodes that have not stopped for good."""
     gone = {name for name, node in facts.nodes.items() if node.is_down}
     running = frozenset(member.name for member in facts.members) - gone
@@ -103,7 +103,8 @@ def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups:
         refusals = track.last_refusals(*quiet)
         last = track.last_served(quiet.end)
         is_hiccup = allows_hiccups and not has_lasted(refusals, facts.recovery)
-        if last is not None and last.invoked >= since and (is_hiccup or not refusals):
+        has_served_since = last is not None and last.invoked >= since
+        if has_served_since and (is_hiccup or not refusals):
             serving.add(node)
         elif refusals:
             refusing[node] = refusals
@@ -266,7 +267,8 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
     excuse = excuse_for_errors(refusals) or excuse_for_silence(
         facts, stopped, () if worst.is_total else nodes, refusals
     )
-    if excuse is None and not (is_silent or facts.has_load_command) and worst.kind not in NEVER_REFUSED:
+    may_refuse_rightly = not (is_silent or facts.has_load_command or worst.kind in NEVER_REFUSED)
+    if excuse is None and may_refuse_rightly:
         excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
     return unless(excuse, Violation("UNHEALTHY" if worst.kind == HEALTH else "LIVE", summary, evidence))
 

@@ -21,9 +21,9 @@ from .facts import Facts, Span
 from .keys import CHANGES, FINAL_READS, judge_keys
 from .objections import Doubt, seconds
 from .rates import judge_rates
-from .service import able_to_serve, has_lasted, outages, owes_service
+from .service import able_to_serve, has_lasted, must_serve, outages
 from .thresholds import MIN_REFUSALS, SETTLE
-from .timeline import owed_spans
+from .timeline import spans_to_serve
 from .workers import idle_workers
 
 if TYPE_CHECKING:
@@ -31,15 +31,15 @@ if TYPE_CHECKING:
 
 
 def judge_stalls(facts: Facts) -> Iterator[Doubt]:
-    """Yield each time for which no node served reads, or none served writes, although service was owed.
+    """Yield each time for which no node served reads, or none served writes, although they had to.
 
     It counts if it lasted as long as a recovery may, and clients were asking for most of it. The system
     must serve until the last final read.
     """
-    if not owes_service(facts) or facts.strikes_messages or facts.skip_idle:
+    if not must_serve(facts) or facts.strikes_messages or facts.skip_idle:
         return
-    owed = [(Span(span.start, span.end), span.nodes) for span in owed_spans(facts)]
-    for span, nodes in [(facts.before_faults, frozenset(facts.nodes)), *owed]:
+    must_serve_in = [(Span(span.start, span.end), span.nodes) for span in spans_to_serve(facts)]
+    for span, nodes in [(facts.before_faults, frozenset(facts.nodes)), *must_serve_in]:
         for kind in sorted(facts.tracks.keys() & (READS | WRITES)):
             yield from _stalls(facts, kind, span, nodes)
     yield from _final_stalls(facts)
@@ -116,7 +116,7 @@ def _has_asked_a_server(facts: Facts, kind: str, gap: Span) -> bool:
 
 def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
     """Yield the outages of a run that was interrupted. Nobody waited for their end, so none is proved."""
-    if not owes_service(facts):
+    if not must_serve(facts):
         return
     # Under loss or delay a system need not serve, but nobody will see whether this one would have come back.
     calm = replace(facts, faults=[fault for fault in facts.faults if fault.fault not in WEATHER]).quiet

@@ -40,7 +40,7 @@ class Stretch(NamedTuple):
     claimed: bool
 
 
-class OwedSpan(NamedTuple):
+class SpanToServe(NamedTuple):
     """From `start` to `end`, these `nodes` had to serve. `faults` were on since the last change."""
 
     changed: int
@@ -51,23 +51,23 @@ class OwedSpan(NamedTuple):
 
 
 @once_for_facts
-def owed_spans(facts: Facts) -> list[OwedSpan]:
+def spans_to_serve(facts: Facts) -> list[SpanToServe]:
     """Return the stretches of a run after its first fault in which the system claims to serve.
 
     Each `start` is the time for a recovery after the change, so it may lie beyond the `end`.
     """
-    return _owed_spans(facts, facts.disturbances, facts.quiet[0].end)
+    return _spans_to_serve(facts, facts.disturbances, facts.quiet[0].end)
 
 
-def owed_now(facts: Facts) -> OwedSpan | None:
-    """Return the last of the `owed_spans` if it has no fault, and still lasts."""
+def span_to_serve_now(facts: Facts) -> SpanToServe | None:
+    """Return the last of the `spans_to_serve` if it has no fault, and still lasts."""
     if facts.after_faults is None:
         return None
-    spans = _owed_spans(facts, (), facts.after_faults.start)
+    spans = _spans_to_serve(facts, (), facts.after_faults.start)
     return spans[-1] if spans and not spans[-1].faults and spans[-1].end >= facts.now else None
 
 
-def _owed_spans(facts: Facts, faults: Sequence[FaultRecord], since: int) -> list[OwedSpan]:
+def _spans_to_serve(facts: Facts, faults: Sequence[FaultRecord], since: int) -> list[SpanToServe]:
     """Return the spans from one change on. `faults` has at least those that were on since then."""
     if not facts.had_faults:
         return []
@@ -88,12 +88,12 @@ def _owed_spans(facts: Facts, faults: Sequence[FaultRecord], since: int) -> list
             start = changed + facts.recovery + facts.skip_idle
             nodes = frozenset.intersection(*sets)
             touched = {node for fault in on if fault.id in of_unknown_effect for node in fault.nodes}
-            nodes |= _keeping_their_role(facts, touched, nodes, changed + facts.recovery, stop)
-            spans.append(OwedSpan(changed, start, stop, nodes, tuple(fault.id for fault in on)))
+            nodes |= _nodes_that_keep_their_role(facts, touched, nodes, changed + facts.recovery, stop)
+            spans.append(SpanToServe(changed, start, stop, nodes, tuple(fault.id for fault in on)))
     return spans
 
 
-def _keeping_their_role(
+def _nodes_that_keep_their_role(
     facts: Facts, touched: Collection[str], others: Collection[str], start: int, end: int
 ) -> set[str]:
     """Return the nodes under maintenance or the like that serve a kind of operation which the others don't.
@@ -126,7 +126,7 @@ def _is_served_under(facts: Facts, fault: FaultRecord, time: int) -> bool:
 
 
 def claimed_reach(facts: Facts) -> list[Reach]:
-    """Return the reachability over time by which `owed_spans` goes.
+    """Return the reachability over time by which `spans_to_serve` goes.
 
     Under a fault that takes the claim to serve away, all nodes count as silent.
     """

@@ -34,7 +34,7 @@ from .exits import judge_exits, judge_staying_up
 from .keys import judge_keys
 from .objections import Doubt, Objection
 from .rates import rise_since_last_fault
-from .service import judge_service, most_at_once, objection_to, outages, owes_service, running_tracks
+from .service import judge_service, most_at_once, must_serve, objection_to, outages, running_tracks
 from .thresholds import ATTEMPTS_FOR_A_TURN, SETTLE, WAIT_FACTOR
 from .workers import idle_workers
 
@@ -138,8 +138,8 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
     if is_asking and not objections and (rise := rise_since_last_fault(facts)):
         objections.append(rise)
     if objections:
-        return _after_objections(facts, objections, _waited(facts, since))
-    if facts.is_brief or not (is_asking and owes_service(facts)):
+        return _after_objections(facts, objections, _patience_used(facts, since))
+    if facts.is_brief or not (is_asking and must_serve(facts)):
         return Next.GO_ON
     if _has_more_to_ask(facts, since) or (stay_up and _may_relapse(facts, quiet)):
         return Next.WAIT
@@ -158,12 +158,12 @@ def between_faults(facts: Facts, since: int, *, is_asking: bool = True) -> Next:
     step = after_faults(facts, since, stay_up=0, is_asking=is_asking)
     if step is not Next.GO_ON or not is_asking or not idle_workers(facts, since):
         return step
-    if _waited(facts, since) < max(facts.longest_patience, facts.job_patience):
+    if _patience_used(facts, since) < max(facts.longest_patience, facts.job_patience):
         return Next.WAIT
     return Next.DRAIN
 
 
-def _waited(facts: Facts, since: int) -> int:
+def _patience_used(facts: Facts, since: int) -> int:
     """Return how much patience a wait has used up. The time that may be skipped uses none."""
     return facts.now - max(since, facts.horizon)
 
@@ -186,7 +186,7 @@ def _has_more_to_ask(facts: Facts, since: int) -> bool:
                 # Its clients may hang in other calls. If they don't, the workload seldom does this.
                 is_answering = facts.attempts.by_node[node].first_served(since) is not None
                 patience = facts.patience if is_answering else facts.patience_with(node)
-                if _waited(facts, since) < patience and not _was_left(facts, node, since):
+                if _patience_used(facts, since) < patience and not _was_left(facts, node, since):
                     return True
     return False
 
@@ -196,7 +196,9 @@ def _was_left(facts: Facts, node: str, since: int) -> bool:
     if node not in facts.nodes or facts.nodes[node].protocol != STEPS_PROTOCOL:
         return False
     asked = facts.attempts.all.invoked_during(since, facts.now)
-    return len(asked) >= ATTEMPTS_FOR_A_TURN * len(facts.members) and all(each.node != node for each in asked)
+    return len(asked) >= ATTEMPTS_FOR_A_TURN * len(facts.members) and all(
+        attempt.node != node for attempt in asked
+    )
 
 
 # The end of a run.
@@ -212,16 +214,16 @@ def may_get_worse(facts: Facts) -> bool:
 
 def patience_with_keys(facts: Facts) -> int:
     """Return how long to insist on a key at the end."""
-    if facts.ending.healed is None or not owes_service(facts):
+    if facts.ending.healed is None or not must_serve(facts):
         return 0
     return max(0, facts.horizon - facts.now) + facts.patience
 
 
-def is_service_owed(facts: Facts, kind: str, since: int) -> bool:
+def must_serve_kind(facts: Facts, kind: str, since: int) -> bool:
     """Return whether to go on asking nodes that have refused a kind of operation since some time."""
     if facts.after_faults is None:
         return facts.is_healing
-    if _waited(facts, since) >= WAIT_FACTOR * facts.longest_patience:
+    if _patience_used(facts, since) >= WAIT_FACTOR * facts.longest_patience:
         return False
     # Nobody asks after this. So a node whose last word is a refusal has to show that it was only a hiccup.
     return any(
