@@ -3,6 +3,7 @@
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 from datetime import date, timedelta
@@ -144,6 +145,18 @@ def test_each_night_has_new_seeds_and_a_failing_one_is_repeated_by_the_printed_c
     assert len({*first, *second}) == 9
     failure = run("--date=2026-12-31", FAILS_AT=second[4])
     assert seeds(*shlex.split(re.search(r"\.venv/bin/pytest (.*)", failure)[1]))[0] == second[4]
+
+
+def test_a_new_night_forgets_what_has_passed_but_not_what_has_failed(run, tmp_path):
+    run("--take-turns", "--date=2026-12-10")
+    broken = next(test for test in passed(tmp_path) if test in EXPENSIVE)
+    shutil.copytree(TOP / ".ci", tmp_path / ".ci")
+    (tmp_path / ".venv").symlink_to(sys.prefix)
+    variables = os.environ | {"PYTHONPATH": str(TOP), "FAILS_AT": str(EXPENSIVE.index(broken))}
+    for day in ("2026-12-10", "2026-12-11"):
+        subprocess.run([tmp_path / ".ci/night", day], env=variables, capture_output=True, check=False)
+        assert (tmp_path / ".nightly/results").read_text().count(f"FAILED test_it.py::{broken}") == 1
+        assert "test_every_night" in passed(tmp_path / ".nightly")
 
 
 def test_the_night_refuses_what_is_no_date():
