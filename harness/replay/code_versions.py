@@ -37,9 +37,10 @@ def is_change_in_sight(record: RunRecord, system: type) -> bool:
     if _is_unrecorded(record) or record.revision != revision_of(system):
         return True
     recorded = {file.original: file.sha256 for file in record.code}
-    for program in record.outcome.programs if record.outcome else ():
-        on_this_machine = program.uploaded if record.spec.hosts else program.executed
-        recorded |= {path: program.executed[path] for path in on_this_machine}
+    if record.outcome:
+        for program in record.outcome.programs:
+            on_this_machine = program.uploaded if record.spec.hosts else program.executed
+            recorded |= {path: program.executed[path] for path in on_this_machine}
     is_edited = any(_digest(Path(path)) != digest for path, digest in recorded.items())
     return is_edited or has_newer_listed_file(record, system)
 

@@ -64,7 +64,9 @@ def _in_project(name: str, script: Path | None, bundle: Bundle) -> Path | None:
     is_in_package = script is not None and script.with_name("__init__.py").exists()
     if script and not is_in_package and PathFinder.find_spec(name, [str(script.parent)]):
         return None  # Python looks there first
-    homes = [folder for folder in (script.parents if script else ()) if _is_ours(folder, bundle)]
+    homes = []
+    if script:
+        homes = [folder for folder in script.parents if _is_ours(folder, bundle)]
     folders = (home / inner for home in (*homes, *bundle.projects) for inner in SOURCE_FOLDERS)
     by_layout = (
         file for folder in folders for file in (folder / name / "__init__.py", folder / f"{name}.py")
