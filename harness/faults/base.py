@@ -48,7 +48,8 @@ class Injection:
     worked. splitbrain knows that a node which is killed or paused can't answer. If your fault keeps further
     nodes from answering, list them in `lost`, so that their silence is expected. The actions on one node are
     performed in order. With `in_order`, each action waits for the one before it, whatever its node. With
-    `stops_at_error` too, the actions that begin the fault are left out after one that has failed.
+    `stops_at_error` too, the actions that begin the fault are left out after one that has failed. List the
+    nodes that the fault kills and never starts again in `dead`.
 
     For maintainers: a kill, power cut or pause holds its node until a later `Restart` or `Resume` releases
     it. An `Ask` is retried until the cluster confirms it. Clock and disk settings of several faults add up;
@@ -63,6 +64,7 @@ class Injection:
     lost: tuple[str, ...] = ()
     in_order: bool = False
     stops_at_error: bool = False
+    dead: tuple[str, ...] = ()
 
 
 class Room(NamedTuple):
@@ -104,6 +106,8 @@ class Fault(ABC):
     """Whether the nodes it hits don't answer while it lasts, so that no other fault is observed on them."""
     overlaps: ClassVar[bool] = True
     """Whether random schedules let other faults overlap it: one that stops its nodes may hide it."""
+    is_final: ClassVar[bool] = False
+    """Whether its nodes never come back, so that a random plan has it after all other faults."""
     is_slow_to_begin: ClassVar[bool] = False
     """Whether its injection may take long, so that its time counts from the end of that."""
     is_maintenance: ClassVar[bool] = False

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from ..backends.capabilities import OWN_FILES, can
 from .kinds.disk import SlowDisk
 from .kinds.network import Lossy, Slow
-from .kinds.process import Blackout, PowerCut
+from .kinds.process import Blackout, CrashStop, PowerCut
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
@@ -47,6 +47,8 @@ def default_faults(possible: Sequence[str], *, nodes: int, seconds: float, seed:
     chosen = [name for name in USUAL_FAULTS if name in possible][:MAX_USUAL_FAULTS]
     if not chosen:
         return list(possible)
+    if CrashStop.name in possible:
+        chosen.append(CrashStop.name)
     if seconds >= SECONDS_FOR_MORE:
         if PowerCut.name in possible:
             chosen.append(Blackout.name if nodes > 1 else PowerCut.name)

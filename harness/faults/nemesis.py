@@ -14,7 +14,7 @@ phases of `occurrence.Phase`:
 
 Three rules make it safe. Every action is journaled before it is performed. A fault that failed to begin, in
 part or altogether, is ended like any other. `EndAll` ends every fault in any phase, so the cluster is intact
-once the nemesis has settled.
+once the nemesis has settled, but for the nodes that a fault has left dead on purpose.
 
 Evidence is gathered during a fault and after its end (`observation.Watch`). Whether it took effect is judged
 once more at the very end, since some evidence appears only then, such as the new pid of a killed process.
@@ -131,6 +131,7 @@ class Nemesis:
         self._performer = Performer(backend)
         self._executor = Executor(self._performer, self._nodes)
         self._closing = False
+        self._dead: frozenset[str] = frozenset()
         self._faults = faults
         self._served = served
         self._probes = probes
@@ -366,6 +367,7 @@ class Nemesis:
             clock_bound=self._clock_bound,
             under_way=frozenset(other.entry.fault for other in active),
             cut_off=frozenset(node for cut in cuts for node in cut.nodes),
+            dead=self._dead,
         )
 
     def _begin(self, occurrence: Occurrence, now: int) -> None:
@@ -390,6 +392,7 @@ class Nemesis:
             ended = Evidence(actions_succeeded("end"))
             injection = replace(injection, took_effect=begun, has_ended=ended)
         occurrence.injection = injection
+        self._dead = self._dead.union(injection.dead)
         occurrence.phase = Phase.BEGINNING
         self._log(occurrence, "begin", now, nodes=list(injection.nodes), actions=actions)
         self._record(entry.fault, {"id": entry.id, "phase": "begin", "nodes": list(injection.nodes)}, now)

@@ -29,7 +29,7 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
     held or slowed messages; those in `strained` still delivered some, or late. `took_effect` and `has_ended`
     are the observed results, or None if unobservable. `evidence` holds the observations. `triggered_by` has
     the node and effect that fired its trigger, with `where` for a crash point. `series` is the id of the plan
-    entry if this is one of its repeated strikes.
+    entry if this is one of its repeated strikes. The nodes in `dead` stayed down after it was cleared.
     """
 
     id: str
@@ -48,6 +48,7 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
     triggered_by: Mapping[str, Any] | None = None
     error: str | None = None
     series: str = ""
+    dead: tuple[str, ...] = ()
 
     @property
     def lapsed(self) -> str:
@@ -160,6 +161,7 @@ class Occurrence:
             triggered_by=self.triggered_by,
             error=self.error,
             series=self.series,
+            dead=self.injection.dead if self.injection is not None else (),
         )
 
 

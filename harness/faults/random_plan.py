@@ -16,6 +16,9 @@ hit.
 A *paced* plan needs no long gaps, since the run waits by itself until clients are served. Up to half of its
 time goes to one long window of each fault, and the rest to many short ones.
 
+A fault whose nodes never come back has the last slot. There it takes one node after another, until the system
+can spare no more.
+
 A long plan is arranged in *periods* of about five minutes. So its last hour has as many faults, long windows
 and overlaps as its first.
 """
@@ -25,6 +28,7 @@ from __future__ import annotations
 from collections import Counter, deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from itertools import combinations, islice
 from random import Random
 from typing import NamedTuple
@@ -125,6 +129,24 @@ def draw_plan(
     if not named:
         return Plan(seed, duration, rest)
     rooms = rooms_of(cluster, serves, clock_bound)
+    if final := next((name for name, fault in named.items() if fault.is_final), None):
+        others = {name: fault for name, fault in named.items() if not fault.is_final}
+        draw_others = partial(
+            draw_plan,
+            others,
+            cluster,
+            recovery=recovery,
+            seed=seed,
+            serves=serves,
+            clock_bound=clock_bound,
+            paced=paced,
+            roles=roles,
+        )
+        exposed = [room for room in rooms if not (roles and room.aim) or room.aim in roles]
+        plan = _ending_with(
+            final, named[final], exposed, draw_others, duration=duration, recovery=recovery, random=random
+        )
+        return replace(plan, paced=True, limit=plan.duration) if paced else plan
     may_pair = all(room.spare >= 2 for room in rooms)
     slots = _arrange_periods(named, random, duration, recovery, paced=paced, may_pair=may_pair)
     entries: list[PlannedFault] = []
@@ -151,6 +173,36 @@ def draw_plan(
         named_entries.append(replace(entry, id=f"{kind}-{numbers[kind]}", fault=split_aim(entry.fault)[0]))
     plan = Plan(seed, duration, rest, tuple(named_entries))
     return replace(plan, paced=True, limit=duration) if paced else plan
+
+
+def _ending_with(
+    name: str,
+    fault: Fault,
+    rooms: Sequence[Room],
+    draw_others: Callable[..., Plan],
+    *,
+    duration: float,
+    recovery: float,
+    random: Random,
+) -> Plan:
+    """Return a plan of the other faults, after which a final one takes each spare node in turn."""
+    losses = [room._replace(spare=1) for room in rooms for _ in range(room.spare)] or [rooms[0]]
+    window = round(max(SHORT_WINDOW, min(recovery + SLACK_WINDOW, duration / 3 / len(losses))), 3)
+    gap = max(SHORT_GAP, min(recovery + SLACK_GAP, duration / 6))
+    length = window * len(losses)
+    try:
+        before = draw_others(duration=max(QUIET_START_SECONDS, duration - length - gap))
+    except UsageError:  # they need all the time, so the plan gets longer
+        before = draw_others(duration=duration)
+    start = before.duration + gap
+    entries = []
+    for turn, room in enumerate(losses):
+        target, parameters = fault.draw(random, room._replace(turn=turn))
+        at = round(start + turn * window, 3)
+        lasts = round(length - turn * window, 3)
+        entry_id = f"{fault.name}-{turn + 1}"
+        entries.append(PlannedFault(entry_id, split_aim(name)[0], lasts, at, None, target, parameters))
+    return replace(before, duration=round(start + length, 3), faults=(*before.faults, *entries))
 
 
 def rooms_of(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float) -> list[Room]:

@@ -66,6 +66,12 @@ class Cluster:
     message_samples: Callable[[], MessageSamples] = MessageSamples
     shared_hosts: tuple[tuple[str, ...], ...] = ()
     """The servers of each host, if some host has several."""
+    serves_with: Callable[[Collection[str]], bool] = field(default=bool, compare=False, repr=False)
+    """Says whether the system claims to serve with just some nodes. Where that is unknown, any will do."""
+
+    def can_spare(self, lost: Collection[str]) -> bool:
+        """Return whether the system claims to serve without some nodes."""
+        return self.serves_with(frozenset(self.nodes).difference(lost))
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -181,7 +187,8 @@ class ClusterView:
     `leading` are the running nodes that lead, by the kind of leader, one a group at most. `hit` are the nodes
     that other faults under way touch; `triggered` is the node at which the trigger fired. `clock_bound` is
     the drift that the system tolerates, as a share. `under_way` has the names of those other faults, and
-    `cut_off` the nodes on the smaller side of a partition that is fully on.
+    `cut_off` the nodes on the smaller side of a partition that is fully on. The `dead` nodes are among
+    those that are `down`, and will never be back.
     """
 
     cluster: Cluster
@@ -193,6 +200,7 @@ class ClusterView:
     clock_bound: float = 0.0
     under_way: frozenset[str] = frozenset()
     cut_off: frozenset[str] = frozenset()
+    dead: frozenset[str] = frozenset()
 
     @property
     def nodes(self) -> tuple[str, ...]:

@@ -139,7 +139,7 @@ class Driver:
         if self._spec.plan.safety_only:  # its clients were impatient on purpose, but now they need answers
             phases.interpreter.timeout = max(phases.interpreter.timeout, self._facts().recovery)
         self._skip_until_ready()
-        if self._last_look or (not self._ending.stuck and _has_one_serving_leader(self._facts())):
+        if self._last_look or (not self._ending.stuck and _has_refusing_nodes(self._facts())):
             self._workload.expects_refusals = True
             final = self._final_operations()
         if final is not None:
@@ -450,5 +450,6 @@ def _pause(facts: Facts, *, waited: int, took: int) -> int:
     return max(ASK_INTERVAL, REST_FACTOR * took)
 
 
-def _has_one_serving_leader(facts: Facts) -> bool:
-    return bool(facts.system.leaders) and holders_of_a_role(facts) == 1
+def _has_refusing_nodes(facts: Facts) -> bool:
+    """Return whether some clients will ask in vain, since their node is dead or only a leader serves."""
+    return bool(facts.dead) or (bool(facts.system.leaders) and holders_of_a_role(facts) == 1)

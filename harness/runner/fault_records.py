@@ -94,4 +94,5 @@ def _merged(*faults: FaultRecord) -> FaultRecord:
         began=first.began,
         ended=max(fault.ended or 0 for fault in faults),
         cleared=max(fault.cleared or 0 for fault in faults),
+        dead=tuple(node for fault in faults for node in fault.dead),
     )

@@ -12,7 +12,7 @@ from splitbrain.checkers.models import ModelMismatch
 from splitbrain.checkers.models.workloads import GSet, PromptSet
 from splitbrain.histories import build_history
 from splitbrain.systems.program import Program
-from splitbrain.systems.system import System, node_classes
+from splitbrain.systems.system import System, claims_service_with, node_classes
 
 from ..backends.capabilities import MAELSTROM, SUPERVISED, can, is_adapter
 from ..errors import UsageError
@@ -66,7 +66,8 @@ class Resolved:
         samples = partial(sample_messages, self.system, self.classes, self.workload, members)
         hosts = len(spec.hosts) if is_adapter(self.system) and len(spec.hosts) < len(members) else 0
         shared_hosts = tuple(tuple(spec.names[first::hosts]) for first in range(hosts))
-        return Cluster(members, tuple(self.system.leaders), samples, shared_hosts)
+        serves_with = partial(claims_service_with, self.system, members)
+        return Cluster(members, tuple(self.system.leaders), samples, shared_hosts, serves_with)
 
     def workload_for(self, spec: RunSpec) -> Workload:
         """Return a new instance of the workload, which draws the operations of this run."""

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ...backends import base
+from ...errors import UsageError
 from ..base import Draw, Fault, Injection, Room
 from ..evidence import Evidence, Judge, processes_died, processes_run, processes_stopped
-from ..targets import ClusterView, minority, resolve
+from ..targets import Cluster, ClusterView, UnresolvedTargetError, choose, minority, read_aim, resolve
 
 if TYPE_CHECKING:
     from random import Random
@@ -68,6 +69,65 @@ class Kill(ProcessFault):
         nodes = resolve(entry, view, random, default=1)
         kills = tuple(base.Kill(node) for node in nodes)
         return self._injection(nodes, kills, base.Restart, processes_died)
+
+
+class CrashStop(ProcessFault):
+    """Nodes are killed with SIGKILL, and stay dead for the rest of the run.
+
+    This is the only crash that a server can survive if it keeps its state in memory. The other nodes have to
+    serve from then on, and to keep all that was acknowledged. So it never takes more nodes than the system's
+    `serves` can spare. A random plan ends with it, and takes that many, one after another.
+    """
+
+    name = "crash-stop"
+    summary = "SIGKILL nodes for good, as many as the system can spare"
+    by_hand = ("kill {nodes} with SIGKILL", "leave it down")
+    minimum_nodes = 2
+    is_final = True
+    overlaps = False
+    adds_up = True
+    needs_true_time = False
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Draw the leader, a minority or one node. If the role can spare none, any other node will do."""
+        if room.spare == 0:
+            return Draw(None, {})
+        if room.cluster.leaders and not room.aim and room.turn % 2 == 0:
+            return Draw(room.cluster.leaders[0], {})
+        may_take_several = 1 < minority(len(room.nodes)) <= room.spare
+        return Draw(room.target("minority" if may_take_several and random.random() < 0.5 else "one"), {})
+
+    def check(self, entry: PlannedFault, cluster: Cluster) -> None:
+        """Refuse a system that needs each of its nodes, or those that the entry lists."""
+        if isinstance(entry.target, tuple) and not cluster.can_spare(entry.target):
+            needed = " and ".join(entry.target)
+        elif not any(cluster.can_spare([node]) for node in cluster.nodes):
+            needed = f"any of its {len(cluster.nodes)} nodes"
+        else:
+            return
+        raise UsageError(
+            f"{entry.id}: the system doesn't claim to serve without {needed}, so nothing could be tested "
+            "after a crash for good. Say in `serves` which nodes it can spare, or use another fault."
+        )
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Kill the target, by default a random node of those that can be spared."""
+        nodes = _nodes_to_lose(entry, view, random)
+        if not nodes or not view.cluster.can_spare(view.dead.union(nodes)):
+            raise UnresolvedTargetError("the system can't spare its target")
+        kills = tuple(map(base.Kill, nodes))
+        return Injection(nodes, kills, (), Evidence(processes_died), Evidence(lambda _seen: True), dead=nodes)
+
+
+def _nodes_to_lose(entry: PlannedFault, view: ClusterView, random: Random) -> tuple[str, ...]:
+    """Return the living nodes that a target means. If it leaves a choice of one, take one that is spare."""
+    target = entry.target or "one"
+    aim = read_aim(target, view.cluster) if isinstance(target, str) else None
+    if aim is None or aim.kind is not None or aim.quantity != "one":
+        return tuple(node for node in resolve(entry, view, random, default=1) if node not in view.dead)
+    living = (node for node in aim.names if node not in view.dead)
+    spare = [node for node in living if view.cluster.can_spare({*view.dead, node})]
+    return choose(view, random, 1, spare) if spare else ()
 
 
 class Stop(ProcessFault):

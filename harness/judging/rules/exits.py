@@ -242,7 +242,7 @@ def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
 
 
 def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Objection | None:
-    has_stopped_for_good = node.is_down or node.has_finished
+    has_stopped_for_good = node.name in facts.gone() or node.has_finished
     if not node.is_server or not node.lives or has_stopped_for_good:
         return None
     current = node.lives[-1]

@@ -168,6 +168,16 @@ class Facts:
         return spans
 
     @cached_property
+    def dead(self) -> dict[str, int]:
+        """The nodes that a fault has killed for good, each with the time. Nothing is expected of them."""
+        return {node: self.injection_of(fault) or 0 for fault in self.faults for node in fault.dead}
+
+    def gone(self, before: int = FOREVER) -> set[str]:
+        """Return the nodes that have exited and stayed down, and those that were dead before some time."""
+        exited = {name for name, node in self.nodes.items() if node.is_down}
+        return exited.union(node for node, died in self.dead.items() if died < before)
+
+    @cached_property
     def ended_faults(self) -> list[FaultRecord]:
         """The faults that have ended, in that order."""
         ended = (fault for fault in self.disturbances if fault.ended is not None)

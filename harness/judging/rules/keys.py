@@ -68,6 +68,7 @@ def _last_attempts_on_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
 
 
 def _judge_last_attempts(facts: Facts, final: Sequence[Attempt]) -> Iterator[Objection]:
+    final = [attempt for attempt in final if attempt.served or attempt.node not in facts.dead]
     if all(attempt.served for attempt in final):
         return
     histories = _by_key(facts.attempts.all)
@@ -198,7 +199,7 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
     observed: dict[str, Any] = {}
     ending = facts.ending
     held = True
-    must_answer = set(facts.must_converge)
+    must_answer = set(facts.must_converge).difference(facts.dead)
     finals = [attempt for f in FINAL_READS for attempt in facts.attempts.by_function[f]]
     if ending.healed is not None and must_serve(facts):
         must_answer |= _nodes_that_must_answer(facts, finals, ending.healed)
@@ -217,15 +218,14 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
 
 def _nodes_that_must_answer(facts: Facts, finals: Sequence[Attempt], healed: int) -> set[str]:
     """Return the nodes that have to answer a final read. None was asked for one before the faults."""
-    asked = {attempt.node for attempt in finals}
+    asked = {attempt.node for attempt in finals}.difference(facts.dead)
     serving = {node for node in asked if _has_served_to_the_end(facts, node, healed)}
-    answered = {attempt.node for attempt in finals if attempt.status == "ok"}
+    answered = {attempt.node for attempt in finals if attempt.status == "ok"} & asked
     if answered <= serving:
         # The lead may have moved on since the others were last asked.
         return answered if len(answered) == holders_of_a_role(facts) else serving
     # A follower has answered, so having lost the lead is no reason to refuse.
-    down = {name for name, node in facts.nodes.items() if node.is_down}
-    return {node for node in asked - down if facts.attempts.by_node[node].last_served()}
+    return {node for node in asked - facts.gone() if facts.attempts.by_node[node].last_served()}
 
 
 def _has_served_to_the_end(facts: Facts, node: str, since: int) -> bool:

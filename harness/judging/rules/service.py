@@ -19,7 +19,8 @@ from splitbrain.checkers.values import listed
 from splitbrain.systems.system import claims_service_with
 
 from ...verdict import Cause
-from .attempts import NEVER_REFUSED, READS, Attempt, Track, commonest_errors, errors_as_evidence
+from .attempts import FOREVER, NEVER_REFUSED, READS, Attempt, Track, commonest_errors, errors_as_evidence
+from .default_claims import with_default_named
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import HEALTH, Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
@@ -82,19 +83,19 @@ def outages(facts: Facts, quiet: Span, since: int, *, allows_hiccups: bool = Tru
 
 def must_serve(facts: Facts) -> bool:
     """Return whether the system claims to serve with the nodes that have not stopped for good."""
-    gone = {name for name, node in facts.nodes.items() if node.is_down}
+    gone = facts.gone()
     running = frozenset(member.name for member in facts.members) - gone
     return facts.claims_to_serve and (not gone or claims_service_with(facts.system, facts.members, running))
 
 
-def running_tracks(facts: Facts, kind: str) -> dict[str, Track]:
-    """Return the tracks of a kind, without those of nodes that have exited: `exits.py` judges them."""
-    gone = {name for name, node in facts.nodes.items() if node.is_down or node.has_finished}
+def running_tracks(facts: Facts, kind: str, until: int = FOREVER) -> dict[str, Track]:
+    """Return the tracks of a kind, without those of nodes that were gone by then. `exits.py` judges exits."""
+    gone = facts.gone(until).union(name for name, node in facts.nodes.items() if node.has_finished)
     return {node: track for node, track in facts.tracks[kind].items() if node not in gone}
 
 
 def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups: bool) -> Outage | None:
-    tracks = running_tracks(facts, kind)
+    tracks = running_tracks(facts, kind, quiet.end)
     if not any(track.last_served(quiet.end) for track in facts.tracks[kind].values()):
         return None  # an operation that never worked points to the adapter, not to a failed recovery
     serving = set()
@@ -248,6 +249,9 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
             f"{headline} after {seconds(stopped)}. {len(refusals):,} attempts failed over {seconds(waited)} "
             "in which no fault was active."
         )
+    if dead := sorted(node for node, died in facts.dead.items() if died < quiet.end):
+        living = [member.name for member in facts.members if member.name not in dead]
+        summary = with_default_named(facts, f"{summary} {listed(dead)} had been killed for good.", living)
     if not worst.is_proved:
         return Doubt(
             Cause.DID_NOT_SERVE,

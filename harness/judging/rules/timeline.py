@@ -23,7 +23,7 @@ from .facts import once_for_facts
 from .healthy_spans import Serving
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
@@ -84,7 +84,7 @@ def _spans_to_serve(facts: Facts, faults: Sequence[FaultRecord], since: int) -> 
         if not all(fault.fault in tolerated and _is_served_under(facts, fault, changed) for fault in on):
             continue
         # Of several sets with which it could serve, the system may choose any.
-        if sets := serving.sets(disturbed_by(on, changed)):
+        if sets := serving.sets(_without_the_dead(disturbed_by(on, changed), facts.dead)):
             start = changed + facts.recovery + facts.skip_idle
             nodes = frozenset.intersection(*sets)
             touched = {node for fault in on if fault.id in of_unknown_effect for node in fault.nodes}
@@ -163,10 +163,11 @@ def stretches(
     serving = Serving(members, system)
     result = []
     for_safety_only = implied_weather(system)
+    dead = _deaths(records)
     serves_during_faults = claims_service_during_faults(system, members)
     changes = sorted(times)
     for (start, stop), on in zip(pairwise(changes), _active(records, changes[:-1]), strict=True):
-        claimed = bool(serving.sets(disturbed_by(on, start), certain=False))
+        claimed = bool(serving.sets(_without_the_dead(disturbed_by(on, start), dead), certain=False))
         claimed &= all(serves_during_faults and record.fault not in for_safety_only for record in on)
         result.append(Stretch(start, stop, frozenset(record.id for record in on), claimed))
     return result
@@ -185,7 +186,21 @@ def disturbances(records: Sequence[FaultRecord]) -> list[Reach]:
     for record in records:
         times.update(time for time in (record.began, record.cleared) if time is not None)
     changes = sorted(times)
-    return [disturbed_by(on, time) for on, time in zip(_active(records, changes), changes, strict=True)]
+    dead = _deaths(records)
+    return [
+        _without_the_dead(disturbed_by(on, time), dead)
+        for on, time in zip(_active(records, changes), changes, strict=True)
+    ]
+
+
+def _deaths(records: Sequence[FaultRecord]) -> dict[str, int]:
+    return {node: record.began for record in records if record.began is not None for node in record.dead}
+
+
+def _without_the_dead(reach: Reach, dead: Mapping[str, int]) -> Reach:
+    """Count the nodes as silent that had died by then: that outlasts the fault which killed them."""
+    died = [node for node, time in dead.items() if time <= reach.time]
+    return reach._replace(silent={*reach.silent, *died}) if died else reach
 
 
 def _active(records: Sequence[FaultRecord], times: Sequence[int]) -> Iterator[list[FaultRecord]]:

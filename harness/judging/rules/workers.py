@@ -22,9 +22,10 @@ if TYPE_CHECKING:
 
 def idle_workers(facts: Facts, since: int) -> list[str]:
     """Return the workers that have ended no job since a time, unless standbys have taken their places."""
-    gone = {name for name, node in facts.nodes.items() if node.is_down}
     working = {node for node, ends in facts.jobs.items() if ends[-1] >= since}
-    at_first = {node for node, ends in facts.jobs.items() if ends[0] <= facts.before_faults.end} - gone
+    at_first = {
+        node for node, ends in facts.jobs.items() if ends[0] <= facts.before_faults.end
+    } - facts.gone()
     if len(working) >= len(at_first):
         return []
     return sorted(at_first - working)

@@ -153,9 +153,13 @@ class RealCase:
         cluster = space.rooms[self.nodes][0].cluster
         numbers: Counter[str] = Counter()
         start = end = QUIET_START_SECONDS
-        for episode in self.episodes:
+        kinds = {**space.weather, **space.faults}
+        # After nodes have died for good, the system has none to spare for the other episodes.
+        for episode in sorted(
+            self.episodes, key=lambda some: any(kinds[f.fault].is_final for f in some.faults)
+        ):
             for each in episode.faults:
-                name = {**space.weather, **space.faults}[each.fault].name
+                name = kinds[each.fault].name
                 numbers[name] += 1
                 entry = structs.replace(delayed(each, start), id=f"{name}-{numbers[name]}")
                 if episode.at_crash_points and each is episode.faults[0]:
