@@ -96,7 +96,7 @@ def test_a_child_that_segfaults_is_a_crash_or_else_the_verdict_does_not_vouch_fo
         assert "whether a child process of api2 crashed" in " ".join(verdict["remarks"])
 
 
-@nightly
+@nightly(in_turn=True)
 @pytest.mark.needs("nginx", "gunicorn", "javac")
 @pytest.mark.parametrize("crash", [False, True])
 @pytest.mark.parametrize("program", ["postgres", "nginx", "gunicorn", "java"])
