@@ -56,13 +56,14 @@ def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int) -> RunS
     since a test may ask only nodes that have to refuse. The test says itself what it waits for.
     """
     tied_threads = clients_per_node * len(resolved.served(case))
+    recovery = max(resolved.system.recovery, case.operation_timeout)  # by then no operation is open
     return replace(
         case,
         operations=(),
         concurrency=2 * tied_threads,
         tied_threads=tied_threads,
         probes=False,
-        plan=Plan(case.seed, 0.0, resolved.system.recovery, safety_only=True),
+        plan=Plan(case.seed, 0.0, recovery, safety_only=True),
     )
 
 
@@ -138,7 +139,9 @@ class DrivenRun:
                 next_look[0] = now + 1  # more happens in this instant
                 return False
             holds = bool(condition())
-            next_look[0] = limit if scheduled is None else min(scheduled, limit)
+            # The loop fires the clients' timers after it has asked, so their effects show a moment later.
+            timer = self._phases.interpreter.next_wake(now)
+            next_look[0] = min(limit, scheduled or limit, limit if timer is None else timer + 1)
             return holds or now >= limit or self.has_crashed
 
         self._advance(is_over, next_look)

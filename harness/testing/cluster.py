@@ -585,8 +585,8 @@ class Cluster:
         __tracebackhide__ = True
         run = self._run
         limit = self.now + (as_seconds(seconds, "The time to wait") if seconds else 0)
-        if limit > MAX_CASE_SECONDS:
-            raise UsageError(f"A simulated run may last {MAX_CASE_SECONDS:,} s, and not {limit:,.0f} s.")
+        if limit + self._case.plan.recovery >= MAX_CASE_SECONDS:
+            raise UsageError(f"A simulated run may last {MAX_CASE_SECONDS:,} s, with its recovery.")
         holds = run.run_until(condition, round(limit * SECOND))
         if run.has_crashed:
             self.check()

@@ -77,6 +77,19 @@ def test_an_operation_goes_to_its_node_alone_and_refusals_are_no_outage():
         assert cluster.call("read", "x") is None
 
 
+def test_a_run_ends_although_its_last_operation_is_never_answered():
+    with Cluster("raft", nodes=3, operation_timeout=5) as cluster:
+        refused = cluster.invoke("read", "x", at=cluster.others(cluster.leader())[0])
+    assert refused.outcome in ("fail", "info")
+
+
+def test_a_wait_ends_at_the_timeout_of_its_operation():
+    with Cluster("kv") as cluster:
+        cluster.drop(dest="clients")
+        assert cluster.wait(cluster.invoke("put", "x", 1)).outcome == "info"
+        assert cluster.now == pytest.approx(1, abs=0.001)
+
+
 def test_held_messages_arrive_only_when_they_are_delivered():
     with Cluster("paxos") as cluster:
         cluster.hold("accept")
