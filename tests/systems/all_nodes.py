@@ -1,6 +1,9 @@
 """All nodes of a system, while a test decides which messages arrive, which disks sync and which timers fire.
 
 A node's messages to itself always arrive at once. The product's own checkers judge what happened.
+
+Prefer `splitbrain.testing.Cluster`. This driver is for what that can't do: to fire one timer before its time,
+and to choose how many unsynced records survive a power cut.
 """
 
 from __future__ import annotations

@@ -54,7 +54,7 @@ def raft_old_snapshot_restored(system):
     cluster.cut_off("n3")
     write_several(cluster, "n1")
     cluster.cut_off()
-    cluster.delay = lambda src, dest, body: body["type"] == "install_snapshot" and not cluster.delayed
+    cluster.delay = lambda src, dest, body: body["type"] == "install_snapshot" and not cluster.held()
     cluster.run(0.5)
     cluster.write("n1", 2)
     cluster.run(0.1)
@@ -177,7 +177,7 @@ def quorum_kv_round_name_reused(system):
 def sharded_handover_acked_early(system):
     cluster = sharded(system)
     cluster.lose = lambda src, dest, body: src == "replica2-1" and body.get("entries")
-    cluster.administer("map1", "leave", group="replica1")
+    cluster.change("map1", "leave", group="replica1")
     cluster.run(0.3)
     cluster.cut_off("replica2-1")
     cluster.elect("replica2-2")

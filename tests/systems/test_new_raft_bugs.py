@@ -41,7 +41,7 @@ def sharded(system, **settings):
     cluster = ScriptedCluster(system, **settings)
     for name in ("map1", "replica1-1", "replica2-1"):
         cluster.elect(name)
-    owners = cluster.nodes["map1"].node.state_machine.owners
+    owners = cluster["map1"].state_machine.owners
     cluster.key = next(key for key in "abcdefgh" if owners[shard_of(key)] == "replica1")
     cluster.write("replica1-1", 1)
     cluster.read("replica1-1")
@@ -50,7 +50,7 @@ def sharded(system, **settings):
 
 
 def move_and_write(cluster):
-    cluster.administer("map1", "leave", group="replica1")
+    cluster.change("map1", "leave", group="replica1")
     cluster.run(0.3)
     cluster.write("replica2-1", 2)
 
@@ -71,8 +71,10 @@ def raft_vote_cleared(system):
 def raft_vote_counted_twice(system):
     cluster = ScriptedCluster(system, 5)
     cluster.lose = lambda src, dest, body: src == "n1" and dest != "n2" and body["type"] != "request_prevote"
-    cluster.duplicate = lambda src, dest, body: body["type"] == "vote" and src == "n2"
-    cluster.elect("n1")
+    cluster.double = lambda src, dest, body: body["type"] == "vote" and src == "n2"
+    cluster.candidate = "n1"
+    cluster.run_until(cluster.held)
+    cluster.deliver_delayed()
     cluster.cut_off("n1", "n2")
     cluster.elect("n3")
     return cluster
@@ -106,12 +108,12 @@ def raft_restart_breaks_lease(system):
 def raft_truncated_members(system):
     cluster = led_by_n1(system, 4)
     cluster.cut_off("n1")
-    cluster.administer("n1", "remove_server", server="n4")
+    cluster.change("n1", "remove_server", server="n4")
     cluster.elect("n2")
     cluster.cut_off()
     cluster.run(0.3)
     cluster.cut_off("n1", "n3")
-    cluster.administer("n2", "remove_server", server="n3")
+    cluster.change("n2", "remove_server", server="n3")
     cluster.write("n2", 2)
     cluster.elect("n1")
     cluster.read("n1")
@@ -133,7 +135,7 @@ def raft_early_read(system):
 def raft_removed_leader_counts(system):
     cluster = led_by_n1(system, 4)
     cluster.lose = lambda src, dest, body: (src, dest) != ("n1", "n3")
-    cluster.administer("n1", "remove_server", server="n1")
+    cluster.change("n1", "remove_server", server="n1")
     cluster.write("n1", 2)
     cluster.lose = nothing
     cluster.cut_off("n1", "n2")
@@ -156,7 +158,7 @@ def sharded_snapshot_merged(system):
 
 def sharded_read_after_move(system):
     cluster = sharded(system)
-    known = cluster.nodes["replica1-1"].node.commit_index
+    known = cluster["replica1-1"].commit_index
     cluster.lose = lambda src, dest, body: src == "replica1-1" and body.get("commit", 0) > known
     move_and_write(cluster)
     cluster.cut_off("replica1-1")
@@ -181,6 +183,7 @@ SCHEDULES = {
 each_schedule = pytest.mark.parametrize("schedule", SCHEDULES)
 
 
+@pytest.mark.slow
 @each_schedule
 def test_the_schedule_breaks_a_promise_with_the_bug(schedule):
     assert schedule(buggy(schedule.__name__)).violations() == SCHEDULES[schedule]

@@ -8,6 +8,7 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.testing import ViolationFound
 from tests.systems.all_nodes import AllNodes
 from tests.systems.scripted_cluster import ScriptedCluster, nothing
 
@@ -35,7 +36,8 @@ def raft_stale_vote(system):
     cluster.delay = lambda src, dest, body: body["type"] == "vote"
     cluster.lose = lambda src, dest, body: (src, body["term"]) == ("n1", 2)
     cluster.candidate = "n1"
-    cluster.run(5, until=lambda: cluster.nodes["n1"].node.term == 2)
+    cluster.run_until(lambda: cluster["n1"].term == 2)
+    cluster.run(0.01)
     cluster.cut_off("n1")
     cluster.deliver_delayed()
     cluster.elect("n3")
@@ -72,8 +74,8 @@ def raft_old_refusal_crashes(system):
     cluster.elect("n1")
     try:
         cluster.deliver_delayed()
-    except ValueError:
-        return {"CRASH"}
+    except ViolationFound as failure:
+        return set(failure.kinds)
     return cluster.violations()
 
 
@@ -82,7 +84,7 @@ def raft_compacted_candidate(system):
     cluster.restart("n1")
     for name in cluster.nodes:
         cluster.elect(name)
-    return set() if any(each.node.role == "leader" for each in cluster.nodes.values()) else {"LIVE"}
+    return set() if cluster.leaders() else {"LIVE"}
 
 
 def raft_old_heartbeat_confirms(system):
@@ -100,7 +102,7 @@ def raft_old_heartbeat_confirms(system):
 
 def remove_two(cluster):
     for server in ("n3", "n4"):
-        cluster.administer("n1", "remove_server", server=server)
+        cluster.change("n1", "remove_server", server=server)
     write_several(cluster, "n1")
 
 
@@ -134,7 +136,7 @@ def elect_n1_by_n3_alone(cluster):
     cluster.cut_off()
     cluster.run(0.3)
     cluster.cut_off("n1", "n3")
-    cluster.administer("n2", "remove_server", server="n3")
+    cluster.change("n2", "remove_server", server="n3")
     cluster.write("n2", 2)
     cluster.elect("n1")
     cluster.read("n1")
@@ -144,7 +146,7 @@ def elect_n1_by_n3_alone(cluster):
 def raft_purged_members_kept(system):
     cluster = led_by_n1(system, 4, snapshot_after=3)
     cluster.cut_off("n1")
-    cluster.administer("n1", "remove_server", server="n4")
+    cluster.change("n1", "remove_server", server="n4")
     return elect_n1_by_n3_alone(cluster)
 
 
@@ -155,7 +157,7 @@ def raft_snapshot_members_uncommitted(system):
     cluster.delay = lambda src, dest, body: dest == "n1"
     cluster.write("n1", 27)  # the tenth entry, whose commit makes n1 take a snapshot
     cluster.lose = lambda src, dest, body: src == "n1" and body.get("entries")
-    cluster.administer("n1", "remove_server", server="n4")
+    cluster.change("n1", "remove_server", server="n4")
     cluster.deliver_delayed()
     cluster.run(0.1)
     cluster.restart("n1")

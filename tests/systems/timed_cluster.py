@@ -1,6 +1,9 @@
 """Drives the nodes of a reference system through their contract, without the simulator.
 
 A test chooses the latency of each message and each sync, and kills and starts nodes. Times are seconds.
+
+Prefer `splitbrain.testing.Cluster`. This driver is for what that can't do, since a replay file can't hold it:
+to forge a message or a client's session, and to read or replace a node's disk.
 """
 
 import heapq

@@ -5,6 +5,9 @@ Virtual time, a queue of messages, disks whose writes take time. What is not yet
 that a schedule can act in a window one message wide. One key of appended tokens serves as the
 history: it is linearizable iff every token that was acknowledged before a read began is in what it
 returned, none is there twice, and reads extend one another.
+
+Prefer `splitbrain.testing.Cluster`. This driver is for what that can't do: to fire an election timer before
+its time, and to compare the nodes' logs at the moment of each note.
 """
 
 from __future__ import annotations
