@@ -55,6 +55,8 @@ class ClusterMachine(RuleBasedStateMachine):
         self.invoked: list[Operation] = []
         """The operations of the rule `operate`."""
         self._used: set[int] = set()
+        self._earlier_error = sys.exception()
+        """What the caller was handling already, which is no failure of a step."""
         if self.cluster.system.leaders:
             self.cluster.leader()
 
@@ -89,7 +91,10 @@ class ClusterMachine(RuleBasedStateMachine):
     def teardown(self) -> None:
         """Judge the run. Hypothesis also calls this while the failure of a step is on its way."""
         __tracebackhide__ = True
-        self.cluster.__exit__(*sys.exc_info())
+        if sys.exception() is self._earlier_error:
+            self.cluster.check()
+        else:
+            self.cluster.__exit__(*sys.exc_info())
 
     def _possible_faults(self) -> Sequence[str]:
         if self.faults is not None:
