@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation, truth_of, worst
 
+from . import parts
 from .compat.verdicts import VERSION, old_caveats, old_coverage
 from .errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
 from .remarks import Alarm as Alarm  # noqa: PLC0414  a verdict's parts are taken from here
@@ -215,10 +216,7 @@ class Verdict:
 
     def __str__(self) -> str:
         """Return the text that the command prints, without colours."""
-        from .report.output_files import with_context
-        from .report.verdict import render_verdict
-
-        return render_verdict(with_context(self), colour=False)
+        return parts.verdict_as_text(self)
 
     def _repr_pretty_(self, printer: Any, _cycle: object) -> None:
         """Let IPython and notebooks show that text too."""

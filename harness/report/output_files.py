@@ -100,6 +100,13 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
         write_text(files.witness, render_page(with_context(verdict), history, verdict.certificate))
 
 
+def verdict_as_text(verdict: Verdict) -> str:
+    """Return the text that the command prints for a verdict, without colours."""
+    from .verdict import render_verdict
+
+    return render_verdict(with_context(verdict), colour=False)
+
+
 def with_context(verdict: Verdict) -> dict[str, Any]:
     """Return the JSON form of a verdict; for a history file, add nodes, times and client names."""
     document = verdict.to_json()

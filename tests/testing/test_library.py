@@ -4,6 +4,8 @@ import io
 import os
 import pickle
 import signal
+import subprocess
+import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -16,7 +18,8 @@ from splitbrain.histories import HistoryError
 from splitbrain.support.installing import install_command
 from splitbrain.support.state import cache_folder, state_folder
 from splitbrain.support.typed_json import MisfitError
-from splitbrain.testing import NotConsistent, assert_consistent, deploy
+from splitbrain.testing import NotConsistent, assert_consistent, deploy, replay, simulate
+from splitbrain.testing.keywords import ReplayKeywords, SimulateKeywords
 
 RECORDED = Path(__file__).parents[2] / "histories" / "recorded"
 STALE_READ = RECORDED / "register-stale-read.jsonl"
@@ -95,3 +98,16 @@ def test_advice_to_install_names_our_python_unless_pip_is_its_own(monkeypatch, t
     (tmp_path / "pip").touch(0o755)
     monkeypatch.setenv("PATH", str(tmp_path))
     assert install_command("redis") == "pip install redis"
+
+
+@pytest.mark.slow
+def test_a_build_with_microsofts_compiler_goes_on_without_kernels(tmp_path):
+    folders = [f"--build-temp={tmp_path}", f"--build-lib={tmp_path}"]
+    command = [sys.executable, "setup.py", "build_ext", "--compiler=msvc", *folders]
+    built = subprocess.run(command, cwd=RECORDED.parents[1], capture_output=True, text=True, check=True)
+    assert "they stay uncompiled" in built.stderr
+
+
+def test_the_typed_options_are_those_of_their_functions():
+    for keywords, function in ((SimulateKeywords, simulate), (ReplayKeywords, replay)):
+        assert list(keywords.__annotations__) == list(function.__kwdefaults__)
