@@ -11,7 +11,7 @@ from ...backends import base
 from ...errors import UsageError
 from ..base import Draw, Fault, Injection, Room
 from ..evidence import Evidence, Judge, processes_died, processes_run, processes_stopped
-from ..targets import Cluster, ClusterView, UnresolvedTargetError, choose, minority, read_aim, resolve
+from ..targets import Cluster, ClusterView, UnresolvedTargetError, minority, read_aim, resolve
 
 if TYPE_CHECKING:
     from random import Random
@@ -83,6 +83,7 @@ class CrashStop(ProcessFault):
     summary = "SIGKILL nodes for good, as many as the system can spare"
     by_hand = ("kill {nodes} with SIGKILL", "leave it down")
     minimum_nodes = 2
+    search_weight = 3.0
     is_final = True
     overlaps = False
     adds_up = True
@@ -111,23 +112,27 @@ class CrashStop(ProcessFault):
         )
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Kill the target, by default a random node of those that can be spared."""
+        """Kill those of the target that can be spared, by default one at random."""
         nodes = _nodes_to_lose(entry, view, random)
-        if not nodes or not view.cluster.can_spare(view.dead.union(nodes)):
+        if not nodes:
             raise UnresolvedTargetError("the system can't spare its target")
         kills = tuple(map(base.Kill, nodes))
         return Injection(nodes, kills, (), Evidence(processes_died), Evidence(lambda _seen: True), dead=nodes)
 
 
 def _nodes_to_lose(entry: PlannedFault, view: ClusterView, random: Random) -> tuple[str, ...]:
-    """Return the living nodes that a target means. If it leaves a choice of one, take one that is spare."""
+    """Return as many of the nodes that a target means as the system can spare."""
+    candidates = resolve(entry, view, random, default=1)
+    wanted = len(candidates)
     target = entry.target or "one"
     aim = read_aim(target, view.cluster) if isinstance(target, str) else None
-    if aim is None or aim.kind is not None or aim.quantity != "one":
-        return tuple(node for node in resolve(entry, view, random, default=1) if node not in view.dead)
-    living = (node for node in aim.names if node not in view.dead)
-    spare = [node for node in living if view.cluster.can_spare({*view.dead, node})]
-    return choose(view, random, 1, spare) if spare else ()
+    if aim is not None and aim.kind is None:  # any others of its nodes will do too
+        candidates += tuple(random.sample(aim.names, len(aim.names)))
+    lost: list[str] = []
+    for node in dict.fromkeys(candidates):
+        if len(lost) < wanted and node not in view.dead and view.cluster.can_spare({*view.dead, *lost, node}):
+            lost.append(node)
+    return tuple(lost)
 
 
 class Stop(ProcessFault):

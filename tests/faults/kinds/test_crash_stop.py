@@ -40,3 +40,10 @@ def test_it_takes_only_nodes_that_can_be_spared_and_starts_none_again():
 def test_a_system_that_needs_every_node_is_refused():
     with pytest.raises(UsageError, match="doesn't claim to serve without any of its 4 nodes"):
         prepared("two-phase-commit")
+
+
+def test_of_a_larger_target_it_takes_what_can_be_spared():
+    run = prepared("raft")
+    view = ClusterView(run.resolved.cluster(run.spec))
+    entry = PlannedFault("crash", "crash-stop", 1.0, 1.0, target="all")
+    assert len(CrashStop().begin(entry, view, Random(0)).dead) == 2
