@@ -68,6 +68,9 @@ class ChosenMessages:
         self._latency = environment.network.latency
         self._fates: dict[int, tuple[int | None, int | None]] = {}
         """By number, the delays of a message and of its duplicate."""
+        self._arrived: set[int] = set()
+        self._echoes: dict[int, list[int]] = {}
+        """By the number of a held message, when the duplicates that a fault made of it would have arrived."""
         network.to_node = partial(self._arrive, network.to_node)
         network.to_client = partial(self._arrive, network.to_client)
 
@@ -78,6 +81,9 @@ class ChosenMessages:
         self._fates[message.number] = (self._latency, delay) if held.is_copy else (delay, None)
         arrive = partial(held.receive, message.source, message.dest, json_copy(message.body), message.number)
         self._queue.in_place_of(message.number, at, arrive)
+        for due in self._echoes.pop(message.number, ()):
+            echo = (message.source, message.dest, json_copy(message.body), message.number)
+            self._queue.at(due + at - held.due, held.receive, *echo)
 
     def sent(self) -> list[Message]:
         """Return all messages that nodes have sent so far."""
@@ -100,6 +106,10 @@ class ChosenMessages:
         return tuple(overrides)
 
     def _arrive(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:
+        if number in self._arrived:
+            self._follow_original(receive, source, dest, body, number)
+            return
+        self._arrived.add(number)
         network = self._network
         rule = None
         # A node's messages to itself use no link, and those on a cut one are lost anyway.
@@ -112,3 +122,13 @@ class ChosenMessages:
             self._fates[number] = (None, None)
         if rule is not None and rule.action != "drop":
             self.held[message] = _Held(receive, self._queue.time, is_copy=rule.action == "copy")
+
+    def _follow_original(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:
+        """Give a duplicate that a fault has made the fate of its original, as an override does."""
+        delay, _ = self._fates.get(number, (self._latency, None))
+        if delay is None:
+            self._echoes.setdefault(number, []).append(self._queue.time)
+        elif delay == self._latency:
+            receive(source, dest, body, number)
+        else:
+            self._queue.at(self._queue.time + delay - self._latency, receive, source, dest, body, number)
