@@ -215,7 +215,9 @@ class DrivenRun:
         self._tick()
 
     def finish(self) -> SimulatedOutcome:
-        """End the run as any that lists its operations: end its faults, and let it recover."""
+        """Let the open operations end under the faults that are on. Then end the run as any listed one."""
+        interpreter = self._phases.interpreter
+        self.run_until(lambda: interpreter.is_idle, self.world.now() + interpreter.timeout + TICK)
         self._tick()
         self.messages.rules.clear()
         self._duration = self.world.now() / SECOND

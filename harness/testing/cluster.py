@@ -60,8 +60,9 @@ class Cluster:
     """A simulated cluster that a test drives step by step. Use it in a `with` statement.
 
     Time passes only while the test runs the cluster or waits. A message takes 1 ms, and a sync 0.5 ms. When
-    the block ends, all faults end, the cluster recovers, and the run is judged as by `splitbrain run`. A
-    violation raises `ViolationFound`. A block that fails in any other way also leaves its run.
+    the block ends, open operations run to their end. Then all faults end, the cluster recovers, and the run
+    is judged as by `splitbrain run`. A violation raises `ViolationFound`. A failed assertion or wait also
+    leaves its run.
 
     The judge does not ask whether the system served enough, since a scenario may ask only nodes that have to
     refuse. Use `call` or `run_until` for what must succeed.
@@ -585,7 +586,7 @@ class Cluster:
         __tracebackhide__ = True
         run = self._run
         limit = self.now + (as_seconds(seconds, "The time to wait") if seconds else 0)
-        if limit + self._case.plan.recovery >= MAX_CASE_SECONDS:
+        if limit + 2 * self._case.plan.recovery >= MAX_CASE_SECONDS:
             raise UsageError(f"A simulated run may last {MAX_CASE_SECONDS:,} s, with its recovery.")
         holds = run.run_until(condition, round(limit * SECOND))
         if run.has_crashed:
