@@ -45,10 +45,11 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
 
 
 def _healthy_spans(facts: Facts, reaches: Sequence[Reach]) -> list[HealthySpan]:
-    changes = membership_changes(facts.faults, facts.now)
-    return healthy_spans(
-        reaches, facts.members, facts.system, facts.now, least=facts.patience, membership=changes
-    )
+    """Return the spans before the final operations, which may ask only for what has never worked."""
+    end = facts.now if facts.ending.final is None else facts.ending.final
+    changes = membership_changes(facts.faults, end)
+    earlier = [reach for reach in reaches if reach.time <= end]
+    return healthy_spans(earlier, facts.members, facts.system, end, least=facts.patience, membership=changes)
 
 
 def _combine(*timelines: Sequence[Reach]) -> list[Reach]:

@@ -51,6 +51,9 @@ class KeyRounds:
         A key that was only read, and in vain, is left out: an adapter may raise for what is absent.
         """
         attempts = self._recorder.attempts.all
+        has_been_read = any(attempt.kind in READS and attempt.status == "ok" for attempt in attempts)
+        if "operations-completed" in self._facts().system.skipped_gates and not has_been_read:
+            return []  # the system says that some kind of operation may never succeed
         owed = {
             repr(attempt.key) for attempt in attempts if attempt.kind not in READS or attempt.status == "ok"
         }
@@ -135,7 +138,7 @@ class KeyRounds:
             control=last.key if last is not None and last.key in keys else keys[-1],
             patience=waiting.patience_with_keys(facts),
             must_serve_kind=lambda: waiting.must_serve_kind(self._facts(), kind, facts.now),
-            is_divided=divides_keys(facts, kind),
+            is_divided=divides_keys(facts, kind) and not _has_only_failed(facts, kind),
             needs_ok=kind != "cas",  # its comparison is meant to fail
         )
         nodes = len(facts.system.served_by(facts.members))
@@ -152,6 +155,12 @@ class KeyRounds:
                 # other from being served, so each node is asked once more by a single client.
                 clients = min(nodes, interpreter.concurrency)
                 self._final(visit_keys(left, visits, concurrency=clients, nodes=nodes), None)
+
+
+def _has_only_failed(facts: Facts, kind: str) -> bool:
+    """Return whether a kind of operation was tried and never succeeded, so that no node has its keys."""
+    attempts = [attempt for track in facts.attempts.by_kind.get(kind, {}).values() for attempt in track]
+    return bool(attempts) and all(attempt.status != "ok" for attempt in attempts)
 
 
 def keys_to_change(keys: list[Any], attempts: Iterable[Attempt], most: int) -> list[Any]:

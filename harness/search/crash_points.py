@@ -20,6 +20,7 @@ from ..backends.sim.environment import Disk, Environment, Network
 from ..backends.sim.overrides import CrashPoint
 from ..conclusion.tally import Tally
 from ..faults.plan import Plan
+from ..simulation.check_case import assess
 from ..simulation.determinism import HASH_SEEDS, compare_traces
 from ..simulation.follow_up import settle
 from ..simulation.run_result import result_of
@@ -87,7 +88,9 @@ class CrashTask:
     def prepare(self) -> Callable[[int], Crash]:
         """Return a function that runs the crash point with a given index."""
         resolved = resolve(self.case)
-        return lambda number: crash_at(self.case, resolved, self.points[number])
+        # An outage that the case has without any crash needs no follow-up at each point.
+        follows_up = not assess(resolved, simulate(self.case, resolved)).outage
+        return lambda number: crash_at(self.case, resolved, self.points[number], follows_up=follows_up)
 
 
 def scenario(space: Space, seed: int = 0) -> RunSpec:
@@ -127,10 +130,13 @@ def crash_points(
     ]
 
 
-def crash_at(case: RunSpec, resolved: Resolved, point: CrashPoint) -> Crash:
+def crash_at(case: RunSpec, resolved: Resolved, point: CrashPoint, *, follows_up: bool = True) -> Crash:
     """Run a case with one more crash."""
     outcome = simulate(replace(case, crash_points=(*case.crash_points, point)), resolved)
-    outcome, assessment, _ = settle(resolved, outcome)
+    if follows_up:
+        outcome, assessment, _ = settle(resolved, outcome)
+    else:
+        assessment = assess(resolved, outcome)
     summary = assessment.violations[0].summary if assessment.kinds else ""
     return Crash(
         point, assessment.kinds, summary, result_of(resolved, outcome, assessment, case.seed), outcome.case

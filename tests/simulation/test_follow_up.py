@@ -56,7 +56,7 @@ def away_for(seconds):
 def test_a_follow_up_lengthens_the_fault_under_which_no_write_succeeded():
     first, settled = judged(short_case(f"{STALLING}:WritesNeedAll", **away_for(5.0)))
     assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
-    assert "was not available, as it claims to be, during kill-1" in settled.assessment.violations[0].summary
+    assert "was not available during kill-1" in settled.assessment.violations[0].summary
 
 
 def test_a_long_time_without_a_write_under_a_tolerated_fault_needs_no_follow_up():
@@ -81,3 +81,8 @@ def test_an_outage_is_not_shrunk_to_fewer_nodes_than_the_system_needs():
     assert len(shrunk.members) == 2
     mended = replace(shrunk, settings={**shrunk.settings, "stuck": ""})
     assert judged(mended)[0].kinds == ()
+
+
+def test_final_reads_that_have_never_worked_prove_no_stall():
+    first, _ = judged(short_case(f"{STALLING.with_name('flawed.py')}:Unreadable"))
+    assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
