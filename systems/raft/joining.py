@@ -1,7 +1,7 @@
 """A server that starts with an empty disk, which may have replaced one that was lost (thesis 3.8 and 4.4).
 
 To replace a machine, remove its server, start it with an empty disk, and add it again. A server that loses
-its disk while it is a member is beyond Raft's fault model.
+its disk while it is a member, or is being added, is beyond Raft's fault model.
 
 The emptied server has forgotten its term, its vote and its entries, but it has kept its name. A leader or
 candidate that missed the removal still counts that name towards its majorities. The invariant is:
@@ -19,13 +19,16 @@ Three rules keep it:
 3. It acknowledges that part of the log only when it has stored that it has joined, and a leader adds it only
    after this acknowledgement. A new member therefore needs no leader to begin voting.
 
-A server also joins if every other server says that its log is empty too, since the cluster is then new. One
-that is known to have its original disk doesn't wait at all, so a majority can found a cluster.
+A server also joins if all logs were empty at one moment, since the cluster is then new. One poll of the other
+servers can't show that: the members may have been replaced in turn, each answering while it was empty. So two
+polls in a row must find the same starts of all servers empty. A server that is known to have its original
+disk doesn't wait at all, so a majority can found a cluster.
 
-The dissertation needs none of this: a server that has lost its storage must rejoin under a new identity
-(3.8), and every server answers every leader and candidate, whatever its configuration (4.1). etcd's Raft does
-the same: an ID is used only once, even after its node was removed. Here names come from the deployment, as
-host names do, so the nonce of each start stands in for the new identity.
+The dissertation needs none of this. A server that has lost its storage must rejoin under a new identity
+(3.8), so a server can answer leaders and candidates without consulting its configuration (4.1). It advises
+founding a cluster with one server, whose log is given the first configuration (4.4). etcd's Raft likewise
+forbids using an ID again, even after its node was removed. Here names come from the deployment, as host names
+do, so the nonce of each start stands in for the new identity.
 """
 
 from __future__ import annotations
@@ -43,17 +46,22 @@ if TYPE_CHECKING:
     from ..contract import Json
     from .leader_state import Leadership
 
+NONCE_BITS = 48
+
 
 @dataclass
 class Admission:
     """What a joining server has learnt since it started. `nonce` tells its answers from older ones.
 
     `needed_index` is what the leader that admitted it had committed, or None if none has admitted it yet.
+    `empty_peers` answered the current `poll` and `empty_before` the one before, each with its own nonce.
     """
 
     nonce: int
-    empty_peers: set[str] = field(default_factory=set)
+    empty_peers: dict[str, int] = field(default_factory=dict)
     needed_index: int | None = None
+    poll: int = 0
+    empty_before: dict[str, int] = field(default_factory=dict)
 
 
 class Joining(Election):
@@ -63,6 +71,7 @@ class Joining(Election):
         super().setup()
         self.admission: Admission | None = None  # while it is joining
         self.has_joined = False
+        self.nonce = 0  # of this start, unless the disk is the original one
 
     def begin_joining(self) -> None:
         """Stay out of elections, even after a restart, if the disk is empty and may be a new one."""
@@ -72,7 +81,9 @@ class Joining(Election):
             self.persist("joining")
 
     def wrote_joining(self) -> None:
-        self.admission = Admission(nonce=self.random.getrandbits(48))
+        # The time tells two starts apart even if they were given the same seed.
+        self.nonce = (self.random.getrandbits(NONCE_BITS) + self.clock.wall) % 2**NONCE_BITS
+        self.admission = Admission(self.nonce)
         self.timer("ask_peers", delay=0)
 
     def join(self) -> None:
@@ -95,19 +106,31 @@ class Joining(Election):
     def when_ask_peers(self) -> None:
         """Ask whether the cluster is new, until a leader shows that it is not."""
         if self.admission and not self.log.last_index:
-            self.send(self.peers, "is_log_empty", nonce=self.admission.nonce, after=None)
+            self.send(self.peers, "is_log_empty", nonce=self.nonce, poll=self.admission.poll, after=None)
             self.timer("ask_peers", delay=self.limits.heartbeat / SECOND)
 
-    def on_is_log_empty(self, peer: str, nonce: int) -> None:
+    def on_is_log_empty(self, peer: str, nonce: int, poll: int) -> None:
         if not self.log.last_index:
-            self.send(peer, "log_is_empty", nonce=nonce, after=None)
+            self.send(peer, "log_is_empty", nonce=nonce, poll=poll, own_nonce=self.nonce, after=None)
 
-    def on_log_is_empty(self, peer: str, nonce: int) -> None:
-        """Join if no server has an entry. A majority won't do, since the members may be a minority."""
-        if self.admission and nonce == self.admission.nonce:
-            self.admission.empty_peers.add(peer)
-            if self.admission.empty_peers.issuperset(self.peers):
-                self.join()
+    def on_log_is_empty(self, peer: str, nonce: int, poll: int, own_nonce: int) -> None:
+        """Count an answer. A majority won't do, since the members may be a minority."""
+        admission = self.admission
+        if admission is None or (nonce, poll) != (admission.nonce, admission.poll):
+            return
+        admission.empty_peers[peer] = own_nonce
+        if admission.empty_peers.keys() >= set(self.peers):
+            self.end_poll(admission)
+
+    def end_poll(self, admission: Admission) -> None:
+        """Join if no server had an entry between the last two polls. Otherwise begin another."""
+        if admission.empty_peers == admission.empty_before:
+            self.join()
+            return
+        admission.empty_before = admission.empty_peers
+        admission.empty_peers = {}
+        admission.poll += 1
+        self.when_ask_peers()
 
     # A cluster that has a leader: the emptied server's side.
 

@@ -15,7 +15,8 @@ Messages between servers (figure 2). The sender is known, so they don't name the
     outdated           {"term"}  the leader's term is older than this
     install_snapshot   {"term", "round", "index", "index_term", "offset", "data", "done"}  (figure 13)
     snapshot_received  {"term", "round", "index", "offset"}  the length of the text received so far
-    is_log_empty       {"nonce"}  from a server with an empty disk; the only answer is `log_is_empty`
+    is_log_empty       {"nonce", "poll"}  from a server with an empty disk
+    log_is_empty       {"nonce", "poll", "own_nonce"}  the only answer that it gets
     request_admission  {"term", "nonce"}  its only answer to a leader, until it is admitted (`joining.py`)
     admit              {"term", "nonce", "commit"}  it may follow, and may vote once its log reaches "commit"
 
