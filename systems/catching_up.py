@@ -5,19 +5,20 @@ from .contract import SECOND
 NOTE = "snapshot-arriving"
 CHUNK_SETTING = "snapshot_chunk"
 """The setting with the size of a chunk, of which some cases of a search take the lowest variation."""
+MAX_TRANSFERS = 16
+"""How many snapshots are remembered. Several peers may be sending theirs at once."""
 
 
 class TransferClock:
     """Says when to note that a snapshot is still arriving: once a second, so never for a quick one."""
 
     def __init__(self) -> None:
-        self._snapshot: int | None = None
-        self._since = 0
+        self._since: dict[int, int] = {}  # by snapshot: the time of its first chunk or its last note
 
     def is_worth_a_note(self, snapshot: int, now: int) -> bool:
-        is_new = snapshot != self._snapshot
-        is_due = not is_new and now - self._since >= SECOND
-        if is_new or is_due:
-            self._snapshot = snapshot
-            self._since = now
+        is_due = now - self._since.setdefault(snapshot, now) >= SECOND
+        if is_due:
+            self._since[snapshot] = now
+        if len(self._since) > MAX_TRANSFERS:
+            del self._since[next(iter(self._since))]
         return is_due

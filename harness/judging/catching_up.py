@@ -5,8 +5,8 @@ less than it claims. `System.catches_up` names the notes that show a node's *pos
 
 A member *stalls* if a peer has noted a higher position, and it then makes no headway for the system's whole
 patience, although no fault is on and all members run and reach each other. Headway is any note of a position,
-or more bytes of a snapshot than have arrived of any since its last position. So no speed is assumed: a large
-snapshot may take long, but a transfer that starts over again and again is a stall.
+or more bytes of a snapshot than have arrived of any since its last position and the last fault. So no speed
+is assumed: a large snapshot may take long, but a transfer that starts over again and again is a stall.
 
 On real processes a busy machine could stop a member for that long. There a stall is a violation only if a
 peer went on all the time and the member itself is known to have run meanwhile, or shares the peer's machine.
@@ -124,7 +124,7 @@ def _standstills(
     """Yield the calm spans of at least `patience` in which a node made no headway."""
     since = 0  # the time of its last headway
     position = 0
-    most_received = 0  # the bytes of a snapshot, since its last position
+    most_received = 0  # the bytes of a snapshot, since its last position and the last fault
     reached = None
 
     def standstills_until(time: int) -> Iterator[Standstill]:
@@ -135,10 +135,10 @@ def _standstills(
     for note in of_kind(run.notes[node], *fields, catching_up.NOTE):
         if note.kind == catching_up.NOTE:
             received = note.fields.get("received")
-            is_disturbed = not any(start <= note.time <= end for start, end in calm)
-            if type(received) is not int or (received <= most_received and not is_disturbed):
+            was_calm = any(start <= since and note.time <= end for start, end in calm)
+            if type(received) is not int or (received <= most_received and was_calm):
                 continue
-            most_received = 0 if is_disturbed else received  # a fault may make it start over
+            most_received = received  # it may be lower, since a fault may make a transfer start over
         else:
             most_received = 0
         if note.time - since >= patience:
