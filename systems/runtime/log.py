@@ -29,7 +29,8 @@ Both functions leave length 0, so they are idempotent.
 
 `replace` swaps the whole log by renaming a synced file over it. It also syncs the directory, because
 otherwise the rename could be lost. Its records were synced as a whole, so none of them can be torn, not even
-the last. A first line `# replaced N`, checksummed like a record, tells recovery how many those are.
+the last. A first line `# replaced N`, checksummed like a record, tells recovery how many those are. So a
+bad first line counts as torn only if it begins like a record: any other may have been that heading.
 """
 
 from __future__ import annotations
@@ -38,6 +39,7 @@ import json
 import mmap
 import os
 import random
+import re
 import time
 import zlib
 from typing import TYPE_CHECKING, NamedTuple
@@ -60,6 +62,7 @@ HEADER_BYTES = 16
 CHECKSUM_BYTES = 9
 """Bytes in a record's checksum and the space after it."""
 REPLACED = b"# replaced "
+_START_OF_RECORD = re.compile(rb"[0-9a-f]{0,8}\Z|[0-9a-f]{8} (?!#)")
 _INITIAL_PENDING_BYTES = 1 << 20
 _TAIL = 8
 
@@ -197,15 +200,15 @@ def recover(path: Path) -> Recovered:
         for line in file:
             text = line[CHECKSUM_BYTES:].removesuffix(b"\n")
             is_intact = line.endswith(b"\n") and line[:CHECKSUM_BYTES] == b"%08x " % zlib.crc32(text)
-            is_heading = size == 0 and text.startswith(REPLACED)
             if not is_intact:
                 if file.read(1):
                     raise _corruption(path, len(records) + 1, size, "is corrupt and is not the last record")
-                if is_heading:
-                    raise _corruption(path, 1, size, "is corrupt and is part of a snapshot")
+                may_be_heading = text.startswith(REPLACED) or not _START_OF_RECORD.match(line)
+                if size == 0 and may_be_heading:
+                    raise _corruption(path, 1, size, "is corrupt and may be part of a snapshot")
                 torn = text.decode(errors="replace")
                 break
-            if is_heading:
+            if size == 0 and text.startswith(REPLACED):
                 replaced = int(text.removeprefix(REPLACED))
             else:
                 records.append(json.loads(text))
