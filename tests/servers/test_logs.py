@@ -30,7 +30,10 @@ def test_nothing_is_held_back_emptied_or_coloured_over_a_kill(tmp_path):
     options = ("--on", "local", "--plan", kill, "--rate", 30, "--json")
     ended = splitbrain("run", variant(tmp_path, LOGGING), *options, folder=tmp_path)
     assert ended.stdout, ended.stderr
-    node = tmp_path / json.loads(ended.stdout)["run"] / "nodes" / "n1"
+    assert_is_whole(tmp_path / json.loads(ended.stdout)["run"] / "nodes" / "n1")
+
+
+def assert_is_whole(node):
     lines = (node / "node.log").read_bytes().decode().split("\n")
     for line in ("to stderr", "to stdout", "red", "from perl"):
         assert lines.count(line) == 2, line
