@@ -111,7 +111,7 @@ def cases(
         size = str(draw(nodes)) if isinstance(nodes, st.SearchStrategy) else limits.nodes
         space = _narrowed(whole, size, draw(_strategy({} if settings is None else settings)))
         with registry.lending(lent):
-            spec = _thinned(draw, draw_case(space, first_seed() + draw(SEEDS)), given=space.settings)
+            spec = _thinned(draw_case(space, first_seed() + draw(SEEDS)), given=space.settings)
         if operations is not None:
             script = _script(draw, spec, operations, max_operations, space)
             spec = replace(spec, operations=script, bursts=UNSET)
@@ -142,15 +142,9 @@ def _happens(chance: float) -> bool:
     return bool(current_build_context().data.draw_boolean(chance))
 
 
-@st.composite
-def _keeps_conditions(draw: st.DrawFn) -> bool:
-    """Draw whether the uneven network stays. As a strategy it is shrunk early, before times depend on it."""
-    return draw(st.just(_happens(STAYS)))
-
-
-def _thinned(draw: st.DrawFn, spec: RunSpec, given: Mapping[str, Any]) -> RunSpec:
+def _thinned(spec: RunSpec, given: Mapping[str, Any]) -> RunSpec:
     """Let Hypothesis choose which of a seed's faults, conditions and varied settings stay."""
-    if not draw(_keeps_conditions()):
+    if not _happens(STAYS):
         spec = replace(spec, environment=EVEN, overrides=())
     settings = {name: value for name, value in spec.settings.items() if name in given or _happens(STAYS)}
     staying = [incident for incident in incidents(spec) if _happens(STAYS)]
