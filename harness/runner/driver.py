@@ -116,6 +116,8 @@ class Driver:
         """Until when final reads go on although the run has stopped. They may show a second bug."""
         self._next_watch = 0
         self._machine = machine
+        # The last timeout of a run ends a phase without any event, and virtual time would then pass for ever.
+        phases.longest_sleep = min(phases.longest_sleep, WATCH_INTERVAL)
 
     def drive(self) -> Ending:
         """Run all phases, and return how they went. The backend stays open."""

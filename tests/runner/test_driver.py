@@ -14,6 +14,7 @@ from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.edits import spelled_out
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
+from splitbrain.spec.run_spec import ScriptedOperation
 from splitbrain.systems.contract import SECOND
 
 STORES = Path(__file__).parents[1] / "judging" / "lessened.py"
@@ -78,3 +79,10 @@ def test_a_run_that_lists_its_operations_is_judged_without_phases(kind, violatio
     listed = simulate(spelled_out(outcome.case, outcome), resolved)
     assert listed.ending.read_back is None
     assert violation in assess(resolved, listed).kinds
+
+
+@pytest.mark.timeout(60)
+def test_a_run_ends_although_its_last_listed_operation_times_out_after_the_recovery():
+    read = ScriptedOperation(6 * SECOND, 0, "read", "k0")
+    _, outcome = simulated("how=is silent", operations=(read,))
+    assert 7 <= outcome.ended / SECOND < 8
