@@ -1,7 +1,7 @@
 """The last phase of a run: a round that reads every key, and one for each way to change it.
 
-The round of writes also creates keys, which are then read. A brief run changes only the keys that have failed
-since its faults, and its clients stay with their nodes.
+The round of writes also creates keys, which are then read. A brief run changes only the keys that have
+failed, and its clients stay with their nodes.
 
 `read_back.py` has what a client does in one round, and `judging/rules/keys.py` judges the result.
 """
@@ -95,8 +95,10 @@ class KeyRounds:
             last = attempts.by_function[f].last_served()
             if last is None or not waiting.wants_keys_written(self._facts()):
                 continue
-            # Some adapters raise when the comparison of a cas fails, as it does here for every key.
-            if self._is_answered(partial(change, f, last.key)):
+            # Some adapters raise when the comparison of a cas fails, as it does here for every key, or when a
+            # key is deleted a second time.
+            tries = 2 if f == "delete" else 1
+            if all(self._is_answered(partial(change, f, last.key)) for _ in range(tries)):
                 self._visit(keys, partial(change, f), reads=False)
         return len(created)
 
@@ -104,7 +106,12 @@ class KeyRounds:
         """Return which of the run's keys are to be written, and which new ones."""
         facts = self._facts()
         if facts.is_brief:
-            suspects = suspect_keys(facts.attempts.all.invoked_during(facts.ending.healed or 0, facts.now))
+            # Faults make requests time out, but one that is refused at once may be refused for its key.
+            healed = facts.ending.healed or 0
+            telling = (
+                attempt for attempt in facts.attempts.all if attempt.is_prompt or attempt.invoked >= healed
+            )
+            suspects = suspect_keys(telling)
             failed = [key for key in keys if repr(key) in suspects]
             working = [key for key in keys if repr(key) not in suspects]
             # A key that works tells a broken key from a node that takes no write.
@@ -139,7 +146,8 @@ class KeyRounds:
             patience=waiting.patience_with_keys(facts),
             must_serve_kind=lambda: waiting.must_serve_kind(self._facts(), kind, facts.now),
             is_divided=divides_keys(facts, kind) and not _has_only_failed(facts, kind),
-            needs_ok=kind != "cas",  # its comparison is meant to fail
+            needs_ok=kind
+            not in ("cas", "delete"),  # the comparison is meant to fail, and the key may be gone
         )
         nodes = len(facts.system.served_by(facts.members))
         for first in range(0, 1 if facts.is_brief else nodes, interpreter.concurrency):

@@ -48,4 +48,4 @@ class KvWorkload(Workload):
         return keyed_mix(VOCABULARY, self.settle(options), self.run_mix, random)
 
     def other_writes(self, number: int) -> Mapping[str, Any]:
-        return {"append": f"v{number}", "cas": [f"u{number}", f"v{number}"]}
+        return {"append": f"v{number}", "cas": [f"u{number}", f"v{number}"], "delete": None}

@@ -92,6 +92,12 @@ class Single(System):
     }
 
 
+class WithDeletes(Single):
+    name = "with-deletes"
+    client = KeyValueRequests()
+    workloads = ("kv",)
+
+
 class BehindGateways(Single):
     name = "behind-gateways"
     summary = "three gateways, and one database that keeps all keys"

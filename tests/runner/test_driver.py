@@ -86,3 +86,20 @@ def test_a_run_ends_although_its_last_listed_operation_times_out_after_the_recov
     read = ScriptedOperation(6 * SECOND, 0, "read", "k0")
     _, outcome = simulated("how=is silent", operations=(read,))
     assert 7 <= outcome.ended / SECOND < 8
+
+
+def test_a_key_that_cannot_be_deleted_is_found_at_the_end():
+    settings = {"how": "refuses", "kind": "delete", "key": "k0"}
+    run = prepare(
+        RunOptions(
+            f"{STORES}:WithDeletes",
+            "sim",
+            faults=("kill",),
+            time_limit=10,
+            rate=40,
+            seed=1,
+            settings=tuple(f"{name}={value}" for name, value in settings.items()),
+        )
+    )
+    (violation,) = assess(run.resolved, simulate(run.spec, run.resolved)).violations
+    assert violation.summary.startswith("The key k0 can't be deleted any more")

@@ -34,7 +34,8 @@ if TYPE_CHECKING:
     from .facts import Facts
 
 FINAL_READS = ("final-read", "final-dequeue")
-CHANGES = WRITES | {"cas"}
+CHANGES = WRITES | {"cas", "delete"}
+VERBS = {"cas": "changed by cas", "append": "changed by append", "delete": "deleted"}
 
 
 def judge_keys(facts: Facts) -> Iterator[Objection]:
@@ -134,14 +135,14 @@ def _objections(
     written = _last_write(earlier)
     if written is None and first.kind not in WRITES:
         return  # an adapter may raise for what is absent. But a store that took new keys has to take this one
-    is_unreadable_everywhere = first.kind not in CHANGES and not is_served
-    if written and is_unreadable_everywhere and _may_be_deleted(earlier, written):
+    needs_the_key = first.kind == "delete" or first.kind not in CHANGES
+    if written and needs_the_key and not is_served and _may_be_deleted(earlier, written):
         return  # as above
     kind = "UNREADABLE"
     verb = "read"
     if first.kind in CHANGES:
         kind = "UNWRITABLE"
-        verb = f"changed by {first.f}" if first.f in ("cas", "append") else "written"
+        verb = VERBS.get(first.f, "written")
     through = f" through {listed(list(refusing))}" if is_served else ""
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
     attempts = f"{len(refusals):,} attempts" if len(refusals) > 1 else "1 attempt"
