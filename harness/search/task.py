@@ -13,6 +13,7 @@ from zlib import crc32
 from msgspec.structs import replace
 
 from splitbrain.histories.gc_pause import collection_rare
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.external import OWN_PROCESS
 
 from ..backends.capabilities import any_can
@@ -213,6 +214,10 @@ def summarise(
         run = replace(run, verdict="unknown", repeated=False)
     if run.verdict == "invalid":
         run = replace(run, findings=findings_in(decisive), bugs=case.bugs).with_doubts(assessment.doubts)
+    elif run.verdict == "valid" and assessment.cleared:
+        # It counts as lasting the whole run, so that a pass names it before one that a fault explains.
+        sentence = f"{assessment.cleared} A longer run with the same faults passed."
+        run = replace(run, excused_outage=(decisive.outcome.ended / SECOND, sentence))
     elif run.verdict == "valid" and assessment.judgement is not None:
         excused = excused_outage(assessment.judgement.facts)
         run = replace(run, excused_outage=(excused["seconds"], excused["sentence"]) if excused else None)

@@ -41,6 +41,8 @@ class Assessment:
     judgement: Judgement | None = field(default=None, compare=False, repr=False)
     failed_gates: Sequence[Gate] = ()
     """Those on service. A case that lists a few operations can't be held to them."""
+    cleared: str = ""
+    """The `outage` that it had before a follow-up passed."""
 
     @property
     def valid(self) -> Valid:
@@ -70,7 +72,7 @@ class Assessment:
     def without_outage(self) -> Assessment:
         """Return what is left when a follow-up has cleared the outage."""
         checks = [check for check in self.checks if not is_about_service(check)]
-        return replace(self, checks=checks, failed_gates=())
+        return replace(self, checks=checks, failed_gates=(), cleared=self.outage)
 
     @property
     def violations(self) -> list[Violation]:

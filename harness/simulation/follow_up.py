@@ -73,7 +73,17 @@ def settle(
         return last
     if is_confirmed:
         return last if last.assessment.kinds and is_known(first) else first
-    return first if outcome.ending.stuck else first._replace(assessment=first.assessment.without_outage())
+    if outcome.ending.stuck or not _has_repeated(last.outcome, outcome):
+        return first
+    return first._replace(assessment=first.assessment.without_outage())
+
+
+def _has_repeated(again: SimulatedOutcome, first: SimulatedOutcome) -> bool:
+    """Return whether a follow-up went on to its end, and had each kind of fault that struck at first."""
+    struck = {record.fault for record in again.records if record.began is not None}
+    return not again.cut_short and all(
+        record.fault in struck for record in first.records if record.began is not None
+    )
 
 
 def nth_follow_up(case: RunSpec, resolved: Resolved, number: int) -> RunSpec:

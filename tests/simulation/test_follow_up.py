@@ -74,6 +74,7 @@ def test_a_follow_up_that_passes_clears_an_outage_of_impatient_clients():
     first, settled = judged(case)
     assert "did-not-serve" in first.doubts
     assert (settled.number, settled.assessment.kinds, settled.assessment.doubts) == (0, (), {})
+    assert settled.assessment.cleared == first.outage
 
 
 def test_an_outage_is_not_shrunk_to_fewer_nodes_than_the_system_needs():
