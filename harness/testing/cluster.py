@@ -455,7 +455,10 @@ class Cluster:
         self.run_until(lambda: all(map(is_undone, faults)), what=what)
 
     def heal(self) -> None:
-        """End all faults that are on, which restarts nodes too, and all rules about messages."""
+        """End all faults that are on, which restarts nodes too, and all rules about messages.
+
+        Messages that are held stay so until `deliver`.
+        """
         __tracebackhide__ = True
         self.end(*self._faults_on(), *self._run.messages.rules)
 
@@ -493,7 +496,8 @@ class Cluster:
     def hold(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
         """From now on, keep messages of some types from arriving until `deliver`. Return a rule for `end`.
 
-        That includes messages in flight. Of several rules that match a message, the newest applies.
+        `which` narrows that down, as `source="n1"` and `dest="n2"` do. Messages in flight are held too, and
+        one that is never delivered counts as lost. Of several rules that match a message, the newest applies.
         """
         return self._add_rule("hold", kind, which)
 

@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import inspect
 import re
+import shlex
 import sys
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -226,6 +227,7 @@ def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationF
         f"{', '.join(kinds)} with seed {seed}\n\n{story.brief}\n\n"
         f"replay file: {path}\ndiagram:     {diagram}\nwhole story: {path.with_suffix('.txt')}\n"
         f"run folder:  {path.with_suffix(RUN_SUFFIX)}\npage:        {page}\n"
+        f"repeat:      {shlex.join(['splitbrain', 'replay', str(path)])}\n"
         "To keep it as a test: commit the replay file, and call splitbrain.testing.replay with its path."
     )
     return ViolationFound(text, kinds=kinds, seed=seed, narrative=narrative, path=path)

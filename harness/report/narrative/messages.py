@@ -169,7 +169,7 @@ REASONS = {
     "down": "the node is down",
     "policy": "the link drops it",
     "cut": "the link drops it",
-    "loss": "random loss",
+    "loss": "the network loses it",
     "refused": "refused",
     "struck": "a fault strikes it",
 }
