@@ -17,8 +17,8 @@ from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from machine import machine
+from splitbrain.report.documents import typed
 from splitbrain.report.documents.matrix import Matrix
-from splitbrain.report.documents.reading import typed
 from splitbrain.report.matrix import control_of, rate_of, result_of, verdict_of, where
 
 if TYPE_CHECKING:

@@ -31,8 +31,8 @@ from splitbrain.campaign.matrix.summary import summarise
 from splitbrain.campaign.matrix.targets import targets
 from splitbrain.errors import UsageError
 from splitbrain.plugins import registry
+from splitbrain.report.documents import typed
 from splitbrain.report.documents.matrix import BugRow
-from splitbrain.report.documents.reading import typed
 from splitbrain.report.matrix import rate_of, verdict_of
 
 if TYPE_CHECKING:

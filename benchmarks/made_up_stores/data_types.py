@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from .store import FAIL, UNAPPLIED, VALUES, Line, Store, call
+from .store import CLIENTS, FAIL, UNAPPLIED, VALUES, Line, Store, call
 
 if TYPE_CHECKING:
     from random import Random
@@ -134,8 +134,34 @@ class LeakingBank(Bank):
     """A bank that loses money when it is broken, since a forgotten transfer keeps the total."""
 
     def serve_wrongly(self, f: str, value: Any, line: Line) -> Line:
-        self.held[0] -= 1
+        self.held[next(iter(self.held))] -= 1
         return self.serve(f, value, line)
+
+
+class PlainBank(LeakingBank):
+    """A bank whose accounts are read one at a time. Only the last reads see it at rest."""
+
+    ACCOUNTS = 4
+
+    def __init__(self) -> None:
+        super().__init__(overdraft=True)
+        self.held = {f"a{number}": 100 for number in range(self.ACCOUNTS)}
+
+    def ask(self, random: Random, number: int) -> Line:
+        accounts = list(self.held)
+        if number <= 3 * CLIENTS:  # the first read of each account gives its opening balance
+            return call("read", [accounts[number % self.ACCOUNTS]])
+        source, target = random.sample(accounts, 2)
+        transfer = {"from": source, "to": target, "amount": random.randint(1, 5)}
+        return random.choice([call("read", [source]), call("transfer", transfer)])
+
+    def serve(self, f: str, value: Any, line: Line) -> Line:
+        if f == "transfer":
+            return super().serve(f, value, line)
+        return {"value": {account: self.held[account] for account in value}}
+
+    def last_calls(self) -> list[Line]:
+        return [call("final-read", [account]) for account in self.held]
 
 
 class Membership(Store):
