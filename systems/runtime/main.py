@@ -37,9 +37,10 @@ class NodeLog:
         self.name = "node"
 
     def __call__(self, text: str) -> None:
-        """Write one line."""
-        stamp = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime())
-        sys.stderr.write(f"{stamp}Z {self.name}: {text}\n")
+        """Write one line. Its time has milliseconds, so that a story can place it among the faults."""
+        seconds, milliseconds = divmod(time.time_ns() // 1_000_000, 1000)
+        stamp = time.strftime("%Y-%m-%dT%H:%M:%S", time.gmtime(seconds))
+        sys.stderr.write(f"{stamp}.{milliseconds:03}Z {self.name}: {text}\n")
         sys.stderr.flush()
 
 

@@ -63,7 +63,9 @@ def _claim(role: str, leader: Leader, note: NodeNote) -> str:
         return ""
     rank = note.fields.get(leader.rank_by or "")
     claim = "says that it leads" if role == "leader" else f"says that it is the {role}"
-    return claim if rank is None else f"{claim} in {leader.rank_by} {as_json(rank)}"
+    if rank is None or isinstance(rank, bool):  # a server without terms only says yes or no
+        return claim
+    return f"{claim} in {leader.rank_by} {as_json(rank)}"
 
 
 def note_rows(
