@@ -17,7 +17,6 @@ if TYPE_CHECKING:
     from .maelstrom.measurements import judge_programs
     from .maelstrom.simulated import MaelstromNode
     from .maelstrom.system import executable_of
-    from .report.output_files import verdict_as_text
     from .running import rules as running_rules
     from .running.deployment import RunningSystem
     from .running.remarks import judge_endpoints
@@ -76,8 +75,6 @@ SEAMS = {
     "judge_idle_time": "idle.remarks:judge_idle_time",
     "Skipper": "idle.skipper:Skipper",
     "IdleTime": "idle.waits:IdleTime",
-    # A program prints a verdict. The reports are no optional part, but they lie above the verdict too.
-    "verdict_as_text": "report.output_files:verdict_as_text",
 }
 """Where each name is, below the condition under which the core uses it."""
 

@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from enum import StrEnum
+from pkgutil import resolve_name
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation, truth_of, worst
 
-from . import parts
 from .compat.verdicts import VERSION, old_caveats, old_coverage
 from .errors import HARNESS, INVALID, MISSED, UNKNOWN, USAGE, VALID
 from .remarks import Alarm as Alarm  # noqa: PLC0414  a verdict's parts are taken from here
@@ -22,7 +22,7 @@ from .remarks import Aside as Aside  # noqa: PLC0414
 from .remarks import Caveat
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from splitbrain.histories import History
 
@@ -216,7 +216,9 @@ class Verdict:
 
     def __str__(self) -> str:
         """Return the text that the command prints, without colours."""
-        return parts.verdict_as_text(self)
+        # Found by name, since the reports import this module.
+        as_text: Callable[[Verdict], str] = resolve_name("splitbrain.report.output_files:verdict_as_text")
+        return as_text(self)
 
     def _repr_pretty_(self, printer: Any, _cycle: object) -> None:
         """Let IPython and notebooks show that text too."""

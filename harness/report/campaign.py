@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from ..findings.scope import WITH, WITHOUT
 from .code_changes import changes_file
+from .documents import Json, typed
 from .documents.campaign import (
     CampaignSummary,
     CountedTest,
@@ -16,7 +17,6 @@ from .documents.campaign import (
     RunsUnderFault,
     SummarisedFinding,
 )
-from .documents.reading import Json, typed
 from .explore import extent_in_words
 from .junit import JunitCase, Suite, render_suites
 from .progress import LiveLine

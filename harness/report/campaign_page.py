@@ -12,8 +12,8 @@ from urllib.parse import quote
 
 from ..findings.catalog import OPEN_STATES
 from .campaign import covered, duration, left_out, looked, rate_of, what
+from .documents import Json, typed
 from .documents.campaign import CampaignSummary, SummarisedFinding
-from .documents.reading import Json, typed
 from .pages import render
 from .verdict import WORDS
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.searches import RuleCoverage
 from .text import plural, terminal_width, wrap
 

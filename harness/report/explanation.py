@@ -15,8 +15,8 @@ from splitbrain.checkers.verifier.models import MODELS
 from splitbrain.checkers.verifier.workloads.check import WORKLOADS
 
 from ..verdict import Cause
+from .documents import Json, typed
 from .documents.evidence import StoredViolation
-from .documents.reading import Json, typed
 from .documents.verdict import StoredVerdict
 from .story.build import story_of
 from .text import GAP, as_json, plural, printable, shorten, terminal_width, wrap

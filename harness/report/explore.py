@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from ..findings.titles import title_of
 from ..search.verdict import article
 from .coverage import render_coverage
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.searches import CrashSearch, Extent, SimulatedSearch, Undecided
 from .documents.verdict import StoredVerdict
 from .progress import LOG_LINE_SECONDS, LiveLine

@@ -12,7 +12,7 @@ from ..findings.catalog import OPEN_STATES, Sighting
 from ..plugins.allowed_code import CODE, allowing
 from ..store.directory import RunDirectory
 from .code_changes import changes_before, read_changes
-from .documents.reading import typed
+from .documents import typed
 from .documents.verdict import StoredVerdict
 from .findings import bisect_command, folder_of, heading_of, night_in_words, rows_of, sighting, state_of
 from .stored_story import read_story

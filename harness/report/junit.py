@@ -10,7 +10,7 @@ from ..errors import UsageError
 from ..findings.fingerprint import title_of_run
 from ..findings.titles import capitalized
 from ..store.directory import RunDirectory
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.verdict import ReportedVerdict
 from .text import printable
 

@@ -16,7 +16,7 @@ from splitbrain.systems.contract import SECOND
 
 from ..errors import UsageError
 from ..judging.context import entries_at
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.verdict import KeyHistory
 from .text import as_json, clock, plural, printable
 from .witness.labels import label_of

@@ -6,8 +6,8 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from .documents import Json, typed
 from .documents.matrix import BugRow, Cell, Column, Control, Matrix
-from .documents.reading import Json, typed
 from .text import GAP, plural, render_table, terminal_width, wrap
 from .verdict import command_line, headline, joined, legend
 

@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING, Any
 from msgspec.structs import asdict
 
 from .coverage import reached_under, short, workloads_of
+from .documents import Json, typed
 from .documents.matrix import BugRow, Cell, Matrix
-from .documents.reading import Json, typed
 from .matrix import control_of, rate_of, result_of, tell_control, verdict_of, where
 from .pages import render
 from .text import plural, printable

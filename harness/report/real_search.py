@@ -19,7 +19,7 @@ from ..spec.members import as_typed
 from ..store.recognise import is_run
 from ..support.server_settings import DISK, SPARE
 from ..support.typed_json import to_json
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.searches import (
     FaultOfPlan,
     PlannedFaults,

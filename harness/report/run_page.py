@@ -34,7 +34,7 @@ from ..sql.witnesses import check_witness
 from ..store.recognise import is_sql_witness, shrunk_runs
 from ..support.slow_steps import slow_step
 from ..verdict import GATES
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.verdict import Context, Measured, Recovery, StoredVerdict
 from .history_data import MICROSECOND
 from .logs import log_tails

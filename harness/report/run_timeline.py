@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.protocols.notes import count_kinds
 from splitbrain.systems.promise import of_kind
 
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.verdict import StoredVerdict
 from .history_data import MICROSECOND, differences, pack, pack_texts
 from .narrative.faults_and_notes import STARTED

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 
 from ..verdict import BY_CHANCE
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.verdict import StoredGate
 from .text import as_json, plural, printable
 

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.verdict import Exposure, NotTested, StoredFault
 from .text import GAP, plural, printable, wrap
 

@@ -22,7 +22,7 @@ from splitbrain.checkers.values import listed
 
 from ..remarks import Caveat
 from ..verdict import KINDS, Aside, kind_in_words
-from .documents.reading import Json, typed
+from .documents import Json, typed
 from .documents.verdict import Conclusion, Context, StoredVerdict
 from .text import GAP, colours_wanted, number, plural, printable, shorten, terminal_width, wrap
 

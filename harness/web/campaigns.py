@@ -11,8 +11,8 @@ from urllib.parse import quote
 from ..compat.versions import version_of
 from ..errors import UsageError
 from ..report.campaign_page import render_campaign_page
+from ..report.documents import typed
 from ..report.documents.campaign import CampaignSummary
-from ..report.documents.reading import typed
 from ..report.verdict import WORDS
 
 if TYPE_CHECKING:

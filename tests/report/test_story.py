@@ -6,12 +6,15 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain import check
+from splitbrain.report.documents import typed
 from splitbrain.report.documents.evidence import StoredViolation
-from splitbrain.report.documents.reading import typed
 from splitbrain.report.story.build import Recorded, story_of, tell
+from splitbrain.report.story.notes import leader_rows
 from splitbrain.report.witness.text import MAX_FAULT_ROWS, render_witness
 from splitbrain.report.witness.view import witness_of
 from splitbrain.support.node_logs import NodeLog, own_logs_of_run
+from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.system import Leader
 from tests.histories.record_failures import FOLDER
 
 SECOND = 10**9
@@ -28,6 +31,13 @@ def test_a_stale_read_of_raft_is_told_with_its_change_of_leader():
     [answer] = [row for row in rows if "no order explains this" in row.text]
     *_, deposed, elected = (row for row in rows if row.leads and row.time < answer.time)
     assert deposed.node == answer.node != elected.node
+
+
+@pytest.mark.parametrize(("rank", "ending"), [(True, "leads"), (1, "leads in term 1")])
+def test_a_leader_is_given_a_term_only_if_it_has_one(rank, ending):
+    note = NodeNote("n1", 0, 0, "role", {"term": rank})
+    [row] = leader_rows({"n1": [note]}, {"leader": Leader("role", {}, rank_by="term")})
+    assert row.text.endswith(ending)
 
 
 def test_a_broken_commit_is_told_with_the_votes_of_its_transaction_alone():

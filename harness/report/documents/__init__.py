@@ -1,6 +1,5 @@
 """The types of the JSON documents that the reports show, so that mypy checks each name that a report reads.
 
-    reading.py    `typed`, with which a report takes a document as JSON or as its type
     verdict.py    the verdict on a run or a file, its context, and the operations of one key
     evidence.py   a violation and its evidence
     searches.py   the verdicts of `explore`, and the result of `shrink`
@@ -8,5 +7,33 @@
     matrix.py     the matrix of seeded bugs
 
 A type has the fields that some report reads, and ignores the others. A field that an earlier release did not
-write has a default.
+write has a default. With `typed`, a report takes a document as JSON or as its type.
 """
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import TypeAlias, TypeVar
+
+from msgspec import Struct
+
+from ...support.typed_json import from_json
+
+Json: TypeAlias = Mapping[str, object]
+"""A document as it is stored, or as `--json` prints it."""
+
+
+class Document(Struct, frozen=True, kw_only=True):
+    """A JSON object of which the reports know the fields."""
+
+
+D = TypeVar("D", bound=Document)
+
+
+def typed(kind: type[D], document: D | Json) -> D:
+    """Return a document as its type, which it may have already.
+
+    Raises:
+        UsageError: a field has another type, as it may in a file that was edited.
+    """
+    return document if isinstance(document, kind) else from_json(kind, document, "The stored result")

@@ -7,7 +7,7 @@ from msgspec import field
 from ...findings.nights import FAILING
 from ...findings.titles import capitalized, title_of
 from ..text import printable
-from .reading import Document
+from . import Document
 from .searches import Extent
 from .verdict import Conclusion, NotTested
 

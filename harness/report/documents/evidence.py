@@ -8,7 +8,7 @@ from functools import cached_property
 from msgspec import UNSET, ValidationError, convert, field
 from msgspec.structs import fields, replace
 
-from .reading import Document
+from . import Document
 
 
 class ShownOperation(Document, frozen=True, kw_only=True):

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from .reading import Document
+from . import Document
 from .searches import RuleCoverage
 from .verdict import Conclusion
 

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from msgspec import field
 
+from . import Document
 from .evidence import StoredViolation
-from .reading import Document
 from .verdict import Conclusion, NotTested
 
 

@@ -5,8 +5,8 @@ from __future__ import annotations
 from splitbrain.checkers.result import Offer, Valid
 
 from ...verdict import remarks_of
+from . import Document
 from .evidence import CitedNote, ShownOperation, StoredViolation
-from .reading import Document
 
 
 class Bound(Document, frozen=True, kw_only=True):

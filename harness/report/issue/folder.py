@@ -40,7 +40,7 @@ from ...store.recognise import REPLAY, RUN_SUFFIX, shrunk_runs
 from ...store.sharing import files_to_share
 from ...support.node_logs import logs_of_run
 from ...support.server_settings import COMPOSE
-from ..documents.reading import typed
+from ..documents import typed
 from ..documents.searches import Shrunk, TellingFolder
 from ..documents.verdict import StoredVerdict
 from ..real_search import on_ext4

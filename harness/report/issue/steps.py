@@ -18,7 +18,7 @@ from ...faults.trials import MESSAGE_FAULTS, Trial, TrialCall
 from ...judging.remarks.disk_faults import point_of
 from ...plugins import registry
 from ...servers.faults.upgrade import Upgrade
-from ..documents.reading import Json, typed
+from ..documents import Json, typed
 from ..documents.verdict import Context, StoredFault
 
 if TYPE_CHECKING:

@@ -31,8 +31,8 @@ from ...support.node_logs import (
     own_logs_of_run,
     without_routine,
 )
+from ..documents import Json, typed
 from ..documents.evidence import Evidence, StoredViolation
-from ..documents.reading import Json, typed
 from ..documents.verdict import Context, StoredVerdict
 from ..logs import last_lines
 from ..text import plural, printable, shorten

@@ -10,7 +10,7 @@ import msgspec
 from splitbrain.systems.contract import SECOND
 
 from ...judging.rules.attempts import was_served
-from ..documents.reading import Document
+from ..documents import Document
 from ..text import as_json, clock
 from .rows import Row
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..documents.reading import Json, typed
+from ..documents import Json, typed
 from ..documents.verdict import StoredVerdict
 from ..text import printable, wrap
 from .orders import orders_graph

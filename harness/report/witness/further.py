@@ -30,8 +30,8 @@ from splitbrain.histories.directories import files_of
 from splitbrain.histories.errors import HistoryError
 from splitbrain.histories.history import INFO, OK
 
+from ..documents import typed
 from ..documents.evidence import StoredViolation
-from ..documents.reading import typed
 from ..history_data import time_text
 from ..text import plural, printable
 from .labels import label_of, value_text

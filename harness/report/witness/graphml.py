@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import networkx as nx
 
-from ..documents.reading import Json, typed
+from ..documents import Json, typed
 from ..documents.verdict import StoredVerdict
 from .orders import orders_graph
 from .view import witness_of

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed, name_of_key
 
+from ..documents import Json, typed
 from ..documents.evidence import ShownOperation
-from ..documents.reading import Json, typed
 from ..text import as_json, plural, printable, shorten
 
 if TYPE_CHECKING:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.histories.history import LAST
 
 from ...verdict import BEFORE_ANY_FAULT
-from ..documents.reading import Json, typed
+from ..documents import Json, typed
 from ..documents.verdict import Context, StoredFault, StoredVerdict
 from ..explanation import paragraph, where_the_proof_is
 from ..history_data import MICROSECOND, SECOND, history_data, key_text, origin_of, unread_text

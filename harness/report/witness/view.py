@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from ..documents import Json, typed
 from ..documents.evidence import Evidence, OrderEdge, ShownOperation, StoredViolation
-from ..documents.reading import Json, typed
 from ..documents.verdict import Context
 from ..text import as_json, clock, printable
 from .labels import ADDS, OBSERVERS, label_of, step_text, steps_of, tokens_of, with_short_numbers
