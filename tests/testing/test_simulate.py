@@ -212,8 +212,8 @@ def test_a_node_that_never_answers_is_detected_of_silence(stores, tmp_path):
 @pytest.mark.every_push
 def test_runs_in_which_nothing_ever_succeeds_prove_nothing(stores, monkeypatch):
     # As if each run were too rough for a silence to be the node's own fault.
-    monkeypatch.setattr("splitbrain.simulation.simulate.is_quick", lambda _: False)
-    monkeypatch.setattr("splitbrain.simulation.simulate.settled_at", lambda _: None)
+    monkeypatch.setattr("splitbrain.judging.gather.is_quick", lambda _: False)
+    monkeypatch.setattr("splitbrain.judging.gather.settled_at", lambda _: None)
     with pytest.raises(Inconclusive, match="no operation succeeded"):
         simulate(stores.Mute, nodes=1, seeds=3, check_determinism=False)
 

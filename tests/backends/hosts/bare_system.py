@@ -11,8 +11,8 @@ from splitbrain.backends.hosts.bundle import shared_libraries
 
 PROGRAMS = (
     *("sshd", "sh", "sudo", "mount", "umount", "hostname", "find", "grep", "flock", "pidof", "gzip"),
-    *("cat", "chmod", "dirname", "env", "head", "id", "ls", "mkdir", "mknod", "mktemp", "mv", "rm", "rmdir"),
-    *("sha256sum", "sleep", "stat", "tail", "timeout", "touch", "tr", "uname"),
+    *("cat", "chmod", "dirname", "env", "head", "id", "ln", "ls", "mkdir", "mknod", "mktemp", "mv"),
+    *("rm", "rmdir", "sha256sum", "sleep", "stat", "tail", "timeout", "touch", "tr", "uname"),
     *("ip", "tc", "nft", "iptables", "iptables-restore", "iptables-save"),
 )
 LIBRARIES = (
