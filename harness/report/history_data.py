@@ -206,9 +206,10 @@ def _times(history: History, part: slice) -> dict[str, Any]:
 def fault_spans(history: History) -> Iterator[FaultSpan]:
     """Yield the faults of a history's nemesis."""
     origin = origin_of(history)
+    unit = 1 if has_ticks(history) else MICROSECOND
 
     def moment(time: int | None) -> int | None:
-        return None if time is None else (time - origin) // MICROSECOND
+        return None if time is None else (time - origin) // unit
 
     for fault in faults_of(history.nemesis):
         begin = fault.begin

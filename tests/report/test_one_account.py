@@ -12,7 +12,7 @@ from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.findings.fingerprint import fingerprint
 from splitbrain.main import main
 from splitbrain.report.issue.folder import ISSUE
-from splitbrain.report.issue.markdown import text
+from splitbrain.report.issue.markdown import code, code_in_table, text
 from splitbrain.verdict import Verdict, conclude
 from tests.histories.record_failures import FOLDER as FAILURES
 from tests.report.test_causes import ISOLATED, done, store, written
@@ -125,3 +125,8 @@ def test_one_violation_leads_in_each_account_of_a_jepsen_folder(say, tmp_path):
     ]
     written(store(folder) / "history.edn", [*long, *stale[0], *cut_off, *short, *stale[1]])
     assert assert_one_violation_leads(say, folder, tmp_path)["evidence"]["key"] == 0
+
+
+def test_a_bar_in_a_command_is_escaped_only_in_a_table():
+    assert code("make | tee") == "`make | tee`"
+    assert code_in_table("a | b") == r"`a \| b`"

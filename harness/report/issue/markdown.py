@@ -98,10 +98,15 @@ def text(sentence: str) -> str:
 
 
 def code(words: str) -> str:
-    """Return words as a code span, which may stand in a table."""
+    """Return words as a code span."""
     ticks = "`" * (max(map(len, re.findall(r"`+", words)), default=0) + 1)
     space = " " if "`" in words else ""
-    return f"{ticks}{space}{printable(words)}{space}{ticks}".replace("|", "\\|")
+    return f"{ticks}{space}{printable(words)}{space}{ticks}"
+
+
+def code_in_table(words: str) -> str:
+    """Return words as a code span for a cell. Only there does Markdown undo the escape of a bar."""
+    return code(words).replace("|", "\\|")
 
 
 def block(lines: Sequence[str]) -> str:
@@ -263,7 +268,7 @@ def _describe_what_happened(material: Material, witness: WitnessView) -> Iterato
                 "" if event.position is None else answered,
                 "" if event.process is None else text(str(event.process)),
                 text(event.node),
-                code(f"{event.label} {event.fields}".strip()),
+                code_in_table(f"{event.label} {event.fields}".strip()),
                 "**impossible**" if event.blamed else text(event.says),
             )
             rows.append(f"| {' | '.join(cells)} |")
