@@ -24,6 +24,7 @@ class StoredRun(FinishedRun):
     """What was read from a run's directory."""
 
     directory: RunDirectory
+    ignored_flags: tuple[str, ...] = ()
 
 
 @dataclass

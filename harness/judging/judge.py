@@ -238,6 +238,7 @@ def _read(
         history=history,
         notes=notes,
         second_run=second_run_of(directory),
+        ignored_flags=record.ignored or (),
     )
 
 

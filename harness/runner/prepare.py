@@ -95,6 +95,8 @@ class Prepared:
     """Its options with its seed, if they left the faults open. It can then be prepared with fewer."""
     leave_running: Callable[[str], object] | None = None
     """If the cluster is to stay up after the run, what tells the user about it (`inspection.py`)."""
+    ignored: tuple[str, ...] = ()
+    """The flags that have no effect because a plan decides what they would. The verdict names them."""
 
 
 def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
@@ -176,7 +178,11 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         prepared = dataclasses.replace(prepared, spec=replace(prepared.spec, omits_repeats=True))
     is_open = options.faults is None and options.plan is None and not bugs
     seeded = dataclasses.replace(options, seed=seed) if is_open else None
-    return dataclasses.replace(prepared, asked_faults=tuple(asked), with_default_faults=seeded)
+    has_fixed_plan = options.plan is not None or (bugs and options.faults is None)
+    ignored = ("--fault-interval",) if has_fixed_plan and options.fault_interval is not None else ()
+    return dataclasses.replace(
+        prepared, asked_faults=tuple(asked), with_default_faults=seeded, ignored=ignored
+    )
 
 
 def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:

@@ -33,6 +33,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
 from msgspec.structs import replace
 
 from splitbrain.histories import Journal
@@ -140,6 +141,7 @@ def begin_record(prepared: Prepared, store: Path, started: datetime) -> tuple[Ru
         model=prepared.model,
         initial=prepared.resolved.workload.initial,
         require=prepared.require,
+        ignored=prepared.ignored or UNSET,
         code=code,
         revision=revision_of(system),
         libraries=library_versions([Path(file.original) for file in code]),

@@ -18,7 +18,7 @@ from contextlib import suppress
 from pathlib import Path
 from typing import Any, Literal
 
-from msgspec import Struct
+from msgspec import UNSET, Struct, UnsetType
 from msgspec.structs import replace
 
 from .. import __version__
@@ -138,6 +138,8 @@ class RunRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The data type by which the history is judged, and what each key holds at first (`initial`)."""
     initial: object = None
     require: str | None = None
+    ignored: tuple[str, ...] | UnsetType = UNSET
+    """The flags that were given, but had no effect because a plan decides what they would."""
     code: tuple[SourceFile, ...] = ()
     """The user's source files (`run_code`)."""
     revision: str = ""

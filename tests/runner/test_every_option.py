@@ -1,4 +1,4 @@
-"""Each option of a run takes effect on each backend, or is refused there. None is accepted and ignored."""
+"""Each option of a run takes effect on each backend, or is refused there. None is ignored in silence."""
 
 import json
 from pathlib import Path
@@ -131,3 +131,9 @@ def test_an_option_takes_effect(option, on, tmp_path):
 def test_an_option_that_would_have_no_effect_is_refused(option, on, tmp_path):
     with pytest.raises(UsageError):
         run_with({option: REFUSED[option]}, on, tmp_path)
+
+
+@pytest.mark.parametrize("on", BACKENDS)
+def test_the_verdict_names_an_option_that_a_plan_overrules(on, tmp_path):
+    verdict = run_with({"fault_interval": 3, "plan": [PAUSE]}, on, tmp_path)
+    assert any(remark.startswith("--fault-interval had no effect") for remark in verdict.remarks)

@@ -133,3 +133,8 @@ def leader_changes(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> int
             for (_, before), (_, after) in pairwise(sorted(group_claims))
         )
     return changes
+
+
+def remarks_on_ignored_flags(flags: Sequence[str]) -> list[str]:
+    """Name the flags that had no effect."""
+    return [f"{flag} had no effect, because this run took its faults from a plan." for flag in flags]

@@ -10,7 +10,7 @@ from .disk_faults import remarks_on_exits, remarks_on_strikes
 from .hints import hints_for_the_author, remarks_on_bank_reads, remarks_on_errors
 from .lost_replies import remarks_on_lost_replies
 from .node_events import remarks_on_events
-from .not_tested import remarks_on_sampled_keys
+from .not_tested import remarks_on_ignored_flags, remarks_on_sampled_keys
 from .programs import remarks_on_programs, remarks_on_shared_hosts
 
 if TYPE_CHECKING:
@@ -36,6 +36,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         # Why the test may not be the one that the user meant.
         lambda: () if run.spec.endpoints else map(Alarm, outcome.inspection),  # else they are warnings
         lambda: judgement.facts.errors,
+        lambda: remarks_on_ignored_flags(run.ignored_flags),
         lambda: remarks_on_programs(outcome.programs, {member.name: member.role for member in members}),
         lambda: remarks_on_bank_reads(run.resolved, violations),
         lambda: draft.remarks,
