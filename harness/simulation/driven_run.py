@@ -129,6 +129,7 @@ class DrivenRun:
         The condition is asked after each instant in which something happened.
         """
         world = self.world
+        # The loop reads this list anew after each call of `is_over`, and wakes at its time at the latest.
         next_look = [limit]
         holds = False
 
@@ -181,8 +182,9 @@ class DrivenRun:
             UsageError: there is no such fault, or it does not fit the cluster or the simulator.
         """
         start = (self.world.now() + TICK) / SECOND
+        short_name = name.rpartition(":")[2]
         entry = PlannedFault(
-            f"{name.rpartition(':')[2]}-{self._fault_counts[name] + 1}",
+            f"{short_name}-{self._fault_counts[short_name] + 1}",
             name,
             OPEN_END if seconds is None else seconds,
             at=start if when is None else None,
@@ -192,7 +194,7 @@ class DrivenRun:
         )
         prepare_again(replace(self._case, plan=Plan(self._case.seed, DURATION.most, faults=(entry,))))
         self._fault_kinds[name] = find_fault(self.resolved.system, name).make()
-        self._fault_counts[name] += 1
+        self._fault_counts[short_name] += 1
         self._faults[entry.id] = entry
         self.nemesis.deliver(AddFault(entry), self.world.now())
         self._tick()

@@ -28,7 +28,11 @@ def spelled_out(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
 
 
 def without_chases(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
-    """Return the case with the timed strikes of a run in place of its chases."""
+    """Return the case with fixed faults in place of its chases.
+
+    A chase is a fault that follows whichever node has a role (`faults/chase.py`). A run records each time
+    that it struck, and those become faults at fixed times, which can be removed one by one.
+    """
     others = [fault for fault in case.plan.faults if fault.when is None or not fault.when.is_of_chase]
     return case if len(others) == len(case.plan.faults) else with_faults(case, [*others, *outcome.strikes])
 
@@ -100,9 +104,9 @@ def with_item(case: RunSpec, part: str, number: int, *items: object) -> RunSpec:
 
 
 def cut_off(case: RunSpec, end: int, *, patient: bool) -> RunSpec:
-    """Return the case without what begins at `end` nanoseconds or later.
+    """Return the case without the faults that begin at `end` nanoseconds or later.
 
-    Unless `patient`, the run does not wait for the system to recover either.
+    Unless `patient`, its later operations go too, and the run does not wait for the system to recover.
     """
     seconds = -(-end // 1_000_000) / 1_000  # rounded up to a millisecond
     plan = replace(

@@ -86,7 +86,11 @@ def _reason(facts: Facts, outage: Span) -> str:
 
 
 def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach, when: str) -> str:
-    """Find the first condition without which the system would have had to serve."""
+    """Find the first condition without which the system would have had to serve.
+
+    `Serving.sets` gives the groups of connected nodes that are enough to serve. So each test below drops one
+    condition, and if such a group appears, that condition was the excuse.
+    """
     between_nodes = reach._replace(impaired={link for link in reach.impaired if CLIENTS not in link})
     if not claims_service_during_faults(system, members):
         return f"{system.name} has no `serves`, so it doesn't claim to serve {when}"

@@ -227,8 +227,9 @@ def not_tried(
 ) -> list[str]:
     """Return the functions that clients did not try in a span, unless that may be chance.
 
+    `functions` has the attempts of the whole run, and `counts` says how often each was tried in the span.
     A run has stretches with hardly any write (`workloads/mix.py`), so the reads of a span don't say how many
-    writes to expect. If it has some, a kind of write is missed only by their number.
+    writes to expect. So a kind of write must also be missing beyond chance among the span's writes alone.
     """
     absent = unseen(functions, counts, level)
     writes = {f: track for f, track in functions.items() if f not in READS}

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 @once_for_facts
 def misses(facts: Facts) -> dict[str, str]:
     """Return why each fault that found none of its servers at work tested nothing, by its id."""
-    if facts.strikes_messages:
+    if facts.strikes_messages:  # each fault waited for a message of its node, so that node was at work
         return {}
     found = {}
     for fault in facts.faults:

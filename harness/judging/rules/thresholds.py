@@ -68,7 +68,8 @@ IN_FLIGHT = SECOND // 2
 MIN_HANG, HANG_FACTOR = SECOND // 2, 10
 """An operation has met a fault if it takes this long, and so many times as long as any without one."""
 STALL_FACTOR = 3
-"""So has one that takes `MIN_HANG` more than is typical, and so many times that, while no other is served."""
+"""While no other operation is served, it is enough to take so many times the typical time, and `MIN_HANG`
+more than it."""
 ANSWERS_BESIDE_A_HANG = 10
 """On a starved machine a hang counts only if other endpoints gave so many answers meanwhile."""
 

@@ -35,8 +35,8 @@ class SplitVoteWrite(RaftNode):
         vote = self.vote
         if self.saved.term != term:
             self.durability.term = self.persist("term", term=term, vote=None)
-            self.vote = vote
-        elif self.durability.hard() is None:
+            self.vote = vote  # `wrote_term` has just reset it; the next step sees that it is not saved yet
+        elif self.durability.hard() is None:  # the term is durable
             self.persist("term", term=term, vote=vote)
 
 
