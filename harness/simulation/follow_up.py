@@ -6,7 +6,8 @@ faults. But it begins calmly, has the network and the clients of an ordinary run
 the end. A fault under which the system did not serve lasts long enough for a proof.
 
 A follow-up that passes clears an outage that had ended by itself. It doesn't clear one whose end the first
-run awaited in vain: no machine was busy, so that was the system's own doing.
+run awaited in vain: no machine was busy, so that was the system's own doing. That holds unless the clients of
+the case gave up sooner than those of an ordinary run, and the same run is served once they stop doing so.
 """
 
 from __future__ import annotations
@@ -30,6 +31,7 @@ from ..spec.resolve import Resolved, resolve
 from ..store.run_journals import OUTAGE_KINDS
 from .check_case import Assessment, assess
 from .edits import with_faults, without_chases
+from .patient_clients import with_patient_clients
 from .simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
@@ -73,9 +75,24 @@ def settle(
         return last
     if is_confirmed:
         return last if last.assessment.kinds and is_known(first) else first
-    if outcome.ending.stuck or not _has_repeated(last.outcome, outcome):
+    if not _has_repeated(last.outcome, outcome):
+        return first
+    if outcome.ending.stuck and not _had_only_hasty_clients(outcome, resolved):
         return first
     return first._replace(assessment=first.assessment.without_outage())
+
+
+def _had_only_hasty_clients(outcome: SimulatedOutcome, resolved: Resolved) -> bool:
+    """Return whether a run has no outage if its clients get the usual timeout once it should serve again."""
+    case = outcome.case
+    healed = outcome.ending.healed
+    usual = as_on_processes(case, resolved.system).operation_timeout
+    if usual == case.operation_timeout or healed is None or not outcome.is_repeatable:
+        return False
+    recovered = healed + round(resolved.system.recovery * SECOND)
+    again = with_patient_clients(case, resolved, timeout=round(usual * SECOND), since=recovered)
+    assessment = assess(resolved, again)
+    return not (again.cut_short or assessment.outage or assessment.kinds)
 
 
 def _has_repeated(again: SimulatedOutcome, first: SimulatedOutcome) -> bool:

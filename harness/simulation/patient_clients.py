@@ -45,6 +45,17 @@ def only_slow(
     )
 
 
+def with_patient_clients(case: RunSpec, resolved: Resolved, *, timeout: int, since: int) -> SimulatedOutcome:
+    """Repeat a case exactly until some time, and give its clients another timeout from then on."""
+
+    def watch(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
+        del phase, nemesis
+        if now >= since:
+            interpreter.timeout = timeout
+
+    return simulate(case, resolved, watch=watch)
+
+
 def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bool:
     """Return whether patient clients get the answers whose lack is the violation."""
     evidence = stall.evidence
@@ -55,15 +66,11 @@ def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bo
     recovery = bound // PATIENCE_FACTOR
     patient_from = began + recovery
 
-    def watch(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-        del phase, nemesis
-        if now >= patient_from:
-            interpreter.timeout = bound
-
     def is_answered(attempt: Attempt) -> bool:
         return attempt.status == "ok" and attempt.ended <= began + bound
 
-    attempts = facts_of(simulate(case, resolved, watch=watch).as_finished(resolved)).attempts.all
+    again = with_patient_clients(case, resolved, timeout=bound, since=patient_from)
+    attempts = facts_of(again.as_finished(resolved)).attempts.all
     if "from" in evidence:  # nothing at all was served, so one answer refutes that
         return any(map(is_answered, attempts.invoked_during(patient_from, FOREVER)))
     # The watcher is called a few times a second, so the first of these clients may not be patient yet.

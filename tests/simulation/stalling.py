@@ -1,6 +1,7 @@
 """Systems that get slow, or whose nodes stop serving, after two seconds."""
 
 from splitbrain.systems import KeyValueMachine, Node, Role, System
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.quorum_kv import QuorumKv
 from splitbrain.systems.quorum_kv.replica import Replica
 
@@ -31,6 +32,32 @@ class Lagging(System):
     recovery = 1.0
     settings = {"lag": 0.4}
     roles = {"store": Role(Tiring, 1, fixed=True)}
+
+
+class Shaken(Tiring):
+    first_boot = None
+
+    def started(self):
+        self.persist("boot", at=self.clock.wall / SECOND)
+
+    def wrote_boot(self, at):
+        self.first_boot = self.first_boot or at
+        self.is_shaken = 0 < at - self.first_boot < 1
+
+    def serve_any(self, request, operation):
+        self.lag = self.settings["lag"] if self.is_shaken and self.random.random() < 0.3 else 0.001
+        self.persist("operation", operation=operation, request=request)
+
+    def wrote_operation(self, operation, request):
+        super().serve_any(request, operation)
+
+
+class ShakenByEarlyRestart(Lagging):
+    """A follow-up doesn't show this defect, since its faults come later."""
+
+    name = "shaken"
+    summary = "a store that takes `lag` seconds for some answers after a restart in its first second"
+    roles = {"store": Role(Shaken, 1, fixed=True)}
 
 
 class Sulking(Replica):

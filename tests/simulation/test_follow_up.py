@@ -77,6 +77,18 @@ def test_a_follow_up_that_passes_clears_an_outage_of_impatient_clients():
     assert settled.assessment.cleared == first.outage
 
 
+@pytest.mark.parametrize(("lag", "is_cleared"), [(0.4, True), (600, False)])
+def test_an_outage_that_never_ended_is_cleared_only_if_the_same_run_serves_usual_clients(lag, is_cleared):
+    kill = PlannedFault("kill-1", "kill", 0.1, at=0.05)
+    system = f"{STALLING}:ShakenByEarlyRestart"
+    case = short_case(system, f"lag={lag}", faults=(kill,), duration=0.15, operation_timeout=0.25)
+    first, settled = judged(case)
+    assert settled.outcome.ending.stuck
+    assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
+    assert bool(settled.assessment.cleared) is is_cleared
+    assert ("did-not-serve" in settled.assessment.doubts) is not is_cleared
+
+
 def test_an_outage_is_not_shrunk_to_fewer_nodes_than_the_system_needs():
     shrunk = shrink(short_case(f"{STALLING}:NeedsTwo", duration=8.0), runs=200).case
     assert len(shrunk.members) == 2
