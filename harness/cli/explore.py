@@ -63,6 +63,8 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 DEFAULT_SECONDS = 60.0
+OVERTIME_SECONDS = 240.0
+"""Without a limit, a search goes on for up to so much longer, until it has enough runs for a verdict."""
 MAX_UNDECIDED_KEPT = 3
 """Further runs without a verdict are only named by their seeds."""
 
@@ -88,7 +90,8 @@ MAX_UNDECIDED_KEPT = 3
     help="Maximum number of runs.",
 )
 @time_option(
-    "Time limit in seconds. Repeating an outage may exceed it [default without --runs: 60, on processes 300]."
+    "Time limit in seconds. Repeating an outage may exceed it [default without --runs: 60, or up to 300 if a "
+    "verdict needs more runs; on processes 300]."
 )
 @click.option(
     "--seed",
@@ -211,8 +214,10 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
 
 def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_output: bool) -> int:
     seconds = options["seconds"]
+    overtime = 0.0
     if seconds is None and options["seeds"] is None:
         seconds = DEFAULT_SECONDS
+        overtime = OVERTIME_SECONDS
     sample = 1 if options["coverage"] else SAMPLE
     with ExplorationLine() as line:
         task = search_task(
@@ -229,6 +234,7 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
         campaign = run_seeds(
             task,
             seconds=seconds,
+            overtime=overtime,
             is_known=task.marks.is_known,
             check_determinism=repeats,
             progress=progress,

@@ -20,6 +20,7 @@ from ..runner.prepare import named_bugs
 from ..simulation.coverage import milestones_of
 from ..store.run_journals import FAILED
 from ..support.workers import in_order
+from .extent import LEAST_RUNS
 from .generate.cases import surveyed
 from .generate.space import Limits, open_space
 from .tally import SearchResult
@@ -89,6 +90,7 @@ def explore(
     first: int = 0,
     seeds: int | Iterable[int] | None = None,
     seconds: float | None = None,
+    overtime: float = 0.0,
     jobs: int = 1,
     keep_going: bool = False,
     is_known: Callable[[str], bool] = lambda _finding: False,
@@ -103,6 +105,7 @@ def explore(
         first: the first seed.
         seeds: how many, or which.
         seconds: real seconds, counted from the end of the first run.
+        overtime: further seconds, which are used only while there are too few runs for a verdict.
         jobs: how many processes run seeds.
         keep_going: whether to continue after a violation.
         is_known: tells by its ID a finding after which the search continues anyway.
@@ -132,8 +135,11 @@ def explore(
     until_time = math.inf
     never_began = after(math.inf if longest is None else longest)
 
+    def deadline() -> float:
+        return until_time + (overtime if search.runs < LEAST_RUNS else 0.0)
+
     def is_overdue() -> bool:
-        return monotonic() >= until_time + LAST_RUN_SECONDS if search.runs else never_began()
+        return monotonic() >= deadline() + LAST_RUN_SECONDS if search.runs else never_began()
 
     with (
         _ending_early(search),
@@ -151,7 +157,7 @@ def explore(
             progress(search)
             is_found = run.verdict == "invalid" and (not wanted or wanted.intersection(run.kinds))
             search.known.update(filter(is_known, run.findings))
-            if monotonic() >= until_time or (is_found and not (keep_going or search.is_known(run))):
+            if monotonic() >= deadline() or (is_found and not (keep_going or search.is_known(run))):
                 break
     search.seconds = monotonic() - begun
     return search

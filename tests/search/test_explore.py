@@ -173,6 +173,11 @@ def test_an_interrupt_ends_it_with_what_there_is(kv):
     assert judge(campaign)[0] == "unknown"
 
 
+def test_overtime_lasts_only_until_there_are_enough_runs(kv, monkeypatch):
+    monkeypatch.setattr("splitbrain.search.explore.LEAST_RUNS", 5)
+    assert explore(kv, seconds=0.001, overtime=200).runs == 5
+
+
 def test_it_ends_when_its_time_is_up(kv):
     campaign = explore(kv, seconds=1e-9)
     assert campaign.runs == 1
