@@ -64,20 +64,21 @@ def _outcome(path: Path, test: Mapping[str, Any]) -> dict[str, Any]:
     return {
         **{name: old[name] for name in OUTCOME if name in old},
         "ended": old["ended"] or 0,
-        "faults": [_fault(each, test["system"]) for each in old["records"]],
+        "faults": [_fault(record, test) for record in old["records"]],
         "exits": [[each["node"], each["status"], each["log"]] for each in old["exits"]],
         "clock": 0 if test["on"] == "sim" else _first_note_time(path),
     }
 
 
-def _fault(old: Mapping[str, Any], system: str) -> dict[str, Any]:
+def _fault(old: Mapping[str, Any], test: Mapping[str, Any]) -> dict[str, Any]:
     by = old["triggered_by"]
     return {
         **{name: old[name] for name in FAULT},
-        "silent": old["lost"],
+        # `lost` may name all nodes of a partition. A simulation recorded the exact effect (`outcomes.py`).
+        "silent": [] if test["on"] == "sim" else old["lost"],
         "took_effect": old["bit"],
         "has_ended": old["healed"],
-        "triggered_by": by and {"node": by["node"], "effect": effect_of_note(by["kind"], system)},
+        "triggered_by": by and {"node": by["node"], "effect": effect_of_note(by["kind"], test["system"])},
     }
 
 
