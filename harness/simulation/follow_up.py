@@ -83,7 +83,7 @@ def settle(
 
 
 def _had_only_hasty_clients(outcome: SimulatedOutcome, resolved: Resolved) -> bool:
-    """Return whether a run has no outage if its clients get the usual timeout once it should serve again."""
+    """Return whether a run passes if its clients get the usual timeout once it should serve again."""
     case = outcome.case
     healed = outcome.ending.healed
     usual = as_on_processes(case, resolved.system).operation_timeout
@@ -92,7 +92,7 @@ def _had_only_hasty_clients(outcome: SimulatedOutcome, resolved: Resolved) -> bo
     recovered = healed + round(resolved.system.recovery * SECOND)
     again = with_patient_clients(case, resolved, timeout=round(usual * SECOND), since=recovered)
     assessment = assess(resolved, again)
-    return not (again.cut_short or assessment.outage or assessment.kinds)
+    return not (again.cut_short or assessment.doubts or assessment.kinds)
 
 
 def _has_repeated(again: SimulatedOutcome, first: SimulatedOutcome) -> bool:

@@ -1,5 +1,6 @@
 """A short case raises a suspicion, and a longer one settles it."""
 
+import dataclasses
 from pathlib import Path
 
 import pytest
@@ -11,6 +12,7 @@ from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.follow_up import nth_follow_up, settle
+from splitbrain.simulation.patient_clients import with_patient_clients
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.systems.contract import SECOND
@@ -87,6 +89,17 @@ def test_an_outage_that_never_ended_is_cleared_only_if_the_same_run_serves_usual
     assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
     assert bool(settled.assessment.cleared) is is_cleared
     assert ("did-not-serve" in settled.assessment.doubts) is not is_cleared
+
+
+def test_a_repeat_that_was_not_decided_clears_no_outage(monkeypatch):
+    def undecided(*arguments, **keywords):
+        return dataclasses.replace(with_patient_clients(*arguments, **keywords), aborted="too many events")
+
+    monkeypatch.setattr("splitbrain.simulation.follow_up.with_patient_clients", undecided)
+    kill = PlannedFault("kill-1", "kill", 0.1, at=0.05)
+    system = f"{STALLING}:ShakenByEarlyRestart"
+    _, settled = judged(short_case(system, "lag=0.4", faults=(kill,), duration=0.15, operation_timeout=0.25))
+    assert "did-not-serve" in settled.assessment.doubts
 
 
 def test_an_outage_is_not_shrunk_to_fewer_nodes_than_the_system_needs():
