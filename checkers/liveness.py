@@ -22,10 +22,10 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
-from itertools import pairwise
-from operator import attrgetter
+from itertools import chain, pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.histories.columns import column
 from splitbrain.histories.history import NEVER, NO_TIME, OK, History
 from splitbrain.systems.contract import SECOND
 
@@ -62,6 +62,14 @@ class _Asked(NamedTuple):
     ok: bool
 
 
+class _Silence(NamedTuple):
+    """From `start` to `end` in a healthy span nothing was served, whether or not a client waited."""
+
+    span: HealthySpan
+    start: int
+    end: int
+
+
 class _Stall(NamedTuple):
     """From `start` to `end` in a healthy span these operations waited and none was served."""
 
@@ -92,15 +100,17 @@ def check_liveness(
     if bound <= 0:
         raise ValueError(f"The liveness bound must be positive, not {bound} ns.")
     spans = [span for span in healthy if span.start < span.end]
-    asked = _asked(history)
-    successes = sorted(
-        (call for call in asked if call.ok and call.end is not None), key=attrgetter("end", "number")
-    )
-    served = [_served(span, successes, bound) for span in spans]
+    successes = _successes(history)
+    served = [_served(span, successes, history, bound) for span in spans]
+    silences = [
+        silence
+        for span, answers in zip(spans, served, strict=True)
+        for silence in _long_silences(span, answers, history, bound)
+    ]
+    asked = _asked(history) if silences else []  # few runs have one, and the list is large
 
     def stalls_among(calls: Sequence[_Asked]) -> Iterator[_Stall]:
-        for span, answers in zip(spans, served, strict=True):
-            yield from _stalls(span, answers, calls, bound)
+        return (stall for silence in silences if (stall := _stall_in(silence, calls, bound)))
 
     suspected = list(stalls_among(asked))
     proved = stalls_among([call for call in asked if call.number not in lost]) if lost else suspected
@@ -117,10 +127,10 @@ def check_liveness(
             certificate=violations[0].evidence["certificate"],
             operations=len(history),
         )
-    answered = {answer.number for answers in served for answer in answers}
+    answered = _count_distinct(served, len(history))
     if not answered:
         return CheckResult(CHECKER, "unknown", METHOD, _untested(spans, bound), operations=len(history))
-    counted = "1 operation was" if len(answered) == 1 else f"{len(answered)} operations were"
+    counted = "1 operation was" if answered == 1 else f"{answered} operations were"
     certificate: dict[str, Any] = {
         "kind": "progress",
         "bound": bound,
@@ -153,35 +163,52 @@ def _asked(history: History) -> list[_Asked]:
     return sorted(found, key=lambda each: each.begin)
 
 
-def _served(span: HealthySpan, successes: Sequence[_Asked], bound: int) -> list[_Asked]:
-    """Return the operations whose ok shows that the nodes served in the span. Both go by completion."""
-    end = attrgetter("end")
+def _successes(history: History) -> Sequence[int]:
+    """Return the indexes of the ok operations whose times are known, by completion."""
+    rows = enumerate(zip(history.status, history.time, history.end_time, strict=True))
+    indexes = (index for index, (status, time, end) in rows if status == OK and NO_TIME not in (time, end))
+    return column(sorted(indexes, key=history.end_time.__getitem__))
+
+
+def _served(span: HealthySpan, successes: Sequence[int], history: History, bound: int) -> Sequence[int]:
+    """Return those of the successes that show that the nodes served in the span."""
+    end_of = history.end_time.__getitem__
     settled = span.start + bound // 2
-    within = successes[
-        bisect_left(successes, span.start, key=end) : bisect_right(successes, span.end, key=end)
-    ]
-    return [call for call in within if call.begin >= span.start or end(call) >= settled]
+    first = bisect_left(successes, span.start, key=end_of)
+    within = successes[first : bisect_right(successes, span.end, key=end_of)]
+    return column(index for index in within if history.time[index] >= span.start or end_of(index) >= settled)
 
 
-def _stalls(
-    span: HealthySpan, answers: Sequence[_Asked], asked: Sequence[_Asked], bound: int
-) -> Iterator[_Stall]:
-    """Yield each interval between two answers in which clients waited too long."""
-    marks = [span.start, *(each.end for each in answers if each.end is not None), span.end]
-    for start, end in pairwise(marks):
-        if end - start < bound:
-            continue
-        waiting = [
-            each
-            for each in asked
-            if each.begin < end
-            and (each.end is None or each.end > start)
-            and not (each.ok and each.end is not None and each.end < end)
-        ]
-        for first, last, members in _loads(waiting, start, end, bound // PAUSE_DIVISOR):
-            if last - start >= bound and first <= last - bound // 2:
-                yield _Stall(span, start, last, members)
-                break
+def _count_distinct(served: Iterable[Sequence[int]], operations: int) -> int:
+    """Count the operations that were served in any span. Spans overlap if they are of different nodes."""
+    was_served = bytearray(operations)
+    for index in chain.from_iterable(served):
+        was_served[index] = True
+    return sum(was_served)
+
+
+def _long_silences(
+    span: HealthySpan, answers: Sequence[int], history: History, bound: int
+) -> Iterator[_Silence]:
+    """Yield each interval between two answers that is as long as the bound."""
+    times = chain([span.start], map(history.end_time.__getitem__, answers), [span.end])
+    return (_Silence(span, start, end) for start, end in pairwise(times) if end - start >= bound)
+
+
+def _stall_in(silence: _Silence, asked: Sequence[_Asked], bound: int) -> _Stall | None:
+    """Return the stall with which a silence begins, if clients waited too long in it."""
+    span, start, end = silence
+
+    def waits(call: _Asked) -> bool:
+        if call.end is None:
+            return call.begin < end
+        was_answered = call.ok and call.end < end
+        return call.begin < end and call.end > start and not was_answered
+
+    for first, last, members in _loads([*filter(waits, asked)], start, end, bound // PAUSE_DIVISOR):
+        if last - start >= bound and first <= last - bound // 2:
+            return _Stall(span, start, last, members)
+    return None
 
 
 def _loads(

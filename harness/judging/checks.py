@@ -75,14 +75,24 @@ def check_run(
     resolved: Resolved, recorded: RecordedRun, *, timeout: float, max_memory_mb: int | None = None
 ) -> list[CheckResult]:
     """Check every property of the system, the clients' history first."""
-    run = as_run(recorded)
-    results = [
-        with_symptoms(
-            _check_consistency(name, resolved, recorded.history, timeout, max_memory_mb), recorded.history
-        )
+    results = check_clients(resolved, recorded.history, timeout=timeout, max_memory_mb=max_memory_mb)
+    return results + check_nodes(resolved, recorded)
+
+
+def check_clients(
+    resolved: Resolved, history: History, *, timeout: float, max_memory_mb: int | None = None
+) -> list[CheckResult]:
+    """Check the properties that the clients' history alone decides."""
+    return [
+        with_symptoms(_check_consistency(name, resolved, history, timeout, max_memory_mb), history)
         for name in resolved.of_history
     ]
-    results += [_check_property(promise, run, certain=recorded.certain) for promise in resolved.promises]
+
+
+def check_nodes(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
+    """Check the properties that also read what the nodes have noted, or what the faults did."""
+    run = as_run(recorded)
+    results = [_check_property(promise, run, certain=recorded.certain) for promise in resolved.promises]
     if has_assertions(run.notes) and all(result.checker != Assertions.name for result in results):
         results.append(_check_property(Assertions(), run, certain=recorded.certain))
     results += check_elections(resolved.system, recorded.members, recorded.notes)

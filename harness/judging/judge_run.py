@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from msgspec import UNSET
 
 from ..spec.run_spec import is_quick, settled_at
-from .checks import RecordedRun, check_run
+from .checks import RecordedRun, check_clients, check_nodes
 from .gather import facts_of
 from .remarks.final_reads import unless_one_node_was_read
 from .rules.exits import crashes
@@ -23,11 +23,13 @@ if TYPE_CHECKING:
 
 
 def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = None) -> Judgement:
-    """Gather the facts, run the checkers within `timeout` seconds, and apply the rules."""
+    """Run the checkers within `timeout` seconds, gather the facts, and apply the rules."""
+    # The check of the history comes first, so that the facts can have the memory that it gives back.
+    checked = check_clients(run.resolved, run.history, timeout=timeout, max_memory_mb=max_memory_mb)
     facts = facts_of(run)
     recorded = for_checkers(run, facts)
     only_slow = run.second_run.only_slow
-    checked = check_run(run.resolved, recorded, timeout=timeout, max_memory_mb=max_memory_mb)
+    checked += check_nodes(run.resolved, recorded)
     checked += without_slow_answers(check_total_stalls(facts, recorded, run.outcome.waits), only_slow)
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
     checks = without_slow_answers(judgement.checks, only_slow)

@@ -21,6 +21,7 @@ from dataclasses import dataclass
 from itertools import accumulate, chain, pairwise
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.histories.columns import column
 from splitbrain.histories.history import FAIL, NO_TIME, OK, STATUSES
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.errors import was_decided
@@ -78,8 +79,9 @@ def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict
     starts, ends = _ok_times(history, quiet)
     first, last = _span(history, quiet)
     seconds = (last - first) / SECOND
-    latencies = sorted(end - start for start, end in zip(starts, ends, strict=True))
-    completions = sorted(ends)
+    # Columns, since a list of numbers takes five times as much memory.
+    latencies = column(sorted(end - start for start, end in zip(starts, ends, strict=True)))
+    completions = column(sorted(ends))
     outcomes = _outcomes(history)
     ok = sum(counts["ok"] for counts in outcomes.values())
     final = sum(outcomes[f]["ok"] for f in FINAL_READS if f in outcomes)
@@ -118,10 +120,10 @@ def _final_reads_begin(history: History) -> float:
     return min(times, default=math.inf)
 
 
-def _ok_times(history: History, before: float) -> tuple[list[int], list[int]]:
+def _ok_times(history: History, before: float) -> tuple[Sequence[int], Sequence[int]]:
     """Return invocation and completion times of the ok operations that have both."""
-    starts = []
-    ends = []
+    starts = column(())
+    ends = column(())
     for status, start, end in zip(history.status, history.time, history.end_time, strict=True):
         if status == OK and NO_TIME not in (start, end) and start < before:
             starts.append(start)
@@ -130,7 +132,8 @@ def _ok_times(history: History, before: float) -> tuple[list[int], list[int]]:
 
 
 def _span(history: History, before: float) -> tuple[int, int]:
-    times = [time for time in chain(history.time, history.end_time) if time != NO_TIME and time < before]
+    all_times = chain(history.time, history.end_time)
+    times = column(time for time in all_times if time != NO_TIME and time < before)
     return (min(times), max(times)) if times else (0, 0)
 
 
@@ -167,14 +170,15 @@ def _share_of_time_served(completions: Sequence[int], first: int, last: int) -> 
 def _longest_outage(completions: Sequence[int], first: int, last: int) -> float | None:
     if first == last:
         return None
-    return round(max(after - before for before, after in pairwise([first, *completions, last])) / SECOND, 3)
+    times = chain([first], completions, [last])
+    return round(max(after - before for before, after in pairwise(times)) / SECOND, 3)
 
 
 def _outages(
     completions: Sequence[int], first: int, last: int, windows: Sequence[tuple[int, int | None]]
 ) -> list[float]:
     """Return for each fault the longest outage that touches its time, in seconds."""
-    times = [first, *completions, last]
+    times = column(chain([first], completions, [last]))
     found = []
     for begin, end in windows:
         before = max(0, bisect_right(times, begin) - 1)
@@ -188,10 +192,10 @@ def _recoveries(
     starts: Sequence[int], ends: Sequence[int], windows: Sequence[tuple[int, int | None]]
 ) -> list[dict[str, float | None]]:
     """For each fault, find the seconds from its begin and its end to the next success."""
-    order = sorted(range(len(starts)), key=starts.__getitem__)
-    invoked = [starts[index] for index in order]
+    order = column(sorted(range(len(starts)), key=starts.__getitem__))
+    invoked = column(starts[index] for index in order)
     # earliest[i]: the first completion among the operations invoked i-th or later.
-    earliest = list(accumulate((ends[index] for index in reversed(order)), min))[::-1]
+    earliest = column(accumulate((ends[index] for index in reversed(order)), min))[::-1]
 
     def until_success(instant: int | None) -> float | None:
         if instant is None:
