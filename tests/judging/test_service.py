@@ -169,6 +169,21 @@ def test_a_node_that_was_never_asked_before_is_no_pass_unless_there_are_standbys
     assert judged(attempts, asked("n3", 0, 40, "fail")) == ""
 
 
+def test_three_nodes_that_served_together_during_a_fault_must_all_serve():
+    def after(together, *before):
+        stuck = asked("n1 n2", 6, 40), asked("n3", 6, 40, "fail")
+        return judged(asked("n1", 0, 2), *before, asked(together, 2, 6), *stuck, faults=[fault(2, 6)])
+
+    assert after("n1 n2 n3") == "LIVE"
+    assert after("n1 n3") == "did-not-serve?"
+    assert after("n1 n2 n3", asked("n2", 0, 2, "fail")) == ""
+
+
+def test_two_nodes_that_served_together_during_a_fault_may_have_handed_over():
+    handover = asked("n1", 0, 6), asked("n2", 2, 40), asked("n1", 6, 40, "fail")
+    assert judged(*handover, faults=[fault(2, 6)]) == "did-not-serve?"
+
+
 def test_a_node_must_serve_at_the_end_and_not_only_have_served():
     def relapse(until):
         return [*BEFORE, *asked("n1", 6, until), *asked("n2 n3", 6, 7), *asked("n2", 7, until, "fail")]

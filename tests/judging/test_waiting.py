@@ -197,6 +197,15 @@ def test_keys_are_written_back_only_after_faults_from_which_the_system_recovered
     assert not waiting.wants_keys_written(facts(sound, asked("n2", 8, 20, "fail")))
 
 
+def test_keys_are_written_back_if_only_writes_are_in_doubt():
+    def refused_until(end):
+        others = asked("n1 n3", 8, end), asked("n2", 8, end, functions="read")
+        return facts(asked("n1 n2 n3", 0, 8), *others, asked("n2", 8, end, "fail", "write"))
+
+    assert waiting.wants_keys_written(refused_until(20))
+    assert not waiting.wants_keys_written(refused_until(40)), "that outage is proved"
+
+
 def test_the_bounds_on_waiting_hold_however_late_the_run_asks():
     never_asked_before = asked("n1", 0, 99), asked("n2", 6, 99, "fail")
     assert after(*never_asked_before) == STOP

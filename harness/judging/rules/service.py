@@ -31,6 +31,9 @@ if TYPE_CHECKING:
 
     from ...spec.ending import Ending
 
+NODES_IN_A_HANDOVER = 2
+"""During a fault and just after it, an old leader may serve beside the new one."""
+
 
 @dataclass(frozen=True)
 class Outage:
@@ -125,6 +128,8 @@ def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups:
 
     horizon = quiet.start + facts.skip_idle
     overdue = [node for node, refusals in refusing.items() if has_lasted(refusals, patience(node), horizon)]
+    if overdue and not standbys and _all_have_served_at_once(facts, kind):
+        needed = len(tracks)
     # Of a node that was never asked before the faults, nobody knows whether it is a standby.
     is_proved = len(tracks) - len(overdue) < needed
     blamed = {node: refusals for node, refusals in refusing.items() if node not in standbys and serving}
@@ -155,6 +160,15 @@ def calm_spans(facts: Facts) -> Iterator[Span]:
 def serving_at_once(facts: Facts, kind: str) -> int:
     """Return how many nodes were seen to serve a kind of operation at the same time, without a fault."""
     return most_at_once(facts.tracks[kind].values(), calm_spans(facts))
+
+
+def _all_have_served_at_once(facts: Facts, kind: str) -> bool:
+    """Return whether all nodes ever served a kind of operation together, and no handover explains that.
+
+    A slow workload may not ask each node between two faults. So this also counts service during faults.
+    """
+    tracks = facts.tracks[kind].values()
+    return len(tracks) > NODES_IN_A_HANDOVER and most_at_once(tracks, [Span(0, facts.now)]) == len(tracks)
 
 
 def most_at_once(tracks: Iterable[Track], spans: Iterable[Span]) -> int:

@@ -29,7 +29,7 @@ from splitbrain.checkers.result import Violation
 
 from ...backends.lives import STEPS_PROTOCOL
 from ...verdict import Cause
-from .attempts import FOREVER
+from .attempts import FOREVER, READS
 from .exits import judge_exits, judge_staying_up
 from .keys import judge_keys
 from .objections import Doubt, Objection
@@ -169,9 +169,13 @@ def _patience_used(facts: Facts, since: int) -> int:
 
 
 def _after_objections(facts: Facts, objections: Sequence[Objection], waited: int) -> Next:
-    are_open = all(isinstance(objection, Doubt) and objection.is_open for objection in objections)
     has_time = waited < WAIT_FACTOR * facts.longest_patience
-    return Next.WAIT if are_open and has_time else Next.STOP
+    return Next.WAIT if _are_open(objections) and has_time else Next.STOP
+
+
+def _are_open(objections: Sequence[Objection]) -> bool:
+    """Return whether more time could still settle each of some objections."""
+    return all(isinstance(objection, Doubt) and objection.is_open for objection in objections)
 
 
 def _has_more_to_ask(facts: Facts, since: int) -> bool:
@@ -238,4 +242,14 @@ def wants_keys_written(facts: Facts) -> bool:
     if not (facts.had_faults and patience_with_keys(facts)):
         return False
     # A write would repair a key that can't be read, and so destroy the evidence.
-    return not judge_service(facts) and not any(judge_keys(facts))
+    if any(judge_keys(facts)):
+        return False
+    objections = judge_service(facts)
+    return not objections or (_are_open(objections) and _only_writes_are_refused(facts))
+
+
+def _only_writes_are_refused(facts: Facts) -> bool:
+    """Return whether all nodes serve reads. The workload may then have had too few writes to prove more."""
+    if facts.after_faults is None or facts.ending.healed is None:
+        return False
+    return all(outage.kind not in READS for outage in outages(facts, facts.after_faults, facts.ending.healed))
