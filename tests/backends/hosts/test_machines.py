@@ -261,3 +261,13 @@ def test_the_demo_works_and_leaves_only_its_runs(tmp_path):
     done = subprocess.run(command, cwd=tmp_path, env=environment, capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
     assert [each.name for each in tmp_path.iterdir()] == ["store"]
+
+
+def test_a_node_that_crashes_for_good_stays_down_and_the_others_serve(machines, runs, conclusive):
+    words = ("raft", "--nodes=3", "--rate=30", runs.plan({"fault": "crash-stop"}), *machines.options("guest"))
+    verdict = conclusive(lambda: runs.verdict(*words), dict)
+    assert verdict["valid"] is True, verdict["reason"]
+    outcome = json.loads(runs.stored("run.json"))["outcome"]
+    (dead,) = outcome["faults"][0]["dead"]
+    (life,) = next(node["lives"] for node in outcome["nodes"] if node["name"] == dead)
+    assert life["ended"] < outcome["ending"]["healed"]
