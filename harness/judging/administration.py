@@ -1,8 +1,11 @@
 """Checks the answers to an administrator: what a node confirms was true while the request was open.
 
-That is linearizability, with the nodes' notes in the place of reads. Nodes note each committed version of the
-set that the requests change, with a number that rises, before they act on it. A version is in force from its
-first note until the first note of a higher one. A system without such notes is not checked.
+For example, a node confirms `add_server` of n4. Then n4 must be among the members of some configuration that
+was in force between the request and its answer. That is linearizability, with the nodes' notes in the place
+of reads.
+
+Nodes note each committed version of such a set, with a number that rises, before they act on it. A version is
+in force from its first note until the first note of a higher one. A system without such notes is not checked.
 """
 
 from __future__ import annotations
@@ -57,15 +60,15 @@ def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckR
     actions = [action for fault in faults for action in fault.evidence]
     confirmed = [action for action in actions if "answered_at" in action.get("outcome", ())]
     results: list[Violation | None] = []
-    for changed in SETS:
+    for administered in SETS:
         requests_by_node = defaultdict(list)
         for action in confirmed:
-            if action["body"].get("type") in (changed.add, changed.remove):
+            if action["body"].get("type") in (administered.add, administered.remove):
                 requests_by_node[action["outcome"]["node"]].append(action)
         for node, requests in requests_by_node.items():
-            if versions := _versions(run, changed, node):
+            if versions := _versions(run, administered, node):
                 results += [
-                    _refute(action["body"], action["outcome"], changed, versions) for action in requests
+                    _refute(action["body"], action["outcome"], administered, versions) for action in requests
                 ]
     if not results:
         return []
@@ -74,14 +77,14 @@ def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckR
     return [CheckResult(CHECK, not violations, "notes", reason, violations)]
 
 
-def _versions(run: Run, changed: AdministeredSet, node: str) -> list[Version]:
+def _versions(run: Run, administered: AdministeredSet, node: str) -> list[Version]:
     """Return the versions that the group of a node has noted. Each group numbers its own."""
     groups = {member.name: (member.role, member.group) for member in run.members}
-    notes = [note for note in run.known(changed.note) if groups.get(note.node) == groups.get(node)]
+    notes = [note for note in run.known(administered.note) if groups.get(note.node) == groups.get(node)]
     versions: dict[int, Version] = {}
     for note in sorted(notes, key=lambda note: note.time):
-        number = note.fields.get(changed.number)
-        elements = note.fields.get(changed.elements)
+        number = note.fields.get(administered.number)
+        elements = note.fields.get(administered.elements)
         if type(number) is int and isinstance(elements, list | tuple):
             margin = run.margins.get(note.node, 0)
             noted = Version(number, elements, note.time - margin - note.margin, note.time + margin, note)
@@ -91,11 +94,14 @@ def _versions(run: Run, changed: AdministeredSet, node: str) -> list[Version]:
 
 
 def _refute(
-    request: Mapping[str, Any], outcome: Mapping[str, Any], changed: AdministeredSet, versions: list[Version]
+    request: Mapping[str, Any],
+    outcome: Mapping[str, Any],
+    administered: AdministeredSet,
+    versions: list[Version],
 ) -> Violation | None:
     """Return the violation if no version that may have been in force agrees with a confirmation."""
-    element = request.get(changed.argument)
-    adds = request["type"] == changed.add
+    element = request.get(administered.argument)
+    adds = request["type"] == administered.add
     before_the_request = [version.number for version in versions if version.latest < outcome["asked_at"]]
     oldest = max(before_the_request, default=0)
     possible = [
@@ -107,7 +113,7 @@ def _refute(
         return None
     summary = (
         f"{outcome['node']} confirmed {request['type']} of {element} at {seconds(outcome['answered_at'])}, "
-        f"but {element} was {'not' if adds else 'still'} among the committed {changed.elements}."
+        f"but {element} was {'not' if adds else 'still'} among the committed {administered.elements}."
     )
-    cited = [(possible[-1].note, f"these {changed.elements} are committed")]
+    cited = [(possible[-1].note, f"these {administered.elements} are committed")]
     return Violation(KIND, summary, {"notes": cited_notes(cited), "time": outcome["answered_at"]})

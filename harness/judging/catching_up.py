@@ -69,8 +69,10 @@ def check_catching_up(
     if not calm:
         return []
     present = [node for node in run.notes if node not in absent]
-    standstills = [still for node in present for still in _standstills(run, node, fields, calm, patience)]
-    stalls = [stall for still in standstills if (stall := _as_stall(run, still, fields, patience))]
+    standstills = [
+        standstill for node in present for standstill in _standstills(run, node, fields, calm, patience)
+    ]
+    stalls = [stall for standstill in standstills if (stall := _as_stall(run, standstill, fields, patience))]
     if not stalls:
         return [CheckResult(CHECK, True, "notes", "No member was seen to stay behind its peers.")]
     proven = next(
@@ -136,7 +138,10 @@ def _standstills(
         if note.kind == catching_up.NOTE:
             received = note.fields.get("received")
             was_calm = any(start <= since and note.time <= end for start, end in calm)
-            if type(received) is not int or (received <= most_received and was_calm):
+            if type(received) is not int:
+                continue
+            is_repetition = received <= most_received and was_calm
+            if is_repetition:
                 continue
             most_received = received  # it may be lower, since a fault may make a transfer start over
         else:
@@ -150,37 +155,37 @@ def _standstills(
     yield from standstills_until(run.ended)
 
 
-def _as_stall(run: Run, still: Standstill, fields: Mapping[str, str], patience: int) -> Stall | None:
+def _as_stall(run: Run, standstill: Standstill, fields: Mapping[str, str], patience: int) -> Stall | None:
     """Return the stall if a peer was ahead for long enough during a standstill."""
     groups = {member.name: (member.role, member.group) for member in run.members}
     for peer, notes in run.notes.items():
-        if peer == still.node or groups.get(peer) != groups.get(still.node):
+        if peer == standstill.node or groups.get(peer) != groups.get(standstill.node):
             continue
         ahead = next(
-            (note for note in of_kind(notes, *fields) if _position(note, fields) > still.position), None
+            (note for note in of_kind(notes, *fields) if _position(note, fields) > standstill.position), None
         )
-        if ahead is not None and (start := max(still.start, ahead.time)) + patience <= still.end:
-            return Stall(still, start, ahead)
+        if ahead is not None and (start := max(standstill.start, ahead.time)) + patience <= standstill.end:
+            return Stall(standstill, start, ahead)
     return None
 
 
 def _is_no_fault_of_the_machine(run: Run, stall: Stall, fields: Mapping[str, str]) -> bool:
     """Return whether the peer went on throughout a stall, and the stalled member got to run too."""
-    still = stall.standstill
+    standstill = stall.standstill
 
     def is_steady(notes: Iterator[NodeNote]) -> bool:
-        parts = {(note.time - stall.start) * STEADY_PARTS // (still.end - stall.start) for note in notes}
+        parts = {(note.time - stall.start) * STEADY_PARTS // (standstill.end - stall.start) for note in notes}
         return parts.issuperset(range(STEADY_PARTS))
 
-    shares_machine = not run.margins.get(still.node) and not run.margins.get(stall.ahead.node)
-    has_run = shares_machine or is_steady(iter(run.notes[still.node]))
+    shares_machine = not run.margins.get(standstill.node) and not run.margins.get(stall.ahead.node)
+    has_run = shares_machine or is_steady(iter(run.notes[standstill.node]))
     return has_run and is_steady(of_kind(run.notes[stall.ahead.node], *fields))
 
 
 def _describe(stall: Stall, fields: Mapping[str, str]) -> str:
-    still = stall.standstill
+    standstill = stall.standstill
     return (
-        f"{still.node} did not catch up: it stayed at position {still.position:,} from "
-        f"{seconds(stall.start)} to {seconds(still.end)}, although {stall.ahead.node} had reached "
+        f"{standstill.node} did not catch up: it stayed at position {standstill.position:,} from "
+        f"{seconds(stall.start)} to {seconds(standstill.end)}, although {stall.ahead.node} had reached "
         f"{_position(stall.ahead, fields):,} and no fault was on."
     )

@@ -1,4 +1,9 @@
-"""Runs the checkers on what a run has recorded: the clients' history and the nodes' notes."""
+"""Runs the checkers on what a run has recorded: the clients' history and the nodes' notes.
+
+`check_run` returns one result for each consistency level that the system claims, for each of its properties
+(a `Promise`), and for the general claims on elections, administration, log growth and catching up. Models and
+properties may be user code, so one that raises leaves only its own check undecided.
+"""
 
 from __future__ import annotations
 
@@ -64,11 +69,13 @@ class RecordedRun:
             return self.reach
         everyone = frozenset(member.name for member in self.members)
         before = [change for change in self.reach if self.settled is None or change.time <= self.settled]
-        early = [Reach(0, frozenset(), frozenset()), *before]
-        excused = [change._replace(silent=everyone) for change in early]
+        after = self.reach[len(before) :]
+        until_settled = [Reach(0, frozenset(), frozenset()), *before]
+        excused = [change._replace(silent=everyone) for change in until_settled]
         if self.settled is None:
             return excused
-        return [*excused, early[-1]._replace(time=self.settled), *self.reach[len(before) :]]
+        when_settled = until_settled[-1]._replace(time=self.settled)
+        return [*excused, when_settled, *after]
 
 
 def check_run(

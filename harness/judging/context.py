@@ -56,7 +56,7 @@ def context_of(
 ) -> dict[str, Any]:
     """Return the context of some violations. `lines` are those of a history that has no file."""
     evidence = [violation.evidence for violation in violations]
-    drawn = {op["position"] for fields in evidence for op in fields.get("operations", ())}
+    in_witness = {op["position"] for fields in evidence for op in fields.get("operations", ())}
     cited = {op["position"] for fields in evidence for op in fields.get("cited_operations", ())}
     began = injection_times(faults, history)
     fault_entries = [_describe_fault(fault, began[fault.id]) for fault in faults if fault.id in began]
@@ -67,7 +67,7 @@ def context_of(
     if violations and size:
         context["size"] = size
     context["faults"] = sorted(fault_entries, key=lambda fault: fault["began"])
-    context["operations"] = list(_describe_operations(history, drawn, cited, lines))
+    context["operations"] = list(_describe_operations(history, in_witness, cited, lines))
     context["notes"] = _describe_notes(evidence, notes or {})
     return context
 
@@ -117,10 +117,10 @@ def _seconds(nanoseconds: int | None) -> float | None:
 
 
 def _describe_operations(
-    history: History, drawn: set[int], cited: set[int], lines: Sequence[Mapping[str, Any]] | None
+    history: History, in_witness: set[int], cited: set[int], lines: Sequence[Mapping[str, Any]] | None
 ) -> Iterator[dict[str, Any]]:
     """Yield node and times of each operation; the evidence has only the position of a cited one."""
-    indices = {position: bisect_left(history.invoke, position) for position in sorted(drawn | cited)}
+    indices = {position: bisect_left(history.invoke, position) for position in sorted(in_witness | cited)}
     operations = [
         history[index]
         for position, index in indices.items()
@@ -149,15 +149,16 @@ def entries_at(
     entries: dict[int, Mapping[str, Any]] = {}
     if not positions or history.lines is None or history.format != "jsonl":
         return entries
-    wanted = {history.lines[position]: position for position in positions}
+    position_by_line = {history.lines[position]: position for position in positions}
+    path = Path(history.source)
     with suppress(OSError, ValueError, RecursionError):  # gone, compressed or in another encoding
-        if Path(history.source).is_file():
-            with Path(history.source).open("rb") as file:
-                for number, line in enumerate(islice(file, max(wanted)), start=1):
-                    if number in wanted and isinstance(entry := json.loads(line), dict):
-                        entries[wanted[number]] = {
-                            name: entry[name] for name in only or entry if name in entry
-                        }
+        if not path.is_file():
+            return entries
+        with path.open("rb") as file:
+            for number, line in enumerate(islice(file, max(position_by_line)), start=1):
+                if number in position_by_line and isinstance(entry := json.loads(line), dict):
+                    names = only or entry
+                    entries[position_by_line[number]] = {name: entry[name] for name in names if name in entry}
     return entries
 
 

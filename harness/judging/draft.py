@@ -1,4 +1,8 @@
-"""A verdict in the making, to which the optional parts of a run add their checks and remarks."""
+"""A verdict in the making, to which the optional parts of a run add their checks and remarks.
+
+`judge.py` fills a `Draft`, and passes it to each function that `amendments` yields. So the core needs to
+import none of those parts, such as Maelstrom or the sweep.
+"""
 
 from __future__ import annotations
 

@@ -55,12 +55,16 @@ def check_elections(
     """Return the result for a system that claims one leader in a term, if its nodes have named any term."""
     if not (system.one_leader_per_term and (terms := _terms(system, members, notes))):
         return []
-    if (shared := _first_with_two_leaders(terms)) is None:
+    if (contested := _first_with_two_leaders(terms)) is None:
         return [CheckResult(CHECK, True, "notes", "No term was seen to have two leaders.")]
-    first, second, *_ = shared.claims
-    cited = [(first, f"is the leader of term {shared.number}"), (second, "is its leader too")]
-    evidence = {"notes": cited_notes(cited), "term": shared.number, "time": second.time}
-    return [CheckResult(CHECK, False, "notes", shared.sentence, [Violation("ES", shared.sentence, evidence)])]
+    first, second, *_ = contested.claims
+    cited = [(first, f"is the leader of term {contested.number}"), (second, "is its leader too")]
+    evidence = {"notes": cited_notes(cited), "term": contested.number, "time": second.time}
+    return [
+        CheckResult(
+            CHECK, False, "notes", contested.sentence, [Violation("ES", contested.sentence, evidence)]
+        )
+    ]
 
 
 def remarks_on_elections(
@@ -80,13 +84,14 @@ def remarks_on_elections(
     # Before 0.9.0, a leader that named no term was recorded with the term 1.
     if all(term.number == 1 for term in terms):
         return []
-    shared = _first_with_two_leaders(terms)
-    return [] if shared is None else [Alarm(f"{shared.sentence} {ADVICE}")]
+    contested = _first_with_two_leaders(terms)
+    return [] if contested is None else [Alarm(f"{contested.sentence} {ADVICE}")]
 
 
 def _terms(
     system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
 ) -> list[Term]:
+    """Group the nodes' claims to lead by role, group and term."""
     # A system's later kinds of leader are other posts, such as that of a backup.
     leader = next((leader for leader in system.leaders.values() if leader.rank_by), ELECTED)
     claims: dict[object, dict[str, NodeNote]] = defaultdict(dict)
@@ -101,5 +106,5 @@ def _terms(
 
 
 def _first_with_two_leaders(terms: Sequence[Term]) -> Term | None:
-    shared = (term for term in terms if len(term.claims) > 1)
-    return min(shared, key=lambda term: term.claims[1].time, default=None)
+    contested = (term for term in terms if len(term.claims) > 1)
+    return min(contested, key=lambda term: term.claims[1].time, default=None)

@@ -156,10 +156,10 @@ def facts_of(run: FinishedRun) -> Facts:
     if asked_by_the_clock(run.outcome):
         claims["timing"] = ASKED_BY_THE_CLOCK
     homes = Homes(spec, resolved, outcome.ending.moves)
-    origins = _origins(run) if homes.are_named else []
+    origins = _read_origins(run) if homes.are_named else []
     return Facts(
         **claims,
-        attempts=Attempts(_attempts(run.history, homes, origins, is_old=not run.outcome.nodes)),
+        attempts=Attempts(_read_attempts(run.history, homes, origins, is_old=not run.outcome.nodes)),
         now=outcome.ended,
         faults=outcome.faults,
         injected=injection_times(outcome.faults, run.history),
@@ -180,10 +180,10 @@ def _ends_of_jobs(notes: Mapping[str, Sequence[NodeNote]]) -> dict[str, list[int
     return {node: times for node, times in ends.items() if times}
 
 
-def _attempts(
+def _read_attempts(
     history: History, homes: Homes, origins: Sequence[_Origin], *, is_old: bool
 ) -> Iterator[Attempt]:
-    """Yield the same as `attempt_of`, but from the columns: to build each `Operation` takes much longer."""
+    """Yield what `attempt_of` would for each operation, but from the columns, which is much faster."""
     unknown = _Origin()
     functions = history.functions
     keys = history.keys
@@ -218,20 +218,20 @@ class _Origin(Struct, frozen=True, gc=False, rename={"is_mistake": ADAPTERS_MIST
     is_mistake: bool = False
 
 
-def _origins(run: FinishedRun) -> list[_Origin]:
+def _read_origins(run: FinishedRun) -> list[_Origin]:
     """Return the origin of the entry at each position. A stored run's file is read again for that."""
     if run.lines is not None:
         return [_Origin(str(line.get("node", "")), ADAPTERS_MISTAKE in line) for line in run.lines]
     decode = Decoder(_Origin).decode
     origins = []
-    shared = dict[_Origin, _Origin]()
+    interned = dict[_Origin, _Origin]()  # millions of lines share a few origins
     with suppress(OSError), Path(run.history.source).open("rb") as file:
         for line in filterfalse(bytes.isspace, file):
             try:
                 origin = decode(line)
             except (ValueError, DecodeError):
                 origin = _unusual_origin(line)
-            origins.append(shared.setdefault(origin, origin))
+            origins.append(interned.setdefault(origin, origin))
     return origins
 
 

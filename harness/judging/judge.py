@@ -1,7 +1,12 @@
 """Computes the verdict of a run directory: checks, sanity checks and measurements.
 
 It reads only files, so it serves a run that just ended, one that was interrupted, and an old one from another
-machine. `judge_run.py` decides whether the run is valid, and this module adds what only its files tell.
+machine. The steps are:
+
+1. Read the record, the history and the notes into a `StoredRun`.
+2. Let `judge_run.py` run the checkers and the rules.
+3. Put the result into a `Draft`, and add what only the files tell: logs, damaged files, how the run ended.
+4. Add measurements and remarks. These steps are optional: if one fails, the verdict still stands.
 """
 
 from __future__ import annotations
@@ -67,7 +72,10 @@ if TYPE_CHECKING:
 DEFAULT_TIMEOUT = 120.0
 """Seconds that deciding one run's history may take."""
 
-LOG_LINES, LOG_LEAD_SECONDS = 6, 2.0
+LOG_LINES = 6
+"""How many lines of each node's log a violation quotes."""
+LOG_LEAD_SECONDS = 2.0
+"""The quotation starts this long before the errors, since their cause is logged first."""
 
 
 @collection_rare()
@@ -93,25 +101,34 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
     except UsageError as error:
         return _stored_verdict(directory, record, error)
     try:
-        run = _read(directory, record, resolved, max_memory_mb)
+        run = _read_run(directory, record, resolved, max_memory_mb)
         damaged = damage(directory, record)
         edited = altered(directory, record) if damaged else ""
     except OSError as error:
         raise UsageError(f"{error.filename} can't be read: {error.strerror}.") from error
-    outcome = run.outcome
-    history = run.history
-    notes = run.notes
-    step.progress = f"checking {len(history):,} operations (step 2 of 3)"
+    step.progress = f"checking {len(run.history):,} operations (step 2 of 3)"
     judgement = judge_run(run, timeout=timeout, max_memory_mb=max_memory_mb)
-    recorded = for_checkers(run, judgement.facts)
+
     step.progress = "measuring what was tested (step 3 of 3)"
-    draft = _draft(run, judgement, edited)
-    optional = OptionalSteps()
+    draft = _start_draft(run, judgement, edited)
     for amend in amendments(run):
         amend(run, draft)
+    cut_short = why_cut_short(directory, record, draft.results)
+    draft.gates += gates_of_run(damaged, record, run.outcome, draft.results, cut_short)
+    return _complete_verdict(run, record, judgement, draft, cut_short)
+
+
+def _complete_verdict(
+    run: StoredRun, record: RunRecord, judgement: Judgement, draft: Draft, cut_short: str
+) -> Verdict:
+    """Add context, measurements and remarks to a draft whose checks are final."""
+    spec = run.spec
+    resolved = run.resolved
+    outcome = run.outcome
+    history = run.history
     results = draft.results
-    ended = why_cut_short(directory, record, results)
-    draft.gates += gates_of_run(damaged, record, outcome, results, ended)
+    recorded = for_checkers(run, judgement.facts)
+    optional = OptionalSteps()
     draft.context |= _context(run, judgement, draft.violations, optional)
     passes = all(result.valid is True for result in results) and all(gate.held for gate in draft.gates)
     if passes and (excused := optional.take("The longest outage", lambda: excused_outage(judgement.facts))):
@@ -119,14 +136,14 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
     requirements = _check_requirements(record, draft.measurements)
     of_properties = optional.take("A measurement", lambda: _measure_properties(resolved, recorded))
     sensitivity = optional.take("The sensitivity", lambda: _sensitivity(history, resolved, results, spec))
-    coverage = optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, notes))
+    coverage = optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, run.notes))
     return conclude(
         results,
         gates=[gate for gate in draft.gates if gate.gate not in resolved.system.skipped_gates],
         requirements=requirements,
-        cut_short=ended,
+        cut_short=cut_short,
         not_promised=draft.not_promised,
-        run=str(directory.path),
+        run=str(run.directory.path),
         model=record.model or None,
         operations=len(history),
         certificates={
@@ -140,7 +157,7 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
         remarks=ranked_remarks(run, draft, judgement, optional),
         context=draft.context,
         trace=outcome.trace,
-        replay=_replay_command(directory, spec),
+        replay=_replay_command(run.directory, spec),
     )
 
 
@@ -195,10 +212,10 @@ def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) ->
     if verdict is None:
         return judge_and_keep(directory)
 
-    def amended(violation: Violation) -> Violation:
+    def add_findings(violation: Violation) -> Violation:
         return with_shrunk(violation, found) if violation.kind == kind else violation
 
-    checks = [replace(check, violations=[*map(amended, check.violations)]) for check in verdict.checks]
+    checks = [replace(check, violations=[*map(add_findings, check.violations)]) for check in verdict.checks]
     verdict = replace(verdict, checks=checks)
     if found.get("harmful_files") is not None:
         verdict = _with_harmful_files(verdict, directory)
@@ -223,7 +240,7 @@ def _replay_command(directory: RunDirectory, spec: RunSpec) -> str:
     return shlex.join(["splitbrain", "replay", str(directory.path), *allowing(spec.endpoints.values())])
 
 
-def _read(
+def _read_run(
     directory: RunDirectory, record: RunRecord, resolved: Resolved, max_memory_mb: int | None
 ) -> StoredRun:
     history = history_of_workload(_history(directory, max_memory_mb), resolved.workload)
@@ -242,7 +259,7 @@ def _read(
     )
 
 
-def _draft(run: StoredRun, judgement: Judgement, edited: str) -> Draft:
+def _start_draft(run: StoredRun, judgement: Judgement, edited: str) -> Draft:
     results = _add_context(judgement, run)
     windows = [(fault.began, fault.ended) for fault in run.outcome.faults if fault.began is not None]
     return Draft(

@@ -1,4 +1,9 @@
-"""Judges a run. Every command gets its answer here, for a real run and for a simulated one."""
+"""Judges a run. Every command gets its answer here, for a real run and for a simulated one.
+
+The record becomes `Facts` (`gather.py`). The checkers look for wrong answers (`checks.py`), and the rules for
+crashes, outages and runs that tested too little (`rules/`). If a repeat with more patient clients was served,
+the outage is withdrawn (`second_runs.py`).
+"""
 
 from __future__ import annotations
 

@@ -72,14 +72,14 @@ class LiveCheckProcess:
     """
 
     def __init__(self, directory: RunDirectory, origin: int, clocks: Sequence[HostClock]) -> None:
-        self._pipe, there = Pipe()
+        self._pipe, child_end = Pipe()
         self._pipe.send((directory.path, origin, clocks))
         # A process of `multiprocessing` would import the user's script, and so start their test again.
-        with there:
+        with child_end:
             self._process = subprocess.Popen(  # noqa: S603  this module
-                [sys.executable, "-P", "-m", __name__, str(there.fileno())],
+                [sys.executable, "-P", "-m", __name__, str(child_end.fileno())],
                 stdin=subprocess.DEVNULL,
-                pass_fds=[there.fileno()],
+                pass_fds=[child_end.fileno()],
                 env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},
                 start_new_session=True,  # the parent handles interrupts
             )
@@ -128,8 +128,8 @@ def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callab
 
     def look() -> str | None:
         checker.add(next(lines))
-        strayed = round(MAX_DRIFT_NS_PER_SECOND * (monotonic() - began))
-        margins = {node: host.margin + strayed for host in clocks for node in host.nodes}
+        drift = round(MAX_DRIFT_NS_PER_SECOND * (monotonic() - began))
+        margins = {node: host.margin + drift for host in clocks for node in host.nodes}
         return checker.look(lambda: load_notes(directory, origin, origins), margins)
 
     return look
@@ -161,11 +161,11 @@ class LiveChecker:
         if resolved.model is not None and not has_predicates and set(resolved.of_history) & set(LINEARIZABLE):
             self._stream = Stream(resolved.model, **({} if initial is None else {"initial": initial}))
         # Isolation levels have no incremental check, so the whole prefix is checked each time.
-        weaker = self._stream is None and resolved.model is not None and resolved.model.dependencies
+        is_weaker_level = self._stream is None and resolved.model is not None and resolved.model.dependencies
         self._levels = [
             promise
             for promise in resolved.of_history
-            if (weaker or has_predicates) and promise in CONSISTENCY
+            if (is_weaker_level or has_predicates) and promise in CONSISTENCY
         ]
         self._model = resolved.model
         self._promises = [

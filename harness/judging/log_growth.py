@@ -1,4 +1,9 @@
-"""Checks a system's claim that its logs stay bounded, by the lengths and bytes that its nodes note."""
+"""Checks a system's claim that its logs stay bounded, by the lengths and bytes that its nodes note.
+
+A node notes the `length` of its log with the `threshold` at which it should compact it. A length beyond
+`limit_for(threshold)` is a violation, unless the log is still small beside the state that a snapshot would
+have to write. A claim that the system's settings or notes don't allow to test is undecided.
+"""
 
 from __future__ import annotations
 

@@ -75,26 +75,26 @@ def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict
         if nothing succeeded after one had ended); `recoveries` (seconds, one entry a fault with `begin`,
         `end` and `outage`, the longest that touches the fault's time); `functions` (outcomes by function).
     """
-    quiet = _final_reads_begin(history)
-    starts, ends = _ok_times(history, quiet)
-    first, last = _span(history, quiet)
+    final_reads_begin = _final_reads_begin(history)
+    starts, ends = _ok_times(history, final_reads_begin)
+    first, last = _span(history, final_reads_begin)
     seconds = (last - first) / SECOND
     # Columns, since a list of numbers takes five times as much memory.
     latencies = column(sorted(end - start for start, end in zip(starts, ends, strict=True)))
     completions = column(sorted(ends))
     outcomes = _outcomes(history)
     ok = sum(counts["ok"] for counts in outcomes.values())
-    final = sum(outcomes[f]["ok"] for f in FINAL_READS if f in outcomes)
+    final_ok = sum(outcomes[f]["ok"] for f in FINAL_READS if f in outcomes)
     asked = len(history) - _count_aborts(history)
     recoveries = _recoveries(starts, ends, windows)
-    found = [recovery[edge] for recovery in recoveries for edge in ("begin", "end")]
-    known = [seconds for seconds in found if seconds is not None]
+    recovery_times = [recovery[edge] for recovery in recoveries for edge in ("begin", "end")]
+    known_times = [seconds for seconds in recovery_times if seconds is not None]
     ended = [recovery for recovery, (_, end) in zip(recoveries, windows, strict=True) if end is not None]
     has_recovered = all(recovery["end"] is not None for recovery in ended)
     return {
         "operations": len(history),
         "seconds": round(seconds, 3),
-        "throughput": round((ok - final) / seconds, 1) if seconds else None,
+        "throughput": round((ok - final_ok) / seconds, 1) if seconds else None,
         "p50": _percentile(latencies, 50),
         "p95": _percentile(latencies, 95),
         "p99": _percentile(latencies, 99),
@@ -102,7 +102,7 @@ def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict
         "availability": round(ok / asked, 6) if asked else None,
         "served": _share_of_time_served(completions, first, last),
         "longest_outage": _longest_outage(completions, first, last),
-        "recovery": max(known) if known and has_recovered else None,
+        "recovery": max(known_times) if known_times and has_recovered else None,
         "recoveries": [
             {**recovery, "outage": outage}
             for recovery, outage in zip(recoveries, _outages(completions, first, last, windows), strict=True)
@@ -179,13 +179,13 @@ def _outages(
 ) -> list[float]:
     """Return for each fault the longest outage that touches its time, in seconds."""
     times = column(chain([first], completions, [last]))
-    found = []
+    outages = []
     for begin, end in windows:
         before = max(0, bisect_right(times, begin) - 1)
         after = bisect_left(times, last if end is None else end)
         gaps = [later - earlier for earlier, later in pairwise(times[before : after + 1])]
-        found.append(round(max(gaps, default=0) / SECOND, 3))
-    return found
+        outages.append(round(max(gaps, default=0) / SECOND, 3))
+    return outages
 
 
 def _recoveries(
@@ -241,8 +241,8 @@ def _parse_requirement(part: str) -> Requirement:
             f"of {', '.join(REQUIRABLE)}."
         )
     name, comparison, number, unit = match.groups()
-    own = REQUIRABLE[name]
-    if unit is not None and not own:
+    own_unit = REQUIRABLE[name]
+    if unit is not None and not own_unit:
         raise UsageError(f"The requirement {part.strip()!r} has a unit, but {name} is a number without one.")
-    factor = UNITS[(unit, own)] if unit else 1.0
+    factor = UNITS[(unit, own_unit)] if unit else 1.0
     return Requirement(part.strip(), name, comparison, float(number) * factor)

@@ -1,4 +1,9 @@
-"""What a search has to know in order to repeat a run in which the system did not serve."""
+"""What a search has to know in order to repeat a run in which the system did not serve.
+
+A short run can often only suspect an outage: a check is undecided, or a sanity check on service has failed.
+The verdict then records under which faults that was, and whether the machine was busy or the nodes refused at
+once. From that the search decides whether and how to repeat the run with enough time for a proof.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,9 @@
-"""What another run has shown about the outage of this one. It is stored, so that `check` judges alike."""
+"""What a second run has shown about the outage of this one.
+
+One run can't always tell an outage from slowness. So a search repeats a simulated run with clients that wait
+longer, or runs a cluster without faults beside a real one. The result is stored with the first run, so that
+`check` later comes to the same verdict.
+"""
 
 from __future__ import annotations
 

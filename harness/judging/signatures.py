@@ -1,8 +1,16 @@
-"""Gives each violation of a real server its signature, which tells its finding from others of that symptom.
+"""Gives each violation of a real server a signature, by which different bugs with one symptom are told apart.
 
-`findings/fingerprint.py` makes IDs of them. A signature has a `shape`, the time by which the violation was
-`seen`, and the faults `after` which that was. Where a trial has shown them, it has `needs`, the faults
-without which the violation does not show, and the `files` whose lost data brings it about.
+`findings/fingerprint.py` makes the IDs of findings from them. A signature is a part of the evidence:
+
+    shape    a few words that stay the same from run to run: the start of the error, the cause of the crash,
+             or the kinds of the operations involved, such as "read nothing"
+    seen     the time by which the violation was visible
+    after    the kinds of fault that had begun by then
+    needs    the faults without which it does not show, if that is known
+    files    the files whose lost data brings it about, if that is known
+
+`shrink` finds out the last two, and leaves them in the run's `shrunk.json`. Violations are also sorted by
+`seen` here, since later ones may only be consequences of the first.
 """
 
 from __future__ import annotations
@@ -44,17 +52,17 @@ def read_shrunk(directory: RunDirectory) -> dict[str, Any]:
 def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]) -> str | None:
     """Return the shape of a violation that is new, but stands behind one with a known shape."""
     first = nearest(violations)
-    alike = [
+    of_same_kind = [
         violation
         for violation in violations
         if violation["kind"] == first["kind"] and violation["evidence"].get(SIGNATURE)
     ]
-    if not alike or grouped_shape(alike[0]) not in known:
+    if not of_same_kind or grouped_shape(of_same_kind[0]) not in known:
         return None
     # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
-    blamed = {"", *map(blamed_in, known)}
-    new = (other for other in alike if blamed_in(grouped_shape(other)) not in blamed)
-    return min((other["evidence"][SIGNATURE]["shape"] for other in new), key=len, default=None)
+    known_culprits = {"", *map(blamed_in, known)}
+    new_ones = (other for other in of_same_kind if blamed_in(grouped_shape(other)) not in known_culprits)
+    return min((other["evidence"][SIGNATURE]["shape"] for other in new_ones), key=len, default=None)
 
 
 def signed(
@@ -88,14 +96,14 @@ def _sign(
     seen = _time_seen(evidence, history)
     if seen is not None:
         signature["seen"] = seen
-        if _is_whole_story(evidence):
+        if _shows_its_end(evidence):
             signature["after"] = sorted(
                 {fault.fault for fault in faults if injected.get(fault.id, inf) <= seen}
             )
     if _is_exit(violation):
         return _sign_crash(violation, signature)
     came_before_faults = seen is not None and seen < min(injected.values(), default=inf)
-    if not injected or (came_before_faults and _is_whole_story(evidence)):
+    if not injected or (came_before_faults and _shows_its_end(evidence)):
         signature["needs"] = []
     return replace(violation, evidence={**evidence, SIGNATURE: signature})
 
@@ -140,23 +148,29 @@ def _sign_crash(violation: Violation, signature: Mapping[str, Any]) -> Violation
 
 
 def _shape(evidence: Mapping[str, Any]) -> str:
+    """Return the first words of an error, or else the operation that can't be ordered and unusual others."""
     if "errors" in evidence:
         error = str(evidence.get("commonest_error", evidence["errors"])).partition("\n")[0]
         return " ".join([*evidence.get("refused", ()), *WORD.findall(error[:ERROR_CHARACTERS])[:ERROR_WORDS]])
     operations = _operations(evidence)
-    stuck = evidence.get("stuck", (evidence.get("cut") or {}).get("stuck"))
-    blamed = [_outcome(operation) for operation in operations if operation["position"] == stuck]
-    others = {operation.get("f") for operation in operations if operation["position"] != stuck}
-    return " ".join([*blamed, *sorted(map(str, others.difference(WRITES, ("read", "get"))))])
+    stuck_position = evidence.get("stuck", (evidence.get("cut") or {}).get("stuck"))
+    blamed = [
+        _describe_outcome(operation) for operation in operations if operation["position"] == stuck_position
+    ]
+    other_functions = {
+        operation.get("f") for operation in operations if operation["position"] != stuck_position
+    }
+    unusual_functions = other_functions.difference(WRITES, ("read", "get"))
+    return " ".join([*blamed, *sorted(map(str, unusual_functions))])
 
 
 def _operations(evidence: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """What is cited only to retell a violation in its workload's words has no part in a finding's ID."""
+    """Return the operations of a violation, without those that are cited only to explain its title."""
     cited = () if "title" in evidence else evidence.get("cited_operations", ())
     return [*evidence.get("operations", ()), *cited]
 
 
-def _outcome(operation: Mapping[str, Any]) -> str:
+def _describe_outcome(operation: Mapping[str, Any]) -> str:
     """Say what an operation did, without its values: `get nothing`, `cas applied`."""
     f = operation.get("f")
     if f == "cas":
@@ -174,6 +188,9 @@ def _time_seen(evidence: Mapping[str, Any], history: History) -> int | None:
     return seen if isinstance(seen, int) else None
 
 
-def _is_whole_story(evidence: Mapping[str, Any]) -> bool:
-    """A property may cite only the start of the story, such as the submission of a job that gets lost."""
+def _shows_its_end(evidence: Mapping[str, Any]) -> bool:
+    """Return whether the evidence shows when the violation was complete.
+
+    Errors show only when an outage began. Notes may cite only a start, such as the submission of a lost job.
+    """
     return "errors" not in evidence and "notes" not in evidence

@@ -1,4 +1,9 @@
-"""Finds all reads of registers that are certainly stale. A checker stops at the first of each key."""
+"""Finds all reads of registers that are certainly stale. A checker stops at the first of each key.
+
+A read is stale if every write of the value that it returned had ended before another write began, and that
+other write had ended before the read began. Times are positions in the history. A write that timed out never
+ends, since it may take effect at any later time.
+"""
 
 from __future__ import annotations
 
@@ -19,34 +24,34 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 
-class _Latest:
-    """For pairs of positions, the greatest second one among the pairs whose first is before a given one."""
+class _PrefixMaximum:
+    """Holds pairs of a position and a value, and finds the greatest value before a given position."""
 
     def __init__(self, pairs: list[tuple[float, float]]) -> None:
         pairs = sorted(pairs)
-        self._firsts = [first for first, _ in pairs]
-        self._greatest = list(accumulate((second for _, second in pairs), max, initial=-1.0))
+        self._positions = [position for position, _ in pairs]
+        self._maxima = list(accumulate((value for _, value in pairs), max, initial=-1.0))
 
     def before(self, position: float) -> float:
-        """Return it, or -1 if there is no such pair."""
-        return self._greatest[bisect_left(self._firsts, position)]
+        """Return the greatest value among the pairs before a position, or -1 if there is none."""
+        return self._maxima[bisect_left(self._positions, position)]
 
 
 def stale_reads(history: History) -> Iterator[Operation]:
     """Yield each read for which a whole write lies between it and every write that it can have seen."""
     if "append" in history.functions:
-        return
-    of_key: dict[int, list[tuple[float, float]]] = defaultdict(list)
-    of_value: dict[tuple[int, Hashable], list[tuple[float, float]]] = defaultdict(list)
+        return  # a read then returns the result of many writes
+    writes_by_key: dict[int, list[tuple[float, float]]] = defaultdict(list)
+    writes_by_value: dict[tuple[int, Hashable], list[tuple[float, float]]] = defaultdict(list)
     for write in history:
         if write.f in ("write", "put", "cas") and write.status != "fail" and write.applied:
             key = history.key[write.index]
             value = write.value[-1] if write.f == "cas" else write.value
             end = write.complete if write.status == "ok" and write.complete else inf
-            of_key[key].append((end, write.invoke))
-            of_value[key, freeze(value)].append((write.invoke, end))
-    latest_begin = {key: _Latest(pairs) for key, pairs in of_key.items()}
-    latest_end = {written: _Latest(pairs) for written, pairs in of_value.items()}
+            writes_by_key[key].append((end, write.invoke))
+            writes_by_value[key, freeze(value)].append((write.invoke, end))
+    latest_begin = {key: _PrefixMaximum(pairs) for key, pairs in writes_by_key.items()}
+    latest_end = {written: _PrefixMaximum(pairs) for written, pairs in writes_by_value.items()}
     for read in history:
         if read.f not in READS or read.status != "ok" or read.result is None:
             continue

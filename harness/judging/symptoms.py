@@ -32,7 +32,9 @@ MAX_EARLIER_WRITES = MAX_LATER_ANSWERS = 50
 
 def with_symptoms(result: CheckResult, history: History) -> CheckResult:
     """Add the `symptom` to the evidence of each missed write."""
-    keys = [found.evidence.get("key") for found in result.violations if missed_a_write(found.evidence)]
+    keys = [
+        violation.evidence.get("key") for violation in result.violations if missed_a_write(violation.evidence)
+    ]
     if not keys:
         return result
     operations = [op for op in history if op.key in keys and op.status != "fail"]
@@ -48,10 +50,10 @@ def _name_symptom(violation: Violation, operations: Sequence[Operation]) -> Viol
     if blamed is None or not missed_a_write(evidence):
         return violation
     in_witness = {op["position"] for op in evidence["operations"]}
-    return replace(violation, evidence={**evidence, SYMPTOM: _symptom(blamed, on_key, in_witness)})
+    return replace(violation, evidence={**evidence, SYMPTOM: _classify(blamed, on_key, in_witness)})
 
 
-def _symptom(blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int]) -> str:
+def _classify(blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int]) -> str:
     """Return the symptom of the operation that missed a write, by the rules at the top of this module."""
     writes = [op for op in on_key if op.f not in READS and op.applied and op is not blamed]
     # Only these had certainly taken effect. A value that any other can have written proves nothing.
@@ -59,23 +61,23 @@ def _symptom(blamed: Operation, on_key: Sequence[Operation], in_witness: Collect
     uncertain = [op for op in writes if op.invoke not in earlier and op.f not in ("append", "add")]
     later_answers = _later_answers(blamed, on_key, uncertain)
     if not _shows_the_value(blamed):  # a refused cas shows only that its expected value was not there
-        expected = _pair(blamed)[0]
-        return STALE_READ if any(_found(op) == expected for op in later_answers) else MISSED_WRITE
+        expected = _cas_arguments(blamed)[0]
+        return STALE_READ if any(_value_seen(op) == expected for op in later_answers) else MISSED_WRITE
 
-    old_value = _found(blamed)
+    old_value = _value_seen(blamed)
     is_nonzero_number = isinstance(old_value, int) and old_value != 0
-    if is_nonzero_number and not any(_is_in(write, old_value) for write in writes):
+    if is_nonzero_number and not any(_shows_in(write, old_value) for write in writes):
         return UNWRITTEN
 
     recent_writes = list(earlier.values())[-MAX_EARLIER_WRITES:]
-    missed_writes = [write for write in recent_writes if not _is_in(write, old_value)]
-    if any(_is_in(write, _found(op)) for op in later_answers for write in missed_writes):
+    missed_writes = [write for write in recent_writes if not _shows_in(write, old_value)]
+    if any(_shows_in(write, _value_seen(op)) for op in later_answers for write in missed_writes):
         return STALE_READ
 
     further_writes = [op for op in writes if op.status == "ok" and not _has_returned_before(op, blamed)]
     overwrites = [op for op in further_writes if _has_returned_before(blamed, op)]
     overwritten_at = min((op.complete or inf for op in overwrites), default=inf)
-    agreeing = [op for op in later_answers if _found(op) == old_value]
+    agreeing = [op for op in later_answers if _value_seen(op) == old_value]
     # A key is empty again after a delete, or after the next loss of everything.
     if old_value is not None and any(op.invoke > overwritten_at for op in agreeing):
         return STALE_READ
@@ -94,7 +96,7 @@ def _later_answers(
 ) -> list[Operation]:
     """Return the next operations that show the key's value, unless an `uncertain` write explains that."""
     later = [op for op in on_key if op.invoke > blamed.invoke and _shows_the_value(op)][:MAX_LATER_ANSWERS]
-    return [op for op in later if not any(_is_in(write, _found(op)) for write in uncertain)]
+    return [op for op in later if not any(_shows_in(write, _value_seen(op)) for write in uncertain)]
 
 
 def _has_returned_before(first: Operation, second: Operation) -> bool:
@@ -105,18 +107,18 @@ def _shows_the_value(operation: Operation) -> bool:
     return operation.status == "ok" and (operation.f in READS or (operation.f == "cas" and operation.applied))
 
 
-def _found(operation: Operation) -> Any:
-    return _pair(operation)[0] if operation.f == "cas" else operation.result
+def _value_seen(operation: Operation) -> Any:
+    return _cas_arguments(operation)[0] if operation.f == "cas" else operation.result
 
 
-def _pair(cas: Operation) -> Sequence[Any]:
+def _cas_arguments(cas: Operation) -> Sequence[Any]:
     """Return the expected value of a cas, and the new one. A user's model may give it other arguments."""
     return cas.value if isinstance(cas.value, list | tuple) and cas.value else (None, None)
 
 
-def _is_in(write: Operation, value: Any) -> bool:
+def _shows_in(write: Operation, value: Any) -> bool:
     """Return whether a value shows that a write has taken effect. An empty key has too many causes."""
-    written = _pair(write)[-1] if write.f == "cas" else write.value
+    written = _cas_arguments(write)[-1] if write.f == "cas" else write.value
     if isinstance(value, str) and isinstance(written, str) and write.f == "append":
         return written in value
     return value is not None and (value == written or (isinstance(value, list) and written in value))

@@ -5,6 +5,10 @@ it also convicts a system that never served, and a shrunk run with a few operati
 exactly when each node and link was healthy. Only an exact clock tells that, so other runs get none.
 
 A system has to serve only where it would have to on real processes (`rules/timeline.py`).
+
+The healthy spans come from the simulator's record of reachability, and the checker looks in them for a stall
+that outlasts the patience. If it finds one, it is asked again with two more excuses: faults that the system
+doesn't tolerate, and requests that were lost with their node.
 """
 
 from __future__ import annotations
@@ -39,8 +43,8 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
     result = check_liveness(spans, run.history, facts.patience, waits)
     if result.valid is False:  # few runs have a stall, so only these pay for a closer look
         spans = _healthy_spans(facts, _combine(run.errors, claimed_reach(facts)))
-        lost = _lost_with_their_node(facts, run)
-        result = check_liveness(spans, run.history, facts.patience, waits, lost=lost)
+        lost_requests = _lost_with_their_node(facts, run)
+        result = check_liveness(spans, run.history, facts.patience, waits, lost=lost_requests)
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]
 
 
@@ -53,7 +57,7 @@ def _healthy_spans(facts: Facts, reaches: Sequence[Reach]) -> list[HealthySpan]:
 
 
 def _combine(*timelines: Sequence[Reach]) -> list[Reach]:
-    """Return the reachability in which all is disturbed that is so in any of some timelines."""
+    """Merge timelines of reachability: a node or link is disturbed whenever it is in any of them."""
     combined = []
     for time in sorted({reach.time for timeline in timelines for reach in timeline}):
         places = (bisect_right(timeline, time, key=attrgetter("time")) for timeline in timelines)

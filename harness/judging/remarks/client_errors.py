@@ -15,8 +15,11 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
     from splitbrain.histories.history import Operation
 
-MANY_ERRORS, MANY_SHARE = 20, 0.05
+MANY_ERRORS = 20
+MANY_SHARE = 0.05
+"""Errors deserve a remark if they are at least so many, and at least this share of all operations."""
 RARE_ERRORS = 2
+"""How many of the rarest errors are quoted."""
 MAX_ERROR_CHARACTERS = 160
 
 
@@ -70,19 +73,19 @@ def seldom_succeeded(history: History) -> list[str]:
     """Explain why one kind of operation never or seldom succeeded, although others did."""
     failed: dict[str, list[Operation]] = defaultdict(list)
     by_code = Counter(zip(history.f, history.status, strict=True))
-    ended = Counter(
+    counts = Counter(
         {(history.functions[f], STATUSES[status]): count for (f, status), count in by_code.items()}
     )
     for op in _with_errors(history):
         if op.status != "ok":
             failed[op.f].append(op)
-    if not any(status == "ok" for _, status in ended):
+    if not any(status == "ok" for _, status in counts):
         return []
     remarks = []
     for f, operations in sorted(failed.items()):
-        if not ended[f, "ok"]:
+        if not counts[f, "ok"]:
             problem = f"No {f} succeeded"
-        elif ended[f, "info"] > ended[f, "ok"]:
+        elif counts[f, "info"] > counts[f, "ok"]:
             problem = f"More {f} calls had an unknown outcome than succeeded"
         else:
             continue

@@ -1,5 +1,9 @@
 """Remarks on disk faults for a verdict: crash points hit, what was lost before a failure, and excused exits.
 
+A *crash point* is a kind of disk call, such as "`fsync log` following `write`", at which a server can be
+crashed. A *strike* is one kill or power cut. `faults_before` finds the strikes that came before a violation,
+`suspects` ranks them, and `last_strike` says what data they lost.
+
 What is near a failure in time need not have caused it. So these remarks state facts and list candidates, and
 `suspects` only decides what `shrink` tries first.
 """
@@ -33,10 +37,12 @@ MAX_CANDIDATES = 3
 
 def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tuple[DiskPoint, ...]:
     """Add up the points of all nodes, and count the faults that struck at each."""
-    alike: dict[tuple[str, str], list[DiskPoint]] = {}
+    by_kind: dict[tuple[str, str], list[DiskPoint]] = {}
     for point in seen:
-        alike.setdefault((point.effect, point.follows), []).append(point)
-    hits = Counter((by["effect"], by["where"]["follows"]) for fault in records if (by := point_of(fault)))
+        by_kind.setdefault((point.effect, point.follows), []).append(point)
+    hits = Counter(
+        (trigger["effect"], trigger["where"]["follows"]) for fault in records if (trigger := point_of(fault))
+    )
     return tuple(
         DiskPoint(
             *key,
@@ -46,7 +52,7 @@ def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tupl
             recovering=sum(point.recovering for point in points),
             watched=sum(point.watched for point in points),
         )
-        for key, points in sorted(alike.items())
+        for key, points in sorted(by_kind.items())
     )
 
 
@@ -71,25 +77,26 @@ def suspects(
     closely comes first. Without operations it is the one after which a node did not start, or the latest.
     """
     times = _times_of_evidence(evidence, history)
-    # A property may cite only the start of the story, such as the submission of a job that gets lost.
-    is_start = len(times) == 1 and not evidence.get("operations")
-    seen = inf if is_start else max(times, default=evidence.get("time") or inf)
-    last = max((fault.began or 0 for fault in records), default=0)
+    # A property may cite only where things began, such as the submission of a job that gets lost.
+    cites_only_start = len(times) == 1 and not evidence.get("operations")
+    seen_at = inf if cites_only_start else max(times, default=evidence.get("time") or inf)
+    last_fault_began = max((fault.began or 0 for fault in records), default=0)
+    is_outage = "refused" in evidence
 
     def distance(record: FaultRecord) -> tuple[float, ...]:
         """Return a key for sorting, which is least for the likeliest cause."""
         began = record.began or 0
-        # The last answer comes just before a kill, or some time after another fault.
-        if "refused" in evidence:
+        if is_outage:  # the last answer comes just before a kill, or some time after another fault
             disturbs_nobody = not (record.silent or record.impaired)
-            return disturbs_nobody, abs(seen - began)
-        gaps = [began - time for time in times if time <= began <= seen]
-        was_on_at_the_start = is_start and began < times[0] < (record.ended or inf)
-        if was_on_at_the_start and not _strikes(record):
-            gaps.append(0)  # unlike a kill, it does its harm for as long as it is on
+            return disturbs_nobody, abs(seen_at - began)
+        delays = [began - time for time in times if time <= began <= seen_at]
+        was_on_at_the_start = cites_only_start and began < times[0] < (record.ended or inf)
+        if was_on_at_the_start and not _crash_actions(record):
+            delays.append(0)  # unlike a kill, it does its harm for as long as it is on
         ended_well = record.error is None
-        came_too_late = began > seen
-        return min(gaps, default=inf), ended_well, came_too_late, abs(min(seen, last) - began)
+        came_too_late = began > seen_at
+        time_to_violation = abs(min(seen_at, last_fault_began) - began)
+        return min(delays, default=inf), ended_well, came_too_late, time_to_violation
 
     return sorted((fault for fault in records if fault.began is not None), key=distance)
 
@@ -137,29 +144,29 @@ def remarks_on_strikes(
 
 
 def _is_at_the_disk(record: FaultRecord, points: Sequence[DiskPoint]) -> bool:
-    """A series of strikes may also be a chase, which cuts off, pauses or kills one leader after another."""
-    actions = {seen["action"] for seen in record.evidence}
-    return bool(point_of(record) or (points and record.series and "PowerCut" in actions))
+    """Return whether a fault was aimed at a disk call. Other series hit one leader after another."""
+    has_power_cut = any(action["action"] == "PowerCut" for action in record.evidence)
+    return bool(point_of(record) or (points and record.series and has_power_cut))
 
 
 def faults_before(
     records: Sequence[FaultRecord], evidence: Mapping[str, Any], history: History
 ) -> list[FaultRecord]:
     """Return the faults that began before a violation was there, in the order of time."""
-    seen = evidence.get(SIGNATURE, {}).get("seen", inf)
+    seen_at = evidence.get(SIGNATURE, {}).get("seen", inf)
     is_outage = "refused" in evidence
     # A property may cite only the start of the story, and a key may have broken long before it was read.
     if "notes" in evidence or ("errors" in evidence and not is_outage):
-        seen = inf
+        seen_at = inf
     began = injection_times(records, history)
     earlier = []
     injected = [record for record in records if record.id in began]
     for record in sorted(injected, key=lambda fault: began[fault.id]):
-        if began[record.id] > seen:
+        if began[record.id] > seen_at:
             break
         earlier.append(record)
         if is_outage:  # it begins with a kill, but shows only once the node has had a moment to come back
-            seen = max(seen, (record.cleared or inf) + SETTLE)
+            seen_at = max(seen_at, (record.cleared or inf) + SETTLE)
     return earlier
 
 
@@ -174,7 +181,7 @@ def last_strike(
     if not violations:
         return None
     evidence = violations[0].evidence
-    crashes = [record for record in faults_before(records, evidence, history) if _strikes(record)]
+    crashes = [record for record in faults_before(records, evidence, history) if _crash_actions(record)]
     if not crashes:
         return None
     of_the_node = [record for record in crashes if evidence.get("node") in record.nodes]
@@ -183,9 +190,9 @@ def last_strike(
         "id": last.id,
         "lost": _what_was_lost(crashes, evidence),
         "folders": {
-            seen["node"]: f"nodes/{seen['node']}/{seen['outcome']['saved']}"
-            for seen in _strikes(last)
-            if "saved" in seen["outcome"]
+            action["node"]: f"nodes/{action['node']}/{action['outcome']['saved']}"
+            for action in _crash_actions(last)
+            if "saved" in action["outcome"]
         },
     }
 
@@ -203,15 +210,15 @@ def _what_was_lost(crashes: Sequence[FaultRecord], evidence: Mapping[str, Any]) 
     ]
 
 
-def _strikes(record: FaultRecord) -> list[Mapping[str, Any]]:
-    return [seen for seen in record.evidence if seen["action"] in ("Kill", "PowerCut")]
+def _crash_actions(record: FaultRecord) -> list[Mapping[str, Any]]:
+    return [action for action in record.evidence if action["action"] in ("Kill", "PowerCut")]
 
 
 def _describe_strike(record: FaultRecord, time: int) -> str:
-    by = point_of(record)
-    place = (
-        f"{by['node']} {describe_point(by['effect'], by['where'])}" if by else ("at no particular disk call")
-    )
+    if point := point_of(record):
+        place = f"{point['node']} {describe_point(point['effect'], point['where'])}"
+    else:
+        place = "at no particular disk call"
     return f"the {record.fault} at {time / SECOND:.3f} s, which struck {place}"
 
 

@@ -1,4 +1,9 @@
-"""Names the longest outage of a run that passed, and why it did not count against the system."""
+"""Names the longest outage of a run that passed, and why it did not count against the system.
+
+An outage is a time between two successes in which several attempts failed. If the longest one exceeded the
+system's `recovery`, a reader will wonder about the pass. So this module finds the faults that were on for
+most of it, and the part of the system's claim that they fell outside of.
+"""
 
 from __future__ import annotations
 
@@ -34,7 +39,7 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
     outage = _longest_outage(attempts, facts.now, facts.recovery) if facts.had_faults else None
     if outage is None:
         return None
-    length, sentence = _describe_outage(outage, _reason(facts, outage))
+    length, sentence = _describe_outage(outage, _find_reason(facts, outage))
     return {"seconds": length, "sentence": sentence}
 
 
@@ -63,21 +68,23 @@ def _longest_outage(attempts: Iterable[tuple[int, int, bool]], now: int, recover
     return max(long_ones, key=lambda outage: outage.end - outage.start, default=None)
 
 
-def _reason(facts: Facts, outage: Span) -> str:
+def _find_reason(facts: Facts, outage: Span) -> str:
     """Say why the system did not have to serve in the greatest part of an outage."""
     if facts.is_safety_only:
         return "the run tested only safety, under a load or settings that the system need not keep up with"
     system = facts.system
     faults = [*facts.disturbances, *absences(facts)]
     during = [
-        part for part in stretches(faults, outage.end, facts.members, system) if part.end > outage.start
+        stretch
+        for stretch in stretches(faults, outage.end, facts.members, system)
+        if stretch.end > outage.start
     ]
-    unclaimed = [part for part in during if not part.claimed and part.active]
+    unclaimed = [stretch for stretch in during if not stretch.claimed and stretch.active]
     if not unclaimed:
         if len(during) > 1:
             return f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends"
         return "it ended by itself, too soon to be a violation"
-    longest = max(unclaimed, key=lambda part: part.end - max(part.start, outage.start))
+    longest = max(unclaimed, key=lambda stretch: stretch.end - max(stretch.start, outage.start))
     active = [fault for fault in faults if fault.id in longest.active]
     if any(fault.fault == SLOW_WORLD for fault in active):
         return f"{system.name} need not serve while the simulated network or disks are slow or lossy"

@@ -1,4 +1,7 @@
-"""Tells lost elements of a set from those that one node lacks. A checker knows no nodes."""
+"""Rewords "the set has lost elements" if only one node answered a final read.
+
+The other nodes may still have those elements. The checker can't tell, since a history names no nodes.
+"""
 
 from __future__ import annotations
 
@@ -19,10 +22,12 @@ def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
 
     Where only the leader serves, its answer is that of the system, so what it lacks is lost.
     """
-    read = {attempt.node for attempt in facts.attempts.by_function["final-read"] if attempt.status == "ok"}
-    if len(read) != 1 or len(facts.system.served_by(facts.members)) == 1:
+    answering = {
+        attempt.node for attempt in facts.attempts.by_function["final-read"] if attempt.status == "ok"
+    }
+    if len(answering) != 1 or len(facts.system.served_by(facts.members)) == 1:
         return result
-    (node,) = read
+    (node,) = answering
     if _is_only_server(facts, node):
         return result
     reason = result.reason

@@ -1,4 +1,9 @@
-"""What power cuts did to a server's files. Which loss matters is for `shrink/files.py` to show."""
+"""Describes what power cuts did to a server's files: the unsynced bytes and renames that they undid.
+
+Each power cut reports its losses in its evidence. They are grouped by a pattern of the path, such as that of
+all log segments, and the groups that are likeliest to matter are described. Which loss really matters is for
+`shrink/files.py` to show.
+"""
 
 from __future__ import annotations
 
@@ -77,10 +82,10 @@ class LostFile(NamedTuple):
 def lost_files(records: Iterable[FaultRecord]) -> Iterator[LostFile]:
     """Yield every loss of a run's power cuts."""
     for record in records:
-        for seen in record.evidence:
-            if seen.get("action") == "PowerCut":
-                for loss in seen.get("outcome", {}).get("lost", ()):
-                    yield LostFile(record, str(seen["node"]), loss)
+        for action in record.evidence:
+            if action.get("action") == "PowerCut":
+                for loss in action.get("outcome", {}).get("lost", ()):
+                    yield LostFile(record, str(action["node"]), loss)
 
 
 def by_pattern(losses: Iterable[LostFile], evidence: Mapping[str, Any]) -> dict[str, list[LostFile]]:

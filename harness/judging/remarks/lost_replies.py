@@ -1,4 +1,10 @@
-"""The strikes of `lost-reply` and `connection-reset` in a run: which may matter, and how to repeat one."""
+"""Finds the lost messages that may have caused a violation, and plans faults that repeat them.
+
+The faults `lost-reply` and `connection-reset` break many connections in a run. Each break is a *strike*. A
+*witness* is the evidence of one violation, with the few operations that show it. `suspect_strikes` ranks the
+strikes that came while those operations were open. The verdict names the first few, and `shrink` tries
+`aimed_strikes`, which repeat one kind of strike alone.
+"""
 
 from __future__ import annotations
 
@@ -58,8 +64,8 @@ def strikes_of(records: Sequence[FaultRecord]) -> list[Strike]:
     return [
         Strike(record.id, **strike)
         for record in records
-        for seen in record.evidence
-        for strike in seen["outcome"].get("struck", ())
+        for action in record.evidence
+        for strike in action["outcome"].get("struck", ())
     ]
 
 
@@ -75,22 +81,27 @@ def suspect_strikes(
     strikes = strikes_of(records)
     if not strikes or not witnesses:
         return []
-    spans_by_witness = [_spans(witness, history) for witness in witnesses[:MOST_WITNESSES]]
+    spans_by_witness = [_operation_spans(witness, history) for witness in witnesses[:MOST_WITNESSES]]
     suspects_by_witness = [_strikes_during(spans, strikes) for spans in spans_by_witness]
-    shared = Counter(
+    witnesses_by_kind = Counter(
         kind for suspects in suspects_by_witness for kind in {strike.kind for strike in suspects}
     )
-    moment = _moment(witnesses[0], history)
+    moment = _time_of_violation(witnesses[0], history)
     # What a property cites may be the start of the story, such as the submission of a job that gets lost.
     if moment is not None and "cited_operations" not in witnesses[0]:
-        first = 0
-        last = float(moment)
+        earliest = 0
+        latest = float(moment)
     else:
-        first = min((start for start, _ in spans_by_witness[0]), default=0)
-        last = inf
-    near = suspects_by_witness[0] or _strikes_during([(first, last)], strikes)
+        earliest = min((start for start, _ in spans_by_witness[0]), default=0)
+        latest = inf
+    near = suspects_by_witness[0] or _strikes_during([(earliest, latest)], strikes)
     return sorted(
-        near, key=lambda strike: (not strike.is_reply, -shared[strike.kind], abs(strike.time - (moment or 0)))
+        near,
+        key=lambda strike: (
+            not strike.is_reply,
+            -witnesses_by_kind[strike.kind],
+            abs(strike.time - (moment or 0)),
+        ),
     )
 
 
@@ -98,11 +109,11 @@ def _strikes_during(spans: Sequence[tuple[float, float]], strikes: Sequence[Stri
     return [strike for strike in strikes if any(start <= strike.time <= end for start, end in spans)]
 
 
-def _moment(witness: Mapping[str, Any], history: History) -> int | None:
-    return witness.get("time") or max((end for _, end in _spans(witness, history)), default=None)
+def _time_of_violation(witness: Mapping[str, Any], history: History) -> int | None:
+    return witness.get("time") or max((end for _, end in _operation_spans(witness, history)), default=None)
 
 
-def _spans(witness: Mapping[str, Any], history: History) -> list[tuple[int, int]]:
+def _operation_spans(witness: Mapping[str, Any], history: History) -> list[tuple[int, int]]:
     shown = (*witness.get("operations", ()), *witness.get("cited_operations", ()))
     positions = {operation.get("position") for operation in shown}
     return [
@@ -116,14 +127,14 @@ def remarks_on_lost_replies(
     records: Sequence[FaultRecord], violations: Sequence[Violation], history: History
 ) -> list[str]:
     """Return a sentence that counts the strikes, and names those that may have caused the first violation."""
-    count = sum(seen["outcome"].get("strikes", 0) for record in records for seen in record.evidence)
+    count = sum(action["outcome"].get("strikes", 0) for record in records for action in record.evidence)
     if not count:
         return []
     counted = f"Faults broke a connection {'once' if count == 1 else f'{count:,} times'}."
     suspects = suspect_strikes(records, [violation.evidence for violation in violations], history)
     if suspects and count == 1:
         return [f"{counted} That lost {suspects[0].describe()}."]
-    if not suspects or _moment(violations[0].evidence, history) is None:
+    if not suspects or _time_of_violation(violations[0].evidence, history) is None:
         return [counted]
     named = [strike.describe() for strike in suspects[:MOST_NAMED]]
     return [
@@ -142,9 +153,9 @@ def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
         if strike.fault in entries:
             kinds.setdefault(strike.kind, strike)
     # The ranking is a guess, so after its first come the shortest requests: a commit carries no data.
-    first = list(kinds.values())[:1]
-    others = list(kinds.values())[1:]
-    aims = [*first, *sorted(others, key=lambda strike: strike.request_bytes or inf)][:MOST_AIMS]
+    ranked = list(kinds.values())
+    by_size = sorted(ranked[1:], key=lambda strike: strike.request_bytes or inf)
+    aims = [*ranked[:1], *by_size][:MOST_AIMS]
     aimed = []
     for count in AIMED_STRIKES:
         for strike in aims:

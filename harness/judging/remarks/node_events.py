@@ -30,12 +30,8 @@ def remarks_on_events(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
 def not_covered(covered: Mapping[str, bool]) -> str:
     """Return a sentence that names the assertions that were never satisfied, "" if there are none."""
     missed = [f'"{message}"' for message, is_covered in covered.items() if not is_covered]
+    if not missed:
+        return ""
+    named = ", ".join(missed[:MOST_NAMED])
     more = f" and {len(missed) - MOST_NAMED:,} more" if len(missed) > MOST_NAMED else ""
-    return (
-        (
-            "The run never reached or satisfied these assertions in your code: "
-            f"{', '.join(missed[:MOST_NAMED])}{more}."
-        )
-        if missed
-        else ""
-    )
+    return f"The run never reached or satisfied these assertions in your code: {named}{more}."

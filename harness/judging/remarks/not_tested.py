@@ -102,6 +102,7 @@ def exposure(facts: Facts) -> dict[str, int]:
     )
     starts = [start for start, _ in windows]
     latest_ends = [*accumulate((end for _, end in windows), max)]
+    # An operation met a fault if it began before the latest end of the faults that began before its own end.
     met = writes = exposed = 0
     # The writes at the very end test only that keys take writes, and nobody expects a fault after them.
     for attempt in facts.attempts.all.invoked_during(0, facts.ending.read_back or FOREVER):

@@ -38,9 +38,8 @@ def _difference(programs: Sequence[ServerProgram]) -> str:
     for program in programs:
         if program.digest:
             servers[program.digest].append(program)
-        for name, digest in {
-            PurePosixPath(path).name: digest for path, digest in sorted(program.executed.items())
-        }.items():
+        digests = {PurePosixPath(path).name: digest for path, digest in sorted(program.executed.items())}
+        for name, digest in digests.items():
             files[name][digest].append(program)
     for by_digest in (servers, *files.values()):
         if len(by_digest) > 1:

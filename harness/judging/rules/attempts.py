@@ -1,5 +1,9 @@
 """What clients tried and how it ended, indexed by node, kind of operation and time.
 
+An `Attempt` is one operation of a client. A `Track` is a list of attempts in the order of their invocations,
+which bisection cuts into spans of time. `Attempts` keeps one track of all, and one for each node and kind.
+The functions at the end test whether a kind of operation may be missing from a span by chance.
+
 Times are nanoseconds since the run began. The runner fills the index as operations end, and a stored run
 fills it from its history.
 """

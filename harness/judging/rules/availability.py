@@ -1,8 +1,15 @@
 """The sanity checks that compare what was served with what the system claims.
 
-They apply to stretches (`timeline.py`) that are at least as long as the system's claim to recover. "Served"
-means invoked and ok within the stretch, and includes a cas whose comparison failed. The claim is that of the
-whole system, so nodes are pooled here; `service.py` and `rates.py` look at each.
+A *stretch* is a period in which the same faults are on (`timeline.py`). It is *testable* if the system claims
+to serve in it, and it lasts at least as long as the system may take to recover. `Availability` counts how
+often each function (read, write, ...) was invoked and ok within each testable stretch. Three checks follow:
+
+    during_faults    each function was ok under each fault
+    after_faults     something was ok soon after each fault, and each function by the end of that stretch
+    while_healthy    most operations were served while no fault was on
+
+A cas whose comparison failed is ok too. The claim is that of the whole system, so nodes are pooled here;
+`service.py` and `rates.py` look at each node.
 
 Only what was sent counts against a system. A kind of operation that nobody tried in a stretch is a gap
 (`gaps.py`). One that was tried in vain while others were served fails a check in two cases:
@@ -67,7 +74,8 @@ class Availability:
             for stretch in filter(self._is_testable, self._stretches)
         }
         """For each testable stretch, in order, how often each function was ok."""
-        self._level = SIGNIFICANCE_LEVEL / max(1, len(self._successes) * len(self._functions))
+        number_of_tests = max(1, len(self._successes) * len(self._functions))
+        self._significance = SIGNIFICANCE_LEVEL / number_of_tests
 
     def _is_testable(self, stretch: Stretch) -> bool:
         return stretch.claimed and stretch.end - stretch.start >= self._facts.recovery
@@ -79,27 +87,33 @@ class Availability:
         """
         missing: dict[str, list[str]] = {}
         absent: dict[str, set[str]] = defaultdict(set)
-        asked = claimed = lasted = 0
-        by_fault = self._stretches_by_fault()
-        ok_under = defaultdict[str, set[str]](set)
-        for fault in self._facts.faults:
-            for stretch in filter(self._is_testable, by_fault[fault.id]):
-                ok_under[fault.fault].update(f for f, count in self._successes[stretch].items() if count)
+        testable_stretches = claimed_faults = ended_faults = 0
+        stretches_by_fault = self._stretches_by_fault()
+        ok_under_kind = self._functions_ok_by_kind_of_fault(stretches_by_fault)
         for fault in self._facts.faults:
             if fault.began is None or fault.ended is None:
                 continue
-            during = by_fault[fault.id]
-            lasted += 1
-            claimed += any(stretch.claimed for stretch in during)
+            during = stretches_by_fault[fault.id]
+            ended_faults += 1
+            claimed_faults += any(stretch.claimed for stretch in during)
             for stretch in filter(self._is_testable, during):
-                asked += 1
+                testable_stretches += 1
                 absent[fault.id] |= without_any(self._successes[stretch])
-                if unserved := self._functions_tried_in_vain(
-                    stretch, ok_under[fault.fault]
-                ) or self._given_up(stretch):
+                in_vain = self._functions_tried_in_vain(stretch, ok_under_kind[fault.fault])
+                if unserved := in_vain or self._functions_served_only_at_first(stretch):
                     missing[fault.id] = unserved
-        counts = {"asked": asked, "claimed": claimed, "of": lasted}
+        counts = {"asked": testable_stretches, "claimed": claimed_faults, "of": ended_faults}
         return with_gaps(gate_with("served-during-faults", counts, missing), absent)
+
+    def _functions_ok_by_kind_of_fault(
+        self, stretches_by_fault: Mapping[str, Sequence[Stretch]]
+    ) -> dict[str, set[str]]:
+        """Return the functions that were ok under any kill, those under any partition, and so on."""
+        functions = defaultdict[str, set[str]](set)
+        for fault in self._facts.faults:
+            for stretch in filter(self._is_testable, stretches_by_fault[fault.id]):
+                functions[fault.fault].update(f for f, count in self._successes[stretch].items() if count)
+        return functions
 
     def after_faults(self) -> Gate:
         """Check the first long stretch after a fault: any kind ok within the claim, and all by its end.
@@ -110,28 +124,26 @@ class Availability:
         missing: dict[str, list[str]] = {}
         absent: dict[str, set[str]] = {}
         late: list[str] = []
-        preceding = self._faults_before_stretches()
-        asked = sum(map(len, preceding.values()))
+        faults_by_stretch = self._faults_before_stretches()
+        recoveries = sum(map(len, faults_by_stretch.values()))
+        late_ones_allowed = recoveries // FAULTS_FOR_A_LATE_RECOVERY
         last_ok = {
             f: stretch.start for stretch, counts in self._successes.items() for f in counts if counts[f]
         }
-        for stretch, faults in preceding.items():
-            suspects = self._not_served_since(faults, stretch)
+        for stretch, faults in faults_by_stretch.items():
+            suspects = self._faults_to_blame(faults, stretch)
             absent |= dict.fromkeys((fault.id for fault in faults), without_any(self._successes[stretch]))
-            unserved = self._functions_tried_in_vain(
-                stretch, [f for f, start in last_ok.items() if start > stretch.start]
-            )
+            ok_later = [f for f, start in last_ok.items() if start > stretch.start]
+            unserved = self._functions_tried_in_vain(stretch, ok_later)
             if self._was_silent(Span(stretch.start, stretch.start + self._time_to_recover)):
-                at_last = min(stretch.end, stretch.start + LATE_FACTOR * self._time_to_recover)
-                if len(late) < asked // FAULTS_FOR_A_LATE_RECOVERY and self._any_ok(
-                    Span(stretch.start, at_last)
-                ):
+                late_deadline = min(stretch.end, stretch.start + LATE_FACTOR * self._time_to_recover)
+                if len(late) < late_ones_allowed and self._any_ok(Span(stretch.start, late_deadline)):
                     late.append(suspects[-1])
                 else:
                     unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
             if unserved:
                 missing |= dict.fromkeys(suspects, unserved)
-        counts = {"asked": asked, **({LATE: late} if late else {})}
+        counts = {"asked": recoveries, **({LATE: late} if late else {})}
         return with_gaps(gate_with("served-after-faults", counts, missing), absent)
 
     def _faults_before_stretches(self) -> dict[Stretch, list[FaultRecord]]:
@@ -145,7 +157,7 @@ class Availability:
                 preceding[testable[following]].append(fault)
         return preceding
 
-    def _not_served_since(self, faults: Sequence[FaultRecord], stretch: Stretch) -> list[str]:
+    def _faults_to_blame(self, faults: Sequence[FaultRecord], stretch: Stretch) -> list[str]:
         """Name the last fault before a stretch, and earlier ones after which nothing was served."""
         served = (track.last_served(stretch.start) for track in self._functions.values())
         last = max((attempt.invoked for attempt in served if attempt is not None), default=0)
@@ -163,24 +175,28 @@ class Availability:
         quiet = [stretch for stretch in self._stretches if not stretch.active]
         spans = []
         for start, end, *_ in filter(self._is_testable, quiet):
-            spans.append(Span(start + (self._time_to_recover if start else self._facts.recovery), end))
-        if not spans and quiet == self._stretches:
+            grace = self._time_to_recover if start > 0 else self._facts.recovery
+            spans.append(Span(start + grace, end))
+        had_no_faults = quiet == self._stretches
+        if not spans and had_no_faults:
             spans = [Span(0, FOREVER)]
-        gate = self._mostly_served(spans)
+        gate = self._check_mostly_served(spans)
         if gate.held:
             return gate
         # What is sent just before a fault is hit by it, and may be all that a short span has.
-        faults = {stretch.start for stretch in self._stretches if stretch.active}
-        return self._mostly_served([Span(start, end - IN_FLIGHT * (end in faults)) for start, end in spans])
+        fault_starts = {stretch.start for stretch in self._stretches if stretch.active}
+        shortened = [Span(start, end - IN_FLIGHT if end in fault_starts else end) for start, end in spans]
+        return self._check_mostly_served(shortened)
 
-    def _mostly_served(self, spans: Sequence[Span]) -> Gate:
-        attempts = [attempt for span in spans for attempt in self._not_of_standbys(span)]
+    def _check_mostly_served(self, spans: Sequence[Span]) -> Gate:
+        attempts = [attempt for span in spans for attempt in self._attempts_without_standbys(span)]
         ok = sum(attempt.status == "ok" for attempt in attempts)
         served = sum(attempt.served for attempt in attempts)
-        held = len(attempts) < MIN_REFUSALS or (ok > 0 and 2 * served > len(attempts))
+        are_too_few_to_judge = len(attempts) < MIN_REFUSALS
+        held = are_too_few_to_judge or (ok > 0 and 2 * served > len(attempts))
         return Gate("served-while-healthy", held, {"ok": ok, "aborted": served - ok, "of": len(attempts)})
 
-    def _not_of_standbys(self, span: Span) -> Iterator[Attempt]:
+    def _attempts_without_standbys(self, span: Span) -> Iterator[Attempt]:
         """Yield the attempts of a span, but not those of nodes that served none while others did."""
         for tracks in self._facts.tracks.values():
             by_node = [track.invoked_during(*span) for track in tracks.values()]
@@ -228,14 +244,15 @@ class Availability:
     def _was_singled_out(self, f: str, stretch: Stretch) -> bool:
         """Return whether it is no chance that all attempts of a function failed, once another had been ok."""
         others = [attempt for name in self._functions if name != f for attempt in self._tries(name, stretch)]
-        back = min((attempt.invoked for attempt in others if attempt.status == "ok"), default=FOREVER)
-        tries = [attempt for attempt in self._tries(f, stretch) if attempt.invoked >= back]
+        resumed_at = min((attempt.invoked for attempt in others if attempt.status == "ok"), default=FOREVER)
+        tries = [attempt for attempt in self._tries(f, stretch) if attempt.invoked >= resumed_at]
         must_serve_from = stretch.start + self._facts.recovery
         if len(tries) < MIN_REFUSALS and all(attempt.invoked < must_serve_from for attempt in tries):
             return False  # reads may be back before writes are
-        beside = _not_ok([attempt for attempt in others if attempt.invoked >= back])
+        share_of_others = _share_not_ok([attempt for attempt in others if attempt.invoked >= resumed_at])
         failed = Share(len(tries), len(tries))
-        return all(chance_of_rise(usual, failed) < self._level for usual in (beside, self._usual_shares[f]))
+        references = (share_of_others, self._usual_shares[f])
+        return all(chance_of_rise(reference, failed) < self._significance for reference in references)
 
     @cached_property
     def _usual_shares(self) -> dict[str, Share]:
@@ -244,10 +261,10 @@ class Availability:
         for stretch in self._stretches:
             for f, track in self._functions.items():
                 attempts = track.within(stretch.start, stretch.end) if stretch.claimed else []
-                shares[f] += _not_ok(list(dropwhile(lambda attempt: attempt.status != "ok", attempts)))
+                shares[f] += _share_not_ok(list(dropwhile(lambda attempt: attempt.status != "ok", attempts)))
         return shares
 
-    def _given_up(self, stretch: Stretch) -> list[str]:
+    def _functions_served_only_at_first(self, stretch: Stretch) -> list[str]:
         """Return the functions that were served only at first, as until a dead leader's lease ends."""
         given_up = []
         for f, track in self._functions.items():
@@ -293,7 +310,7 @@ def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterato
                 )
 
 
-def _not_ok(attempts: Sequence[Attempt]) -> Share:
+def _share_not_ok(attempts: Sequence[Attempt]) -> Share:
     return Share(sum(attempt.status != "ok" for attempt in attempts), len(attempts))
 
 

@@ -1,8 +1,13 @@
 """Chooses the attempts whose shares of failures `rates.py` compares.
 
-A node that never serves a kind of operation, as a follower may, is no evidence either way. Any other failure
-is set aside for two reasons only. Its node has not served yet since a fault hit it, so `service.py` is still
-waiting for it. Or the node has no role, and enough other nodes served meanwhile.
+An attempt is one operation of a client, sent through one node. Three kinds of failure are set aside:
+
+- The node has never served that kind of operation, as a follower may not. That is no evidence either way.
+- The node has not served yet since a fault hit it (`back_at`). `service.py` is still waiting for it.
+- The node is a standby for now: as many other nodes served meanwhile as ever do at once, as when the
+  leadership has moved (`_without_standbys`).
+
+`counted_in` returns what is left of a window after a fault, and `baseline_of` of the time before all faults.
 """
 
 from __future__ import annotations
@@ -35,11 +40,11 @@ def counted_in(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attem
     for kind, tracks in facts.tracks.items():
         if not any(track.last_served(window.end) for track in tracks.values()):
             continue  # an operation that never worked fails a sanity check of its own
-        witnesses = able_to_serve(tracks, nodes, window.end)
+        able_nodes = able_to_serve(tracks, nodes, window.end)
         by_node = {
             node: track.within(max(window.start, back_at(facts, node, window)), window.end)
             for node, track in tracks.items()
-            if node in witnesses
+            if node in able_nodes
         }
         counted += _without_standbys(facts, kind, by_node)
     return sorted(counted, key=lambda attempt: attempt.invoked)
@@ -47,14 +52,15 @@ def counted_in(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attem
 
 def back_at(facts: Facts, node: str, window: Span) -> int:
     """Return when a node first served since the last fault that hit it, or 0 if none has."""
-    faults = facts.ended_faults
-    earlier = range(bisect_right(faults, window.start, key=attrgetter("ended")))
     if not _was_ever_hit(facts, node):
         return 0
-    hit = next((faults[place] for place in reversed(earlier) if _hits(faults[place], node)), None)
-    if hit is None:
+    faults = facts.ended_faults
+    ended_before = bisect_right(faults, window.start, key=attrgetter("ended"))
+    latest_first = (faults[index] for index in reversed(range(ended_before)))
+    last_hit = next((fault for fault in latest_first if _hits(fault, node)), None)
+    if last_hit is None:
         return 0
-    served = facts.attempts.by_node[node].first_served(hit.ended or 0)
+    served = facts.attempts.by_node[node].first_served(last_hit.ended or 0)
     return FOREVER if served is None else served.invoked
 
 
@@ -73,9 +79,11 @@ def baseline_of(facts: Facts) -> list[Attempt]:
     span = facts.before_faults
     counted: list[Attempt] = []
     for kind, tracks in facts.tracks.items():
-        firsts = {node: first.invoked for node, track in tracks.items() if (first := track.first_served())}
-        firsts = {node: time for node, time in firsts.items() if time < span.end}
-        by_node = {node: tracks[node].within(time, span.end) for node, time in firsts.items()}
+        by_node = {}
+        for node, track in tracks.items():
+            first_success = track.first_served()
+            if first_success and first_success.invoked < span.end:
+                by_node[node] = track.within(first_success.invoked, span.end)
         counted += _without_standbys(facts, kind, by_node)
     return counted
 
@@ -86,9 +94,11 @@ def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]
     if all(attempt.served for attempts in by_node.values() for attempt in attempts):
         yield from (attempt for attempts in by_node.values() for attempt in attempts)
         return
+    # A node that has served before, but has no attempts here, can't be expected among those that serve.
     absent = sum(not by_node.get(node) and track.last_served() is not None for node, track in tracks.items())
     at_once = serving_at_once(facts, kind)
-    needed = max(1, at_once - absent) if at_once < len(tracks) else len(tracks)
+    has_standbys = at_once < len(tracks)
+    needed = max(1, at_once - absent) if has_standbys else len(tracks)
     for node, attempts in by_node.items():
         for is_served, group in groupby(attempts, lambda attempt: attempt.served):
             series = list(group)

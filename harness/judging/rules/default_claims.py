@@ -35,11 +35,11 @@ def with_default_named(facts: Facts, summary: str, healthy: Collection[str]) -> 
 def stalls_with_default_named(facts: Facts, check: CheckResult) -> CheckResult:
     """Return the check of liveness, with the same addition to each of its violations."""
 
-    def amended(stall: Violation) -> Violation:
+    def name_default(stall: Violation) -> Violation:
         summary = with_default_named(facts, stall.summary, stall.evidence["span"]["nodes"])
         return replace(stall, summary=summary)
 
-    stalls = [amended(stall) for stall in check.violations]
+    stalls = [name_default(stall) for stall in check.violations]
     return replace(check, reason=stalls[0].summary, violations=stalls) if stalls else check
 
 

@@ -6,6 +6,9 @@ its cluster. Once it has gone back to work, it has accepted what it found, and a
 Silence has further excuses, which make a run unknown: a starved machine, and a fault that may still be on.
 A starved machine explains only that something is slow. It does not explain that nodes refuse at once, that
 one is silent while the others serve, or that a cluster is silent while another one beside it serves.
+
+`harms` derives from the faults' actions what was done to each node, and for how long. The other rules ask the
+functions `excuse_for_...`, which return the first reason that applies, or None if the system is to blame.
 """
 
 from __future__ import annotations
@@ -59,18 +62,18 @@ class Harm(NamedTuple):
 @once_for_facts
 def harms(facts: Facts) -> Sequence[Harm]:
     """Return what the faults did to disks and to the cluster's membership, going by their actions."""
-    found = []
+    all_harms = []
     for fault in facts.faults:
         start = facts.injection_of(fault)
         if start is None:
             continue
         cleared = FOREVER if fault.cleared is None else fault.cleared
-        found += [
+        all_harms += [
             Harm(fault.fault, action["node"], condition, start, cleared)
             for action in fault.evidence
             if (condition := _condition(action))
         ]
-    return found
+    return all_harms
 
 
 def _condition(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911  one for each condition
@@ -142,9 +145,9 @@ def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
         return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
     held_back = [str(attempt.error) for attempt in refusals if str(attempt.error).startswith(NOT_SENT)]
     if 2 * len(held_back) > len(refusals):
-        advice = ("; pass `timeout` to the client library in your adapter") * (
-            held_back[-1] == AT_CONNECTION_LIMIT
-        )
+        advice = ""
+        if held_back[-1] == AT_CONNECTION_LIMIT:
+            advice = "; pass `timeout` to the client library in your adapter"
         return Excuse(Cause.SET_UP, f"most were {held_back[-1]}{advice}")
     aborted = {attempt.f for attempt in refusals if attempt.is_abort}
     # Only a conflict aborts one of our transactions. A transfer, say, may lack the money.
@@ -172,15 +175,19 @@ def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
     failing = {attempt.node for attempt in refusals}
 
     def are_steady(answers: Sequence[Attempt], among: Sequence[Attempt]) -> bool:
+        """Return whether the answers are most of some attempts, and fall into each part of the outage."""
         parts = {(answer.invoked - start) * PARTS_OF_AN_OUTAGE // (end - start + 1) for answer in answers}
         return len(parts) == PARTS_OF_AN_OUTAGE and 2 * len(answers) > len(among)
 
+    # A machine on which nodes keep refusing at once is not slow.
     by_node = ([attempt for attempt in refusals if attempt.node == node] for node in failing)
     are_prompt = all(
         are_steady([attempt for attempt in failures if attempt.is_prompt], failures) for failures in by_node
     )
     if are_prompt and not _may_be_recovering(facts, failing, end):
         return False
+
+    # Nor is one on which the other nodes keep serving.
     kinds = {attempt.kind for attempt in refusals}
     meanwhile = [
         attempt for attempt in facts.attempts.all.invoked_during(start, end) if attempt.kind in kinds
@@ -222,10 +229,11 @@ def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | Non
     attempts = [
         attempt for attempt in facts.attempts.all.within(facts.horizon, facts.now) if attempt.node != node
     ]
-    are_up = all(
+    are_peers_up = all(
         life.up is not None for name, peer in facts.nodes.items() if name != node for life in peer.lives[-1:]
     )
-    if are_up and not facts.has_hosts and 2 * sum(attempt.served for attempt in attempts) > len(attempts):
+    do_peers_serve = 2 * sum(attempt.served for attempt in attempts) > len(attempts)
+    if are_peers_up and do_peers_serve and not facts.has_hosts:
         return _excuse_of_the_run(facts, started, ())
     return excuse_for_silence(facts, started)
 
@@ -241,7 +249,7 @@ def _excuse_of_the_run(facts: Facts, last_worked: int, nodes: Collection[str]) -
 def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
     if nodes:
         for fault in facts.faults:
-            if any(seen.get("outcome", {}).get("lasts") for seen in fault.evidence):
+            if any(action.get("outcome", {}).get("lasts") for action in fault.evidence):
                 return Excuse(
                     Cause.DID_NOT_SERVE,
                     (f"{fault.fault} has no command that ends it, so its effect may be meant to last"),

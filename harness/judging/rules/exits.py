@@ -1,6 +1,7 @@
-"""Every exit is judged, and a node has to stay up.
+"""Judges each exit of a process (`judge_exits`), and whether each server stays up (`judge_staying_up`).
 
-A process that ends without being killed has crashed, with these exceptions:
+A *life* is one process of a node, from its start to its exit. A process that ends without being killed has
+crashed, with these exceptions:
 
 - It was asked to stop, and did so without a fatal signal, a panic or an uncaught exception.
 - It stopped deliberately, and has an excuse (`excuses.py`). If it is in doubt whether the node was removed
@@ -89,34 +90,37 @@ def _judge_children(facts: Facts, rulings: Rulings) -> None:
     violations = [objection for objection in rulings.objections if isinstance(objection, Violation)]
     crashed = {violation.evidence.get("node") for violation in violations}
     for node in facts.nodes.values():
-        # Some programs try at each start, in a child, which instructions the processor has.
-        probes = {child.status for life in node.lives[:1] for child in life.child_crashes if not child.was_up}
-        for life in node.lives:
-            if node.name not in crashed:
-                for child in life.child_crashes:
-                    exit_of_child = replace(life, status=child.status, log=child.log)
-                    if not child.was_up and child.status in probes and "SIGILL" in child.status:
-                        rulings.allowed[f"{node.name} lost a child process while it started"].append(
-                            exit_of_child
-                        )
-                    elif not is_fatal_signal(child.status, child.log):
-                        rulings.allowed[f"{node.name} had a child process that aborted"].append(exit_of_child)
-                    elif node.name not in crashed:
-                        crashed.add(node.name)
-                        how = "had a child process that crashed"
-                        rulings.objections.append(crash(node.name, child.status, child.log, child.time, how))
+        if node.name not in crashed:
+            _judge_children_of(node, rulings)
+
+
+def _judge_children_of(node: NodeRecord, rulings: Rulings) -> None:
+    """Object to the first crash among a node's children. Stop after the life in which it happened."""
+    # Some programs try at each start, in a child, which instructions the processor has.
+    probes = {child.status for life in node.lives[:1] for child in life.child_crashes if not child.was_up}
+    has_crashed = False
+    for life in node.lives:
+        for child in life.child_crashes:
+            exit_of_child = replace(life, status=child.status, log=child.log)
+            is_probe = not child.was_up and child.status in probes and "SIGILL" in child.status
+            if is_probe:
+                rulings.allowed[f"{node.name} lost a child process while it started"].append(exit_of_child)
+            elif not is_fatal_signal(child.status, child.log):
+                rulings.allowed[f"{node.name} had a child process that aborted"].append(exit_of_child)
+            elif not has_crashed:
+                has_crashed = True
+                how = "had a child process that crashed"
+                rulings.objections.append(crash(node.name, child.status, child.log, child.time, how))
+        if has_crashed:
+            return
 
 
 def crashes(facts: Facts) -> list[NodeExited]:
     """Return the exits that are crashes, for the properties that ask."""
-    found = [
-        objection
-        for objection in judge_exits(facts).objections
-        if isinstance(objection, Violation) and objection.kind == "CRASH"
-    ]
     return [
         NodeExited(objection.evidence["node"], objection.evidence["status"], objection.evidence["log"])
-        for objection in found
+        for objection in judge_exits(facts).objections
+        if isinstance(objection, Violation) and objection.kind == "CRASH"
     ]
 
 
@@ -136,7 +140,7 @@ def _rule_on_exit(facts: Facts, node: NodeRecord, life: Life) -> Objection | str
     if life.restarts and not is_fatal_signal(life.status, life.log):
         return None  # `judge_staying_up` sees whether that goes on
     if life.overdue:
-        return _overdue(facts, node, life)
+        return _rule_on_overdue_start(facts, node, life)
     # A SIGBUS on a damaged disk is the node's own, and no sign that this machine is short of room.
     if life.error and not harm:
         return Doubt(Cause.HARNESS_ERROR, life.error)
@@ -192,7 +196,7 @@ def _rule_on_finished_container(facts: Facts, node: NodeRecord, life: Life) -> O
     )
 
 
-def _overdue(facts: Facts, node: NodeRecord, life: Life) -> Objection:
+def _rule_on_overdue_start(facts: Facts, node: NodeRecord, life: Life) -> Objection:
     summary = f"{node.name} did not come up again: {life.status}."
     evidence = {"nodes": [node.name], "time": life.started, "errors": life.status}
     excuse = excuse_for_silence(facts, life.started, [node.name])
@@ -242,6 +246,7 @@ def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
 
 
 def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Objection | None:
+    """Return None if the current process has lasted, a violation for a crash loop, and else an open doubt."""
     has_stopped_for_good = node.name in facts.gone() or node.has_finished
     if not node.is_server or not node.lives or has_stopped_for_good:
         return None
@@ -252,24 +257,27 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
     exits = [life for life in node.lives if life.restarts and life.end >= quiet.start]
     if exits and _was_recycled(facts, node, exits[-1]):
         return None
-    failures: list[Life] = []
+    short_lives: list[Life] = []  # the latest first
     longest = 0
     for life in reversed(exits):
         lasted = life.end - max(life.started, quiet.start)
         if lasted >= patience:
             break  # that one had stayed up
-        failures.append(life)
+        short_lives.append(life)
         longest = max(longest, lasted)
     needed = max(at_least, min(OUTLIVE_FACTOR * longest, patience))
     if current.ended is None and current.up is not None and facts.now - current.up >= needed:
         return None
-    if len(failures) >= MIN_EXITS_OF_A_LOOP:
-        lasted = failures[0].end - max(failures[-1].started, quiet.start)
+    if len(short_lives) >= MIN_EXITS_OF_A_LOOP:
+        latest = short_lives[0]
+        looped_for = latest.end - max(short_lives[-1].started, quiet.start)
         # It may be waiting for a lock to expire. But no time is skipped until the nodes have got to work.
         is_warming_up = facts.ending.warm is None
-        has_had_its_time = is_warming_up or failures[0].end - facts.horizon >= patience
-        if lasted >= patience and has_had_its_time:
-            return _crash_loop(facts, node, failures[0], f"exited {len(failures)} times in {seconds(lasted)}")
+        has_had_its_time = is_warming_up or latest.end - facts.horizon >= patience
+        if looped_for >= patience and has_had_its_time:
+            return _crash_loop(
+                facts, node, latest, f"exited {len(short_lives)} times in {seconds(looped_for)}"
+            )
     sentence = (
         f"The run ended before {node.name} had stayed up for {seconds(needed)}, so it may still be crashing."
     )
@@ -293,8 +301,9 @@ def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, life: Life) -> bool:
     first = Span(node.lives[0].started, min(node.lives[0].end, facts.before_faults.end))
     if life.end - life.started >= MIN_SHARE_OF_FIRST_LIFE * (first.end - first.start):
         return True
-    requests = facts.attempts.by_node[node.name].invoked_during
-    return len(requests(life.up or life.started, life.end)) >= MIN_SHARE_OF_FIRST_LIFE * len(requests(*first))
+    requests_during = facts.attempts.by_node[node.name].invoked_during
+    requests = len(requests_during(life.up or life.started, life.end))
+    return requests >= MIN_SHARE_OF_FIRST_LIFE * len(requests_during(*first))
 
 
 def _crash_loop(facts: Facts, node: NodeRecord, last: Life, exits: str) -> Objection:

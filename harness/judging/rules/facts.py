@@ -1,4 +1,9 @@
-"""What is known of a run, at its end or while it goes on. Times are nanoseconds since it began."""
+"""`Facts`: all that the rules know of a run, at its end or while it goes on.
+
+The fields are what was recorded: the clients' attempts, the faults, and the processes of each node. The
+properties derive what several rules need, above all the spans without a fault, and the *patience*: how long
+the system may fail to serve before that is a violation. Times are nanoseconds since the run began.
+"""
 
 from __future__ import annotations
 
@@ -98,7 +103,7 @@ class Facts:
     has_served_beside: bool = False
     """Whether a run without faults served on the same machine throughout this one (`second_runs.py`)."""
     errors: Sequence[str] = ()
-    """The harness's own."""
+    """The errors of the harness itself."""
     results: dict[object, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
     """What the functions with `once_for_facts` have returned."""
 
@@ -137,7 +142,7 @@ class Facts:
 
     @property
     def longest_patience(self) -> int:
-        """That with the slowest node."""
+        """The patience with the node that is slowest to start."""
         return max(map(self.patience_with, self.nodes), default=self.patience)
 
     # Faults.
@@ -240,13 +245,13 @@ def once_for_facts(function: Callable[[Facts, *Arguments], Result]) -> Callable[
     """Keep the results of a function that goes through a whole run, and that rules call for each fault."""
 
     @wraps(function)
-    def kept(facts: Facts, /, *arguments: *Arguments) -> Result:
+    def memoized(facts: Facts, /, *arguments: *Arguments) -> Result:
         if (function, arguments) not in facts.results:
             facts.results[function, arguments] = function(facts, *arguments)
         result: Result = facts.results[function, arguments]
         return result
 
-    return kept
+    return memoized
 
 
 def claims_to_serve(system: type[System]) -> bool:

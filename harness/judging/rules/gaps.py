@@ -1,8 +1,9 @@
 """Accounts for the kinds of operation that a sanity check did not see, and excused.
 
-A *gap* is a span, such as one fault, that lacks a kind of operation. A run asks its workload for each kind
-(`runner/every_kind.py`), but all clients may be waiting, the rate may be low, or the workload may not listen.
-The run has then not tested that kind there, so the check records all its gaps, and a pass names them.
+A *gap* is a span, such as one fault, that lacks a kind of operation. The runner asks the workload to send
+every kind under each fault (`runner/every_kind.py`). That can fail: all clients may be waiting for answers,
+the rate may be low, or the workload may ignore the request. The run has then not tested that kind there. So a
+sanity check that holds stores its gaps (`with_gaps`), and a pass names them (`remarks_on_gaps`).
 
 A gap, say of deletes, is excused as follows:
 
@@ -62,13 +63,13 @@ def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -
     ]
     if not gaps:
         return []
-    kind_of = {fault.id: fault.fault for fault in faults}
-    # A gap under every kill says the same of each one.
-    lacking = {(check, span): kinds for check, span, kinds in gaps}
+    kind_of_fault = {fault.id: fault.fault for fault in faults}
+    # If no kill at all met a delete, say so once, and not again for each kill.
+    kinds_by_gap = {(check, span): kinds for check, span, kinds in gaps}
     gaps = [
         (check, span, kinds)
         for check, span, kinds in gaps
-        if lacking.get((check, f"any {kind_of.get(span)}")) != kinds
+        if kinds_by_gap.get((check, f"any {kind_of_fault.get(span)}")) != kinds
     ]
     names = {fault.id: f"the {fault.fault} at {(fault.began or 0) / SECOND:.1f} s" for fault in faults}
     clauses = [
@@ -79,8 +80,7 @@ def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -
         clauses[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
     remark = Caveat(
         f"Some kinds of operation were not tested under every fault: {'; '.join(clauses)}. To test them, "
-        "raise "
-        "--rate and --concurrency."
+        "raise --rate and --concurrency."
     )
     is_minor = all(
         check == "attempted-during-faults" and not span.startswith("any ") for check, span, _ in gaps

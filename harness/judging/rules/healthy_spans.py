@@ -79,18 +79,20 @@ class Serving:
     ) -> list[frozenset[str]]:
         """Return the largest sets of healthy members."""
         alive = [member.name for member in self._members if member.name not in silent]
-        non_peers = {CLIENTS, *silent}
-        excused: set[str] = set()
-        if certain:
-            excused = {end for link in strained if non_peers.isdisjoint(link) for end in link}
         unreachable = {
             name for name in self._clients_need if not impaired.isdisjoint(_both_directions(CLIENTS, name))
         }
-        excused |= unreachable
+        unhealthy = set(unreachable)
+        if certain:
+            non_peers = {CLIENTS, *silent}
+            unhealthy.update(end for link in strained if non_peers.isdisjoint(link) for end in link)
         if self._system.redirects_clients:
+            # Its peers may keep redirecting clients to a leader that they can't reach.
             for hidden in unreachable - silent:
-                excused.update(name for name in alive if impaired.isdisjoint(_both_directions(hidden, name)))
-        healthy = [name for name in alive if name not in excused]
+                unhealthy.update(
+                    name for name in alive if impaired.isdisjoint(_both_directions(hidden, name))
+                )
+        healthy = [name for name in alive if name not in unhealthy]
         if all(CLIENTS in link for link in impaired):
             return [frozenset(healthy)]
         if self._tolerates_outsiders:
@@ -104,6 +106,7 @@ def _cliques(healthy: Sequence[str], impaired: Collection[Link]) -> list[frozens
     A run asks this while its clients wait, and would stall them for a second if it imported networkx then.
     """
     cliques = [frozenset(healthy)] if healthy else []
+    # Begin with one set of all. Each cut link splits the sets that have both its ends in two.
     for one, other in combinations(healthy, 2):
         if any(link in impaired for link in _both_directions(one, other)):
             whole = [clique for clique in cliques if not {one, other} <= clique]
@@ -118,17 +121,15 @@ def _classes_by_neighbours(
     """Return the largest sets of members that reach each other and, beyond that, the same outsiders."""
     classes: dict[frozenset[str], set[str]] = {}
     for name in healthy:
-        links = {
+        cuts = {
             other: [link in impaired for link in _both_directions(name, other)]
             for other in alive
             if other != name
         }
-        has_one_way_link = any(any(directions) != all(directions) for directions in links.values())
+        has_one_way_link = any(any(directions) != all(directions) for directions in cuts.values())
         if not has_one_way_link:
-            neighbours = frozenset(other for other, directions in links.items() if not any(directions)) | {
-                name
-            }
-            classes.setdefault(neighbours, set()).add(name)
+            neighbours = {other for other, directions in cuts.items() if not any(directions)}
+            classes.setdefault(frozenset({name, *neighbours}), set()).add(name)
     return [frozenset(names) for names in classes.values()]
 
 
@@ -148,14 +149,14 @@ def healthy_spans(
     """
     if ended < least:
         return []
-    found: dict[tuple[int, int], tuple[str, ...]] = {}
+    names_by_span: dict[tuple[int, int], tuple[str, ...]] = {}
     for start, end, healthy in _stretches(reaches, Serving(members, system), ended):
         names = tuple(member.name for member in members if member.name in healthy)
-        for span in _without((start, end), membership):
-            if span[1] - span[0] >= least:
+        for first, last in _without((start, end), membership):
+            if last - first >= least:
                 # Of several sets that serve all the time any will do, but always the same one.
-                found[span] = min(names, found.get(span, names))
-    return [HealthySpan(*span, found[span]) for span in sorted(found)]
+                names_by_span[first, last] = min(names, names_by_span.get((first, last), names))
+    return [HealthySpan(*span, names_by_span[span]) for span in sorted(names_by_span)]
 
 
 def _stretches(
@@ -165,18 +166,18 @@ def _stretches(
 
     When a member drops out, the stretch continues if the remaining members still serve.
     """
-    running: dict[frozenset[str], int] = {}
+    serving_since: dict[frozenset[str], int] = {}
     for reach in reaches:
-        found = serving.sets(reach)
-        now = dict.fromkeys(found, reach.time)
-        for names, start in running.items():
-            left = {names & serving_now for serving_now in found if serving.claims(names & serving_now)}
-            if not left:
+        current_sets = serving.sets(reach)
+        next_since = dict.fromkeys(current_sets, reach.time)
+        for names, start in serving_since.items():
+            survivors = {names & current for current in current_sets if serving.claims(names & current)}
+            if not survivors:
                 yield start, reach.time, names
-            for remaining in left:
-                now[remaining] = min(start, now.get(remaining, start))
-        running = _largest(now)
-    for names, start in running.items():
+            for remaining in survivors:
+                next_since[remaining] = min(start, next_since.get(remaining, start))
+        serving_since = _largest(next_since)
+    for names, start in serving_since.items():
         yield start, ended, names
 
 

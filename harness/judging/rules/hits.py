@@ -1,4 +1,10 @@
-"""A fault counts only if it hit something that was working."""
+"""Decides which faults tested something, and names what a run has left untested.
+
+A kill of a server that had not begun to work shows nothing about the system. So `misses` asks of each fault
+whether one of its servers was at work when it came. That depends on the kind of server: a worker has ended a
+job, a server without a port has stayed up for a moment, and any other works once the system has served a
+client. `effective_faults` are the remaining ones whose effect was observed.
+"""
 
 from __future__ import annotations
 
@@ -27,15 +33,15 @@ def misses(facts: Facts) -> dict[str, str]:
     """Return why each fault that found none of its servers at work tested nothing, by its id."""
     if facts.strikes_messages:  # each fault waited for a message of its node, so that node was at work
         return {}
-    found = {}
+    reasons = {}
     for fault in facts.faults:
         time = facts.injection_of(fault)
         servers = [facts.nodes[name] for name in fault.nodes if name in facts.nodes]
         if time is None or not servers or not all(node.is_server for node in servers):
             continue
         if not any(_was_working(facts, node, fault, time) for node in servers):
-            found[fault.id] = f"{listed(fault.nodes)} had not been working when it came"
-    return found
+            reasons[fault.id] = f"{listed(fault.nodes)} had not been working when it came"
+    return reasons
 
 
 def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) -> bool:
@@ -78,7 +84,9 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
 
 def only_killed(faults: Iterable[FaultRecord]) -> str:
     """Name in a clause the servers that had no file at any power cut among some faults, if there are any."""
-    cuts = [seen for fault in faults for seen in fault.evidence if "unsynced" in seen.get("outcome", ())]
+    cuts = [
+        action for fault in faults for action in fault.evidence if "unsynced" in action.get("outcome", ())
+    ]
     with_data = {cut["node"] for cut in cuts if WITHOUT_DATA not in cut["outcome"]}
     nodes = sorted({cut["node"] for cut in cuts} - with_data)
     return (
@@ -88,9 +96,9 @@ def only_killed(faults: Iterable[FaultRecord]) -> str:
 
 def members_at_work(facts: Facts) -> list[Member]:
     """Return the members but for those that have finished their job, and the node of a load command."""
-    others = {name for name, node in facts.nodes.items() if node.has_finished}
-    others.update(facts.tracks.get(LOAD, ()) if facts.has_load_command else ())
-    return [member for member in facts.members if member.name not in others]
+    not_at_work = {name for name, node in facts.nodes.items() if node.has_finished}
+    not_at_work.update(facts.tracks.get(LOAD, ()) if facts.has_load_command else ())
+    return [member for member in facts.members if member.name not in not_at_work]
 
 
 def effective_faults(facts: Facts) -> list[FaultRecord]:

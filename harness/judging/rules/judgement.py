@@ -1,4 +1,10 @@
-"""Applies all rules to the facts of a run."""
+"""Applies all rules to the facts of a run, and collects their checks, sanity checks and remarks.
+
+One bug should give one finding, so the order matters. Exits come first, since a crash explains why nodes are
+silent. Then come whole nodes, single keys, rates of failure and short stalls, each only if none before it has
+found a violation. The objections of a rule become one `CheckResult`: false if there is a violation among
+them, and unknown if there are only doubts.
+"""
 
 from __future__ import annotations
 
@@ -68,28 +74,39 @@ def judge_facts(
 
     gates = sanity_checks(facts, notes or {})
     if interrupted:
-        checks += _cut_off(facts, checks)
+        checks += _check_interrupted_run(facts, checks)
     else:
         cut = facts.ending.cut
         gates.append(Gate("final-phase-completed", held=not cut, observed=cut or "to its end"))
-        if not any(check.checker in EXPLAINING_SILENCE and check.valid is False for check in checks):
-            checks += _recovery(facts, checks)
+        is_silence_explained = any(
+            check.checker in EXPLAINING_SILENCE and check.valid is False for check in checks
+        )
+        if not is_silence_explained:
+            checks += _check_recovery(facts, checks)
     gates += final_reads_answered(facts)
     gates = [gate for gate in gates if gate.gate not in facts.system.skipped_gates]
 
-    remarks = [*exits.remarks, *remarks_on_faults(gates)]
+    remarks = [*exits.remarks, *_collect_remarks(facts, checks, gates, interrupted=interrupted)]
+    return Judgement(checks, gates, remarks, facts)
+
+
+def _collect_remarks(
+    facts: Facts, checks: list[CheckResult], gates: list[Gate], *, interrupted: bool
+) -> list[str]:
+    """Return the remarks that suit the verdict. The nearer a run is to a pass, the more it has to explain."""
+    remarks = remarks_on_faults(gates)
     if facts.is_running_system:
         remarks += parts.running_rules.remarks_on_limits(facts, checks, gates)
     if not any(check.valid is False for check in checks):
         remarks += remarks_on_default_claims(facts, checks, gates)
         remarks += remarks_on_slower_recoveries(facts, gates)
         remarks += [*remarks_on_what_was_not_tested(facts), *_remarks_on_the_machine(facts, gates)]
-    holds = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
-    if holds and not interrupted:  # or failures may just not have been judged yet
+    passes = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
+    if passes and not interrupted:  # or failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
         remarks += remarks_on_late_recoveries(facts, gates)
         remarks += remarks_on_gaps(gates, facts.faults)
-    return Judgement(checks, gates, remarks, facts)
+    return remarks
 
 
 def _with_crashes(
@@ -99,12 +116,12 @@ def _with_crashes(
     objections = list(exits)
     if not interrupted and not any(isinstance(objection, Violation) for objection in exits):
         objections += judge_staying_up(facts, stay_up_time(facts))
-    is_blind = facts.is_running_system or any(node.has_hidden_children for node in facts.nodes.values())
-    if is_blind and not objections:
+    may_miss_exits = facts.is_running_system or any(node.has_hidden_children for node in facts.nodes.values())
+    if may_miss_exits and not objections:
         return list(checks)
     return [
         *(check for check in checks if check.checker != LIVENESS),
-        _check(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."),
+        _result_of(CRASH_CHECK, "exit status", objections, "No node exited unexpectedly."),
         *(check for check in checks if check.checker == LIVENESS),
     ]
 
@@ -115,29 +132,29 @@ def _remarks_on_the_machine(facts: Facts, gates: Sequence[Gate]) -> list[str]:
     return [f"This may be due to the machine, and not to the system: {facts.ending.busy}."]
 
 
-def _recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
+def _check_recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
     """Return the checks of what has to work after the faults, if they did not pass."""
     service = judge_service(facts)
     if not service and facts.is_running_system:
         service = [*parts.running_rules.judge_endpoints(facts)]
     if not service and all(check.checker != "workers-recover" for check in checked):
         service = judge_workers(facts)
-    found = {"recovery": service}
+    by_check = {"recovery": service}
     if not any(isinstance(objection, Violation) for objection in service):
-        found["readable"] = list(judge_keys(facts))
+        by_check["readable"] = list(judge_keys(facts))
     # A node that serves nothing and a key that is broken also raise the rates, and say more.
-    if not any(isinstance(objection, Violation) for objection in chain(*found.values())):
-        found["recovery"] = [*service, *judge_rates(facts)] or [*judge_stalls(facts)]
-    return [_check(name, "operations", objections) for name, objections in found.items() if objections]
+    if not any(isinstance(objection, Violation) for objection in chain(*by_check.values())):
+        by_check["recovery"] = [*service, *judge_rates(facts)] or [*judge_stalls(facts)]
+    return [_result_of(name, "operations", objections) for name, objections in by_check.items() if objections]
 
 
-def _cut_off(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
+def _check_interrupted_run(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
     """Return an undecided check if an interrupted run had an outage, and no violation that explains it."""
     doubts = [] if any(check.valid is False for check in checked) else list(judge_cut_off(facts))
-    return [_check("recovery", "operations", doubts)] if doubts else []
+    return [_result_of("recovery", "operations", doubts)] if doubts else []
 
 
-def _check(name: str, method: str, objections: Iterable[Objection], otherwise: str = "") -> CheckResult:
+def _result_of(name: str, method: str, objections: Iterable[Objection], otherwise: str = "") -> CheckResult:
     objections = list(objections)
     violations = [objection for objection in objections if isinstance(objection, Violation)]
     if violations:

@@ -1,4 +1,4 @@
-"""What worked before the faults works after them: each key.
+"""Finds the keys that can no longer be read or written after the faults.
 
 Linearizability allows any operation to fail. So a store that answers a damaged key with an error, for ever,
 would pass unless somebody insisted. A run therefore ends by reading and writing its keys, and some new
@@ -40,8 +40,10 @@ VERBS = {"cas": "changed by cas", "append": "changed by append", "delete": "dele
 
 def judge_keys(facts: Facts) -> Iterator[Objection]:
     """Yield the keys that can't be read or written at the end of the run."""
-    found = (list(_judge_keys(view)) for view in facts.with_and_without_aborts)
-    yield from next(filter(None, found), [])
+    for view in facts.with_and_without_aborts:
+        if objections := list(_judge_keys(view)):
+            yield from objections
+            return
 
 
 def _judge_keys(facts: Facts) -> Iterator[Objection]:
@@ -78,8 +80,9 @@ def _judge_last_attempts(facts: Facts, final: Sequence[Attempt]) -> Iterator[Obj
         for key, attempts in _by_key(attempt for attempt in final if attempt.kind == kind).items():
             is_served = any(attempt.served for attempt in attempts)
             refusing = _refusals_of_only_this_key(facts, attempts)
-            if refusing and not (is_served and is_divided):
-                yield from _objections(facts, refusing, histories[key], is_served=is_served)
+            is_on_another_shard = is_served and is_divided
+            if refusing and not is_on_another_shard:
+                yield from _judge_key(facts, refusing, histories[key], is_served=is_served)
 
 
 def _by_key(attempts: Iterable[Attempt]) -> dict[str, list[Attempt]]:
@@ -94,10 +97,10 @@ def divides_keys(facts: Facts, kind: str) -> bool:
     tracks = facts.attempts.by_kind.get(kind, {})
     if most_at_once(tracks.values(), [facts.before_faults]) < 2:
         return True  # a single node may simply have had all the keys so far
-    return _redirections(facts, kind) >= MIN_REFUSALS
+    return _count_redirections(facts, kind) >= MIN_REFUSALS
 
 
-def _redirections(facts: Facts, kind: str) -> int:
+def _count_redirections(facts: Facts, kind: str) -> int:
     """Count the refusals before the faults by nodes that were serving, but never served that key."""
     count = 0
     for track in facts.attempts.by_kind[kind].values():
@@ -119,13 +122,12 @@ def _refusals_of_only_this_key(facts: Facts, attempts: Sequence[Attempt]) -> dic
         next_served = track.first_served(at_node[0].invoked)
         if next_served is not None and not any(attempt.served for attempt in at_node):
             # Until it served that other key, the whole node may have been out.
-            refusing[node] = [
-                attempt for attempt in at_node if attempt.invoked >= next_served.invoked
-            ] or at_node[-1:]
+            since_then = [attempt for attempt in at_node if attempt.invoked >= next_served.invoked]
+            refusing[node] = since_then or at_node[-1:]
     return refusing
 
 
-def _objections(
+def _judge_key(
     facts: Facts, refusing: Mapping[str, Sequence[Attempt]], history: Sequence[Attempt], *, is_served: bool
 ) -> Iterator[Objection]:
     """Yield the objection to one key. `history` has all its attempts; it `is_served` by another node."""
@@ -138,34 +140,24 @@ def _objections(
     needs_the_key = first.kind == "delete" or first.kind not in CHANGES
     if written and needs_the_key and not is_served and _may_be_deleted(earlier, written):
         return  # as above
-    kind = "UNREADABLE"
-    verb = "read"
-    if first.kind in CHANGES:
-        kind = "UNWRITABLE"
-        verb = VERBS.get(first.f, "written")
     through = f" through {listed(list(refusing))}" if is_served else ""
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
-    attempts = f"{len(refusals):,} attempts" if len(refusals) > 1 else "1 attempt"
-    claim = f"The key {name_of_key(first.key)} can't be {verb}{through} any more"
-    if written is None:
-        claim = f"The new key {name_of_key(first.key)} can't be {verb}{through}"
-    summary = (
-        f"{claim}: {attempts} in "
-        f"{seconds(last.ended - first.invoked)} failed while other keys were served, with {error}."
-    )
+    summary = _describe_refusals(refusals, through, error, is_new_key=written is None)
     still_serves = facts.attempts.by_kind[last.kind][last.node].first_served(last.invoked) is not None
     if not (has_lasted(refusals, facts.patience, facts.horizon) and still_serves):
         yield Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")
         return
 
-    worked = [
+    success_times = [
         attempt.ended
         for attempt in history
         if attempt.served and attempt.node == first.node and attempt.kind == first.kind
     ]
-    excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, max(worked, default=0), (), refusals)
-    works_only_elsewhere = is_served and not worked
-    if excuse is None and works_only_elsewhere and _redirections(facts, first.kind):
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(
+        facts, max(success_times, default=0), (), refusals
+    )
+    works_only_elsewhere = is_served and not success_times
+    if excuse is None and works_only_elsewhere and _count_redirections(facts, first.kind):
         excuse = Excuse(Cause.DID_NOT_SERVE, "the key may belong to another node")
     cited = [(first, str(first.error)), (last, str(last.error))]
     if written is not None:
@@ -174,9 +166,26 @@ def _objections(
         "key": first.key,
         "time": first.invoked,
         "errors": error,
-        "cited_operations": [{"position": one.position, "f": one.f, "says": says} for one, says in cited],
+        "cited_operations": [
+            {"position": attempt.position, "f": attempt.f, "says": says} for attempt, says in cited
+        ],
     }
+    kind = "UNWRITABLE" if first.kind in CHANGES else "UNREADABLE"
     yield unless(excuse, Violation(kind, summary, evidence))
+
+
+def _describe_refusals(refusals: Sequence[Attempt], through: str, error: str, *, is_new_key: bool) -> str:
+    first, last = refusals[0], refusals[-1]
+    verb = VERBS.get(first.f, "written") if first.kind in CHANGES else "read"
+    if is_new_key:
+        claim = f"The new key {name_of_key(first.key)} can't be {verb}{through}"
+    else:
+        claim = f"The key {name_of_key(first.key)} can't be {verb}{through} any more"
+    attempts = f"{len(refusals):,} attempts" if len(refusals) > 1 else "1 attempt"
+    return (
+        f"{claim}: {attempts} in {seconds(last.ended - first.invoked)} failed while other keys were served, "
+        f"with {error}."
+    )
 
 
 def _last_write(attempts: Sequence[Attempt]) -> Attempt | None:

@@ -1,4 +1,4 @@
-"""Operations fail no more often than before the faults: through each node, and of each kind.
+"""Finds operations that fail more often than before the faults: through one node or all, of one kind or all.
 
 `service.py` finds the node that serves nothing. This module finds the one that serves less, and the system
 that does not serve under a fault which it claims to tolerate.
@@ -8,9 +8,10 @@ that does not serve under a fault which it claims to tolerate.
     group      the attempts that are compared: of one kind or of all, through one node or through all
     rise       a group whose share of failures is higher in a window than in the baseline
 
-`counted_attempts.py` says which failures are set aside. A rise of the others counts if it lasts, and if
-chance does not explain it. It is a violation only if it outlasts the patience and leaves no doubt. Otherwise
-it makes the run unknown.
+`counted_attempts.py` sets some failures aside. For each window, `_find_rises` compares the groups of the
+remaining attempts with the baseline. A rise is *clear* if it lasts, and chance does not explain it
+(`shares.py`). That makes the run unknown. It is *proved*, and so a violation, if it also outlasts the
+patience (`facts.py`), passes a much stricter test of chance, and has no excuse.
 
 A rise counts if it is of at least five percentage points and three failures, and shows in both halves of the
 window. Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly
@@ -127,35 +128,20 @@ class Rise:
 
 def judge_rates(facts: Facts) -> list[Objection]:
     """Return an objection to the worst rise of each span in which the system had to serve."""
-    found = (_objection_in(facts, span) for span in spans_to_serve(facts))
-    return [objection for objection in found if objection is not None]
+    objections = (_judge_span(facts, span) for span in spans_to_serve(facts))
+    return [objection for objection in objections if objection is not None]
 
 
 def spans_with_a_rise(facts: Facts) -> list[SpanToServe]:
     """Return the spans to which `judge_rates` objects."""
-    return [span for span in spans_to_serve(facts) if _objection_in(facts, span) is not None]
+    return [span for span in spans_to_serve(facts) if _judge_span(facts, span) is not None]
 
 
 def remarks_on_excused_failures(facts: Facts) -> list[str]:
     """Account for the failures in the spans to serve, in a run that passes all the same."""
-    reasons: Counter[str] = Counter()
-    if must_serve(facts):
-        for span in spans_to_serve(facts):
-            window = Span(span.start, span.end)
-            if not has_failures(facts, window, span.nodes):
-                continue
-            counted = {id(attempt) for attempt in counted_in(facts, window, span.nodes)}
-            for node in span.nodes & facts.attempts.by_node.keys():
-                back = back_at(facts, node, window)
-                for attempt in facts.attempts.by_node[node].within(span.start, span.end):
-                    if attempt.served:
-                        continue
-                    if id(attempt) in counted:
-                        reasons["came at no higher rate than before the faults"] += 1
-                    elif attempt.invoked < back < FOREVER:
-                        reasons["went to a node that was slow to come back"] += 1
-                    else:
-                        reasons["went to a node that seems to be a standby, since others served"] += 1
+    if not must_serve(facts):
+        return []
+    reasons = Counter(reason for span in spans_to_serve(facts) for reason in _explain_failures(facts, span))
     if not reasons:
         return []
     parts = "; ".join(f"{count:,} {reason}" for reason, count in reasons.most_common())
@@ -165,6 +151,25 @@ def remarks_on_excused_failures(facts: Facts) -> list[str]:
             f"{parts}."
         )
     ]
+
+
+def _explain_failures(facts: Facts, span: SpanToServe) -> Iterator[str]:
+    """Yield for each failure in a span why it was no objection."""
+    window = Span(span.start, span.end)
+    if not has_failures(facts, window, span.nodes):
+        return
+    counted = {id(attempt) for attempt in counted_in(facts, window, span.nodes)}
+    for node in span.nodes & facts.attempts.by_node.keys():
+        came_back = back_at(facts, node, window)
+        for attempt in facts.attempts.by_node[node].within(span.start, span.end):
+            if attempt.served:
+                continue
+            if id(attempt) in counted:
+                yield "came at no higher rate than before the faults"
+            elif attempt.invoked < came_back < FOREVER:
+                yield "went to a node that was slow to come back"
+            else:
+                yield "went to a node that seems to be a standby, since others served"
 
 
 def rise_since_last_fault(facts: Facts) -> Objection | None:
@@ -177,17 +182,16 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
     if span is None:
         return None
     since_change = Span(span.changed, span.end)
-    recent = _recent(counted_in(facts, since_change, span.nodes), span)
-    rises = _rises(facts, without_broken_keys(recent), since_change, span.nodes)
+    recent = _recent_attempts(counted_in(facts, since_change, span.nodes), span)
+    rises = _find_rises(facts, without_broken_keys(recent), since_change, span.nodes)
     suspected = [rise for rise in rises if rise.is_unheard_of or rise.chance < SUSPECTED_RISE]
     if not suspected and not _has_just_come_back(facts, span):
         return None
-    objection = _objection_in(facts, span)
+    objection = _judge_span(facts, span)
     # Seldom operations, such as runs of a load command, need longer to show whether their failures go on.
     has_recurred = any(rise.share.failed > 1 for rise in suspected)
-    if objection is None and span.end - span.start < facts.patience * (
-        SUSPICION_FACTOR if has_recurred else 1
-    ):
+    time_to_watch = facts.patience * (SUSPICION_FACTOR if has_recurred else 1)
+    if objection is None and span.end - span.start < time_to_watch:
         return Doubt(Cause.DID_NOT_SERVE, "Operations fail more often than before the faults.", is_open=True)
     return objection
 
@@ -207,7 +211,7 @@ def _has_just_come_back(facts: Facts, span: SpanToServe) -> bool:
     return False
 
 
-def _recent(attempts: Sequence[Attempt], span: SpanToServe) -> list[Attempt]:
+def _recent_attempts(attempts: Sequence[Attempt], span: SpanToServe) -> list[Attempt]:
     """Return the attempts that tell how it is going now. A node's count from its first success on.
 
     They are those of the later half of the time since the change, the last ones of each node, and the last
@@ -221,35 +225,39 @@ def _recent(attempts: Sequence[Attempt], span: SpanToServe) -> list[Attempt]:
             if attempt.invoked >= span.start:
                 due_by_kind[attempt.node, attempt.kind].append(attempt)
     series = (*by_node.values(), *due_by_kind.values())
-    last = {id(attempt) for node_attempts in series for attempt in node_attempts[-RECENT_ATTEMPTS:]}
+    latest_ids = {id(attempt) for node_attempts in series for attempt in node_attempts[-RECENT_ATTEMPTS:]}
     middle = (span.changed + span.end) // 2
     return [
         attempt
         for node_attempts in by_node.values()
         for attempt in node_attempts
-        if attempt.invoked >= middle or id(attempt) in last
+        if attempt.invoked >= middle or id(attempt) in latest_ids
     ]
 
 
-def _objection_in(facts: Facts, span: SpanToServe) -> Objection | None:
+def _judge_span(facts: Facts, span: SpanToServe) -> Objection | None:
+    """Return the objection to the worst clear rise in a span, if it has one."""
+
     def patience(rise: Rise) -> int:
         return max(map(facts.patience_with, rise.nodes_to_blame), default=facts.patience)
 
-    clear = [
+    clear_rises = [
         rise
         for window in _windows(span)
         if has_failures(facts, window, span.nodes)
-        for rise in _rises(facts, counted_in(facts, window, span.nodes), window, span.nodes)
+        for rise in _find_rises(facts, counted_in(facts, window, span.nodes), window, span.nodes)
         if rise.is_clear and (rise.is_proved(patience(rise)) or not _is_bad_luck(facts, rise))
     ]
-    if not clear:
+    if not clear_rises:
         return None
     # The least probable one is also the group that describes the failures best.
-    worst = min(clear, key=lambda rise: (not rise.is_proved(patience(rise)), rise.chance, -rise.share.rate))
-    summary = _summary(facts, span, worst)
+    worst = min(
+        clear_rises, key=lambda rise: (not rise.is_proved(patience(rise)), rise.chance, -rise.share.rate)
+    )
+    summary = _describe_rise(facts, span, worst)
     if not worst.is_proved(patience(worst)):
-        lasted = max(rise.window.end - rise.window.start for rise in clear)
-        has_time = lasted < max(map(patience, clear)) + facts.recovery
+        lasted = max(rise.window.end - rise.window.start for rise in clear_rises)
+        has_time = lasted < max(map(patience, clear_rises)) + facts.recovery
         is_open = has_time and not span.faults and span.end == facts.now
         summary += " That is too little evidence to call it a violation."
         return Doubt(Cause.DID_NOT_SERVE, with_default_named(facts, summary, span.nodes), is_open)
@@ -263,7 +271,7 @@ def _objection_in(facts: Facts, span: SpanToServe) -> Objection | None:
         **({"during": list(span.faults)} if span.faults else {}),
     }
     violation = Violation("LIVE", with_default_named(facts, summary, span.nodes), evidence)
-    return unless(_excuse(facts, worst), violation)
+    return unless(_find_excuse(facts, worst), violation)
 
 
 def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
@@ -311,7 +319,9 @@ def _windows(span: SpanToServe) -> Iterator[Span]:
 # Comparing.
 
 
-def _rises(facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Collection[str]) -> Iterator[Rise]:
+def _find_rises(
+    facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Collection[str]
+) -> Iterator[Rise]:
     """Yield each group of some attempts that fails notably more often than before the faults."""
     failing = {(attempt.node, attempt.kind) for attempt in attempts if not attempt.served}
     if not failing or not must_serve(facts):
@@ -319,33 +329,37 @@ def _rises(facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Colle
     baseline = baseline_of(facts)
     is_unheard_of = all(attempt.served for attempt in baseline)
     are_all_asked = all(node in nodes for tracks in facts.tracks.values() for node in tracks)
-    for kind in (None, *sorted({kind for _, kind in failing})):
-        now = [attempt for attempt in attempts if kind in (None, attempt.kind)]
-        then = [attempt for attempt in baseline if kind in (None, attempt.kind)]
-        usual = Share.among(then)
-        least = usual.rate + MIN_RISE
+    for kind in (None, *sorted({kind for _, kind in failing})):  # None stands for all kinds together
+        in_window = [attempt for attempt in attempts if kind in (None, attempt.kind)]
+        in_baseline = [attempt for attempt in baseline if kind in (None, attempt.kind)]
+
+        # All nodes together.
+        usual = Share.among(in_baseline)
+        threshold = usual.rate + MIN_RISE
         # Nodes that often refuse may divide the keys among them, and each one's part may change.
         is_divided = usual.rate >= USUAL_REFUSALS
         if is_divided and not are_all_asked:
-            least = (1 + usual.rate) / 2
-        if Share.among(now).rate >= least:
-            yield Rise(now, window, None, usual, usual, least, is_unheard_of)
-        if is_divided or len({attempt.node for attempt in now}) == 1:
+            threshold = (1 + usual.rate) / 2  # half of what used to succeed has to fail
+        if Share.among(in_window).rate >= threshold:
+            yield Rise(in_window, window, None, usual, usual, threshold, is_unheard_of)
+        if is_divided or len({attempt.node for attempt in in_window}) == 1:
             continue
-        for node in sorted({node for node, failed in failing if kind in (None, failed)}):
-            at_node = [attempt for attempt in now if attempt.node == node]
-            before = Share.among(attempt for attempt in then if attempt.node == node)
-            others = Share.among(attempt for attempt in now if attempt.node != node)
-            reference = usual + others if others.rate < least else usual
-            own_least = max(least, before.rate + MIN_RISE)
-            if Share.among(at_node).rate >= own_least:
-                yield Rise(at_node, window, node, before, reference, own_least, is_unheard_of)
+
+        # Each node that has failures. If its peers do well, they add to the evidence of what is usual.
+        for node in sorted({node for node, failed_kind in failing if kind in (None, failed_kind)}):
+            at_node = [attempt for attempt in in_window if attempt.node == node]
+            before = Share.among(attempt for attempt in in_baseline if attempt.node == node)
+            peers = Share.among(attempt for attempt in in_window if attempt.node != node)
+            reference = usual + peers if peers.rate < threshold else usual
+            own_threshold = max(threshold, before.rate + MIN_RISE)
+            if Share.among(at_node).rate >= own_threshold:
+                yield Rise(at_node, window, node, before, reference, own_threshold, is_unheard_of)
 
 
 # From a rise to a sentence.
 
 
-def _summary(facts: Facts, span: SpanToServe, rise: Rise) -> str:
+def _describe_rise(facts: Facts, span: SpanToServe, rise: Rise) -> str:
     share, before = rise.share, rise.before
     kinds = sorted({attempt.kind for attempt in rise.attempts})
     what = f"{kinds[0]} operations" if len(kinds) == 1 else "operations"
@@ -368,7 +382,7 @@ def _summary(facts: Facts, span: SpanToServe, rise: Rise) -> str:
     return f"{rise.node or 'The system'} did not recover fully: {counts} without a fault. {usual}"
 
 
-def _excuse(facts: Facts, rise: Rise) -> Excuse | None:
+def _find_excuse(facts: Facts, rise: Rise) -> Excuse | None:
     failures = rise.failures
     if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, rise.nodes_to_blame, failures):
         return excuse
@@ -396,11 +410,15 @@ def _are_slow_to_connect(facts: Facts, rise: Rise) -> bool:
     After a timeout a client connects again. If its library works hard for that, many such clients keep each
     other timing out, however well the system does. A server that accepts no connection lets none through.
     """
-    began: dict[object, int] = {}
+    first_invocations: dict[object, int] = {}
     for attempt in facts.attempts.all.invoked_during(0, rise.window.end):
-        began.setdefault(attempt.process, attempt.invoked)
-    connecting = [attempt for attempt in rise.attempts if attempt.invoked == began.get(attempt.process)]
-    connected = [attempt for attempt in rise.attempts if attempt.invoked != began.get(attempt.process)]
+        first_invocations.setdefault(attempt.process, attempt.invoked)
+    connecting = [
+        attempt for attempt in rise.attempts if attempt.invoked == first_invocations.get(attempt.process)
+    ]
+    connected = [
+        attempt for attempt in rise.attempts if attempt.invoked != first_invocations.get(attempt.process)
+    ]
     return (
         bool(connected)
         and Share.among(connected).rate < MIN_RISE
@@ -411,8 +429,8 @@ def _are_slow_to_connect(facts: Facts, rise: Rise) -> bool:
 
 def _are_only_slow(attempts: Sequence[Attempt]) -> bool:
     """Return whether the failures took longer than the answers, and some answers took nearly as long."""
-    answers = [attempt.ended - attempt.invoked for attempt in attempts if attempt.served]
-    failure = median(attempt.ended - attempt.invoked for attempt in attempts if not attempt.served)
-    if not answers or failure < MIN_WINDOW:
+    answer_times = [attempt.ended - attempt.invoked for attempt in attempts if attempt.served]
+    failure_time = median(attempt.ended - attempt.invoked for attempt in attempts if not attempt.served)
+    if not answer_times or failure_time < MIN_WINDOW:
         return False
-    return sum(2 * answer >= failure for answer in answers) >= MIN_RISE * len(answers)
+    return sum(2 * time >= failure_time for time in answer_times) >= MIN_RISE * len(answer_times)

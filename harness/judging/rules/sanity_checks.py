@@ -1,8 +1,8 @@
 """Sanity checks: what must have happened in a run before it may be called valid.
 
 A valid verdict means that no violation was found; the sanity checks show that the run could have found one.
-Each has a name, a result and its observations. A failed one turns valid into unknown, and never hides
-invalid. `verdict.GATES` says what each one asks, and `availability.py` has those on service.
+Each is a `Gate`, with a name, a result and its observations. A failed one turns valid into unknown, and never
+hides invalid. `verdict.GATES` says what each one asks, and `availability.py` has those on service.
 
 "During a fault" needs a definition for faults as short as a message, and for outages in which every client
 waits. The faults of one kind together must overlap some operation, and every kind of operation if they total
@@ -10,8 +10,9 @@ a second. A kind is excused only if so few operations were counted that it may b
 single fault has not met is only a gap (`gaps.py`), or else a run would be the less likely to pass the more
 faults it has.
 
-The faults of a dense plan hide each other, and wait for effects that may not come. So they count as one:
-some must have taken effect, and the run claims only those.
+A *dense* plan has many faults that overlap. They hide each other, and wait for triggers that may not come. So
+they count as one: some must have taken effect, and the run claims only those. A *series* is one entry of a
+plan that strikes many times, such as a crash at one disk call after another.
 """
 
 from __future__ import annotations
@@ -66,7 +67,7 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
         effects,
         _check_faults_ended(facts.faults),
         _check_triggers(due_faults, facts.aimed_series),
-        _check_attempts(_windows(facts.faults, as_one=facts.has_dense_faults), kinds),
+        _check_attempts(_fault_windows(facts.faults, as_one=facts.has_dense_faults), kinds),
         *service,
         _check_soundness(accountable_faults, facts.errors),
     ]
@@ -83,7 +84,8 @@ def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> Gate:
     in_vain = [f for f, track in functions.items() if track and not succeeded[f]]
     beyond_chance = unseen(functions, succeeded)
     never = [f for f in in_vain if f in beyond_chance or _failed_without_a_fault(functions[f], facts)]
-    if not facts.strikes_messages and not any(map(_has_written, facts.attempts.all)):
+    has_any_write = any(map(_has_written, facts.attempts.all))
+    if not (has_any_write or facts.strikes_messages):
         never += [f for f in functions if f in WRITES and f not in never]
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
     if never:
@@ -109,11 +111,11 @@ def _check_overlap(attempts: Track, *, but_last_reads: bool) -> Gate:
     """
     changes = [attempt.ended for attempt in attempts if but_last_reads and attempt.kind not in READS]
     overlapping = 0
-    latest = -1
+    latest_completion = -1
     last_change = max(changes, default=FOREVER)
     for attempt in attempts:
-        overlapping += attempt.position < latest and attempt.invoked <= last_change
-        latest = max(latest, attempt.completion)
+        overlapping += attempt.position < latest_completion and attempt.invoked <= last_change
+        latest_completion = max(latest_completion, attempt.completion)
     return Gate("operations-overlapped", overlapping > 0, {"overlapping": overlapping, "of": len(attempts)})
 
 
@@ -127,28 +129,36 @@ def _check_progress(notes: Mapping[str, Sequence[NodeNote]], system: type[System
     return Gate("protocol-moved", all(seen.values()), seen)
 
 
-def _check_all_took_effect(facts: Facts) -> Gate:
+def _faults_expected_to_act(facts: Facts) -> list[FaultRecord]:
+    """Return the faults of which a run has to show an effect."""
     # Triggers that never fired have their own check. One that fired must lead to a fault.
-    expected = [
+    due = [
         fault
         for fault in facts.faults
         if fault.began is not None or fault.triggered_by is not None or not fault.triggered
     ]
-    expected = [fault for fault in expected if not _could_not_reach(facts, fault)]
+    due = [fault for fault in due if not _could_not_reach(facts, fault)]
     # In a series it is enough that some strikes find the server at work.
-    effective = {fault.series for fault in expected if fault.series and fault.took_effect}
-    expected = [
-        fault for fault in expected if fault.took_effect or fault.error or fault.series not in effective
+    effective_series = {fault.series for fault in due if fault.series and fault.took_effect}
+    return [
+        fault for fault in due if fault.took_effect or fault.error or fault.series not in effective_series
     ]
-    failed = misses(facts) | {fault.id: _why_not(facts, fault) for fault in expected if not fault.took_effect}
+
+
+def _check_all_took_effect(facts: Facts) -> Gate:
+    expected = _faults_expected_to_act(facts)
+    # Each of these dictionaries has a reason by the id of a fault.
+    failed = misses(facts) | {
+        fault.id: _why_no_effect(facts, fault) for fault in expected if not fault.took_effect
+    }
     missing = {} if can(facts.system, STEPS) else dict(too_small(facts.faults))
-    # What an occurrence without effect would have tested, another of its kind has.
-    tested = {fault.fault for fault in expected if fault.id not in failed and fault.id not in missing}
+    # A kill without effect is excused if another kill had one.
+    tested_kinds = {fault.fault for fault in expected if fault.id not in failed and fault.id not in missing}
     if facts.is_running_system:
-        tested -= parts.running_rules.untested_commands(facts)
+        tested_kinds -= parts.running_rules.untested_commands(facts)
     excused = {}
     for fault in expected:
-        if fault.id in failed and fault.fault in tested and not fault.lapsed:
+        if fault.id in failed and fault.fault in tested_kinds and not fault.lapsed:
             excused[fault.id] = failed[fault.id]
         elif fault.id in failed:
             missing[fault.id] = failed[fault.id]
@@ -167,8 +177,10 @@ def _could_not_reach(facts: Facts, fault: FaultRecord) -> bool:
 
 def _check_some_took_effect(facts: Facts) -> Gate:
     effective = effective_faults(facts)
-    # After a lapse nobody knows when a fault was on.
-    missing = {fault.id: _why_not(facts, fault) for fault in facts.faults if fault.lapsed or not effective}
+    # A fault has lapsed if it ended by itself before its time. Nobody knows then when it was on.
+    missing = {
+        fault.id: _why_no_effect(facts, fault) for fault in facts.faults if fault.lapsed or not effective
+    }
     return gate_with("faults-took-effect", {"took effect": len(effective), "of": len(facts.faults)}, missing)
 
 
@@ -183,14 +195,14 @@ def remarks_on_faults(gates: Sequence[Gate]) -> list[str]:
     ]
 
 
-def _why_not(facts: Facts, record: FaultRecord) -> str:
+def _why_no_effect(facts: Facts, record: FaultRecord) -> str:
     if record.error is not None:
         return record.error
     if record.began is None:
         return "it never began"
-    for seen in record.evidence:
-        if seen.get("step") == "remove" and "why" in seen["outcome"]:
-            return str(seen["outcome"]["why"])
+    for action in record.evidence:
+        if action.get("step") == "remove" and "why" in action["outcome"]:
+            return str(action["outcome"]["why"])
     why = (
         parts.running_rules.why_no_command_counts(record)
         if facts.is_running_system
@@ -213,7 +225,7 @@ def _check_faults_ended(records: Sequence[FaultRecord]) -> Gate:
         for record in began
         if record.has_ended is not True
     }
-    return _counted("faults-ended", "ended", len(began), missing)
+    return _gate_of_total("faults-ended", "ended", len(began), missing)
 
 
 def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> Gate:
@@ -226,36 +238,41 @@ def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str
     # A series that aims at a recovery first strikes at no point, and withdraws the strikes that miss.
     only_blind = {record.series for record in records} - {record.series for record in triggered}
     unreached = {name: "its trigger never fired" for name in aimed_series if name in only_blind}
-    return _counted("triggers-fired", "fired", len(triggered) + len(unreached), missing | unreached)
+    return _gate_of_total("triggers-fired", "fired", len(triggered) + len(unreached), missing | unreached)
 
 
-def _counted(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Gate:
+def _gate_of_total(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Gate:
     return gate_with(name, {word: total - len(missing), "of": total}, missing)
 
 
-def _check_attempts(asked: Mapping[tuple[str, str], tuple[int, int]], kinds: Mapping[str, Track]) -> Gate:
+def _check_attempts(windows: Mapping[tuple[str, str], tuple[int, int]], tracks: Mapping[str, Track]) -> Gate:
+    """Check that clients tried each kind of operation under each kind of fault."""
     missing: dict[str, list[str]] = {}
-    windows: dict[str, list[tuple[int, int]]] = defaultdict(list)
     untried: dict[str, set[str]] = {}
-    for (name, fault), (start, end) in asked.items():
-        windows[fault].append((start, end))
-        counts = {kind: track.open_during(start, end) for kind, track in kinds.items()}
+    spans_by_kind: dict[str, list[tuple[int, int]]] = defaultdict(list)
+
+    # What a single fault has not met is only a gap.
+    for (fault_id, fault_kind), (start, end) in windows.items():
+        spans_by_kind[fault_kind].append((start, end))
+        counts = {f: track.open_during(start, end) for f, track in tracks.items()}
         if end - start >= LONG_FAULT or not any(counts.values()):
-            untried[name] = without_any(counts)
-    for fault, spans in windows.items():
-        counts = {kind: sum(track.open_during(*span) for span in spans) for kind, track in kinds.items()}
+            untried[fault_id] = without_any(counts)
+
+    # What no fault of a kind has met may fail the check.
+    for fault_kind, spans in spans_by_kind.items():
+        counts = {f: sum(track.open_during(*span) for span in spans) for f, track in tracks.items()}
         if not any(counts.values()):
-            missing |= {name: ["any operation"] for name, kind in asked if kind == fault}
+            missing |= {fault_id: ["any operation"] for fault_id, kind in windows if kind == fault_kind}
         elif sum(end - start for start, end in spans) >= LONG_FAULT:
             if len(spans) > 1:
-                untried[f"any {fault}"] = without_any(counts)
-            if absent := not_tried(kinds, counts):
-                missing[fault] = absent
-    gate = gate_with("attempted-during-faults", {"windows": len(asked), "of": len(asked)}, missing)
+                untried[f"any {fault_kind}"] = without_any(counts)
+            if absent := not_tried(tracks, counts):
+                missing[fault_kind] = absent
+    gate = gate_with("attempted-during-faults", {"windows": len(windows), "of": len(windows)}, missing)
     return with_gaps(gate, untried)
 
 
-def _windows(records: Sequence[FaultRecord], *, as_one: bool) -> dict[tuple[str, str], tuple[int, int]]:
+def _fault_windows(records: Sequence[FaultRecord], *, as_one: bool) -> dict[tuple[str, str], tuple[int, int]]:
     """Return when each fault was on, by id and kind. A series is one window: its strikes are too short.
 
     A node that was taken down is missed until it is back, which may be long after its restart has begun.
@@ -276,5 +293,5 @@ def _check_soundness(records: Sequence[FaultRecord], remarks: Sequence[str]) -> 
     errors = [
         f"{record.id}: {record.error}" for record in records if record.error and record.began is not None
     ]
-    every = [*remarks, *errors]
-    return Gate("harness-sound", not every, {"errors": every})
+    all_errors = [*remarks, *errors]
+    return Gate("harness-sound", not all_errors, {"errors": all_errors})

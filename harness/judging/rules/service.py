@@ -1,8 +1,11 @@
-"""What worked before the faults works after them: each kind of operation, through each node.
+"""Finds the nodes that served a kind of operation before the faults, and no longer do after them.
 
-Nodes are not pooled, but a role may move. So the rule counts: as many nodes must serve a kind of operation
-as have served it at the same time. Where all of them did, each must serve. Where only a leader did, any one
-will do, and a standby that never served need not.
+Each node is judged by itself, but the leadership may move. So the rule counts: as many nodes must serve a
+kind of operation as have served it at the same time without a fault (`serving_at_once`). Where all of them
+did, each must serve. Where only a leader did, any one will do, and a standby that never served need not.
+
+At the end of each span without faults, `outages` sorts the nodes into those that serve and those that refuse,
+and compares their numbers with that count. `objection_to` words the result, and looks for an excuse.
 
 A history can't refute "eventually", and a silent node may be a slow one. So an outage is a violation only
 when clients have asked, without a fault, for longer than `Facts.patience`. Until then it is an open doubt.
@@ -48,10 +51,12 @@ class Outage:
 
 def judge_service(facts: Facts) -> list[Objection]:
     """Return the first outage that was proved, or else that at the end of the run."""
-    if not facts.ending.insisted:  # then nobody has waited for a commit
+    if not facts.ending.insisted:  # the run did not wait for service, so nobody has waited for a commit
         return _judge_service(facts, facts.ending)
-    found = (_judge_service(view, facts.ending) for view in facts.with_and_without_aborts)
-    return next(filter(None, found), [])
+    for view in facts.with_and_without_aborts:
+        if objections := _judge_service(view, facts.ending):
+            return objections
+    return []
 
 
 def _judge_service(facts: Facts, ending: Ending) -> list[Objection]:
@@ -80,7 +85,7 @@ def outages(facts: Facts, quiet: Span, since: int, *, allows_hiccups: bool = Tru
     """
     if not must_serve(facts):
         return []
-    found = (_outage(facts, kind, quiet, since, allows_hiccups=allows_hiccups) for kind in facts.tracks)
+    found = (_find_outage(facts, kind, quiet, since, allows_hiccups=allows_hiccups) for kind in facts.tracks)
     return [outage for outage in found if outage is not None]
 
 
@@ -97,21 +102,29 @@ def running_tracks(facts: Facts, kind: str, until: int = FOREVER) -> dict[str, T
     return {node: track for node, track in facts.tracks[kind].items() if node not in gone}
 
 
-def _outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups: bool) -> Outage | None:
-    tracks = running_tracks(facts, kind, quiet.end)
-    if not any(track.last_served(quiet.end) for track in facts.tracks[kind].values()):
-        return None  # an operation that never worked points to the adapter, not to a failed recovery
+def _split_nodes(
+    facts: Facts, tracks: Mapping[str, Track], quiet: Span, since: int, *, allows_hiccups: bool
+) -> tuple[set[str], dict[str, list[Attempt]]]:
+    """Return the nodes that serve at the end of a span, and the last failures of each one that refuses."""
     serving = set()
     refusing = {}
     for node, track in sorted(tracks.items()):
         refusals = track.last_refusals(*quiet)
-        last = track.last_served(quiet.end)
+        last_success = track.last_served(quiet.end)
         is_hiccup = allows_hiccups and not has_lasted(refusals, facts.recovery)
-        has_served_since = last is not None and last.invoked >= since
+        has_served_since = last_success is not None and last_success.invoked >= since
         if has_served_since and (is_hiccup or not refusals):
             serving.add(node)
         elif refusals:
             refusing[node] = refusals
+    return serving, refusing
+
+
+def _find_outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups: bool) -> Outage | None:
+    tracks = running_tracks(facts, kind, quiet.end)
+    if not any(track.last_served(quiet.end) for track in facts.tracks[kind].values()):
+        return None  # an operation that never worked points to the adapter, not to a failed recovery
+    serving, refusing = _split_nodes(facts, tracks, quiet, since, allows_hiccups=allows_hiccups)
     if not refusing:
         return None
     stopped = len(facts.tracks[kind]) - len(tracks)
@@ -183,6 +196,7 @@ def most_at_once(tracks: Iterable[Track], spans: Iterable[Span]) -> int:
             most = len(asked)  # nobody refused, so there is no role that could have moved
             continue
         streaks = [streak for attempts in asked for streak in _streaks(attempts)]
+        # Go through the starts and ends of all streaks in order, and count those that are open.
         changes = sorted([*((start, 1) for start, _ in streaks), *((end, -1) for _, end in streaks)])
         serving = 0
         for _, change in changes:
@@ -238,38 +252,17 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
     refusals = [attempt for outage in alike for node in nodes for attempt in outage.refusals[node]]
     began = min(attempt.invoked for attempt in refusals)
     stopped = _last_success([facts.tracks[kind][node] for kind in kinds for node in nodes], quiet.end)
-    is_silent = _last_success([facts.attempts.by_node[node] for node in nodes], quiet.end) <= max(
-        began, stopped
-    )
+    last_of_any_kind = _last_success([facts.attempts.by_node[node] for node in nodes], quiet.end)
+    is_silent = last_of_any_kind <= max(began, stopped)
 
     was_asked_for_all = facts.has_load_command or not set(kinds) <= READS or facts.tracks.keys() <= READS
     what = "operation" if is_silent and was_asked_for_all else listed(kinds, "or")
-    if worst.kind == HEALTH:
-        headline = f"{listed(nodes)} passed no health check"
-    elif facts.has_load_command:
-        headline = "The project did not recover: no run of the load passed"
-    elif worst.is_total:
-        headline = f"The system did not recover: no {what} succeeded"
-    else:
-        headline = f"{listed(nodes)} did not recover, unlike other nodes: no {what} succeeded there"
-    waited = max(attempt.ended for attempt in refusals) - began
-    summary = (
-        f"{headline} after {seconds(stopped)}. {len(refusals):,} attempts failed over {seconds(waited)} in "
-        f"which no fault was active, although the system claims to recover within {facts.system.recovery:g} "
-        "s."
-    )
-    if facts.has_load_command:
-        summary = (
-            f"{headline} after {seconds(stopped)}. {len(refusals):,} attempts failed over {seconds(waited)} "
-            "in which no fault was active."
-        )
-    if dead := sorted(node for node, died in facts.dead.items() if died < quiet.end):
-        living = [member.name for member in facts.members if member.name not in dead]
-        summary = with_default_named(facts, f"{summary} {listed(dead)} had been killed for good.", living)
+    headline = f"{_write_headline(facts, worst, what)} after {seconds(stopped)}."
+    summary = _write_summary(facts, headline, refusals, quiet)
     if not worst.is_proved:
         return Doubt(
             Cause.DID_NOT_SERVE,
-            (f"{summary} That is too little evidence to call it a violation."),
+            f"{summary} That is too little evidence to call it a violation.",
             is_open=True,
         )
 
@@ -282,13 +275,35 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         "refused": [] if is_silent else kinds,
         **errors_as_evidence(errors),
     }
-    excuse = excuse_for_errors(refusals) or excuse_for_silence(
-        facts, stopped, () if worst.is_total else nodes, refusals
-    )
+    single_nodes = () if worst.is_total else nodes
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, stopped, single_nodes, refusals)
     may_refuse_rightly = not (is_silent or facts.has_load_command or worst.kind in NEVER_REFUSED)
     if excuse is None and may_refuse_rightly:
         excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
     return unless(excuse, Violation("UNHEALTHY" if worst.kind == HEALTH else "LIVE", summary, evidence))
+
+
+def _write_headline(facts: Facts, outage: Outage, what: str) -> str:
+    nodes = listed(sorted(outage.refusals))
+    if outage.kind == HEALTH:
+        return f"{nodes} passed no health check"
+    if facts.has_load_command:
+        return "The project did not recover: no run of the load passed"
+    if outage.is_total:
+        return f"The system did not recover: no {what} succeeded"
+    return f"{nodes} did not recover, unlike other nodes: no {what} succeeded there"
+
+
+def _write_summary(facts: Facts, headline: str, refusals: Sequence[Attempt], quiet: Span) -> str:
+    waited = max(attempt.ended for attempt in refusals) - min(attempt.invoked for attempt in refusals)
+    failed = f"{len(refusals):,} attempts failed over {seconds(waited)} in which no fault was active"
+    claim = f", although the system claims to recover within {facts.system.recovery:g} s"
+    summary = f"{headline} {failed}{'' if facts.has_load_command else claim}."
+    dead = sorted(node for node, died in facts.dead.items() if died < quiet.end)
+    if not dead:
+        return summary
+    living = [member.name for member in facts.members if member.name not in dead]
+    return with_default_named(facts, f"{summary} {listed(dead)} had been killed for good.", living)
 
 
 def _last_success(tracks: Iterable[Track], until: int) -> int:

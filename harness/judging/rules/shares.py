@@ -38,15 +38,17 @@ def chance_of_rise(before: Share, after: Share) -> float:
     This is Fisher's exact test, one-sided: the failures of both are dealt out to all attempts at random.
     """
     both = before + after
-    deals = _log_choices(both.total, both.failed)
-    return min(
-        1.0,
-        sum(
-            exp(_log_choices(after.total, late) + _log_choices(before.total, both.failed - late) - deals)
-            for late in range(after.failed, min(both.failed, after.total) + 1)
-        ),
-    )
+    log_all_deals = _log_choices(both.total, both.failed)
+
+    def chance_of_exactly(failures_after: int) -> float:
+        failures_before = both.failed - failures_after
+        log_deals = _log_choices(after.total, failures_after) + _log_choices(before.total, failures_before)
+        return exp(log_deals - log_all_deals)
+
+    most_possible = min(both.failed, after.total)
+    return min(1.0, sum(map(chance_of_exactly, range(after.failed, most_possible + 1))))
 
 
 def _log_choices(n: int, k: int) -> float:
+    """Return the logarithm of "n choose k". The number itself would overflow a float."""
     return lgamma(n + 1) - lgamma(k + 1) - lgamma(n - k + 1)

@@ -2,6 +2,10 @@
 
 `service.py` and `rates.py` look at how a span ends. These rules make sure that a run which can't prove an
 outage still tells of it, so that a search can take it up (`conclusion/suspicions.py`).
+
+`judge_stalls` looks for long gaps between the successes of a kind of operation, during which clients kept
+asking the node that had served last. `judge_cut_off` is for a run that was interrupted: it applies the other
+rules, and turns whatever they find into doubts.
 """
 
 from __future__ import annotations
@@ -41,20 +45,20 @@ def judge_stalls(facts: Facts) -> Iterator[Doubt]:
     must_serve_in = [(Span(span.start, span.end), span.nodes) for span in spans_to_serve(facts)]
     for span, nodes in [(facts.before_faults, frozenset(facts.nodes)), *must_serve_in]:
         for kind in sorted(facts.tracks.keys() & (READS | WRITES)):
-            yield from _stalls(facts, kind, span, nodes)
-    yield from _final_stalls(facts)
+            yield from _find_stalls(facts, kind, span, nodes)
+    yield from _find_final_stalls(facts)
 
 
-def _stalls(facts: Facts, kind: str, span: Span, nodes: Collection[str]) -> Iterator[Doubt]:
+def _find_stalls(facts: Facts, kind: str, span: Span, nodes: Collection[str]) -> Iterator[Doubt]:
     tracks = facts.tracks[kind]
-    for gap in _long_gaps(facts, _answers(tracks, span), span):
-        witnesses = sorted(tracks.keys() & able_to_serve(tracks, nodes, gap.start))
-        failures = _failures(tracks, witnesses, gap)
+    for gap in _long_gaps(facts, _success_times(tracks, span), span):
+        able_nodes = sorted(tracks.keys() & able_to_serve(tracks, nodes, gap.start))
+        failures = _failures(tracks, able_nodes, gap)
         if _has_asked_a_server(facts, kind, gap) and _were_asking(failures, gap):
-            yield _doubt(kind, gap, failures, witnesses)
+            yield _describe_stall(kind, gap, failures, able_nodes)
 
 
-def _final_stalls(facts: Facts) -> Iterator[Doubt]:
+def _find_final_stalls(facts: Facts) -> Iterator[Doubt]:
     """Yield the stalls of the final operations. They come in rounds, so a gap begins with a failure."""
     if facts.ending.final is None or facts.ending.healed is None or facts.after_faults is None:
         return
@@ -62,16 +66,18 @@ def _final_stalls(facts: Facts) -> Iterator[Doubt]:
     span = Span(max(facts.ending.final, recovered), facts.now)
     for kind in sorted(facts.attempts.by_kind.keys() & (READS | CHANGES | {*FINAL_READS})):
         tracks = facts.attempts.by_kind[kind]
-        for gap in _long_gaps(facts, [span.start, *_answers(tracks, span)], span):
+        for gap in _long_gaps(facts, [span.start, *_success_times(tracks, span)], span):
             server = _last_server(tracks, gap.start) or _last_server(facts.attempts.by_node, gap.start)
             failures = _failures(tracks, tracks.keys() & {server}, gap)
             if has_lasted(failures, max(facts.recovery, SETTLE)):
                 failing = Span(failures[0].invoked, failures[-1].ended)
                 everywhere = _failures(tracks, tracks, failing)
-                yield _doubt(kind, failing, everywhere, sorted({attempt.node for attempt in everywhere}))
+                yield _describe_stall(
+                    kind, failing, everywhere, sorted({attempt.node for attempt in everywhere})
+                )
 
 
-def _answers(tracks: Mapping[str, Track], span: Span) -> list[int]:
+def _success_times(tracks: Mapping[str, Track], span: Span) -> list[int]:
     attempts = (attempt for track in tracks.values() for attempt in track.within(*span))
     return sorted(attempt.ended for attempt in attempts if attempt.served)
 
@@ -94,7 +100,7 @@ def _were_asking(failures: Sequence[Attempt], gap: Span) -> bool:
     return 2 * asked_for > gap.end - gap.start
 
 
-def _doubt(kind: str, gap: Span, failures: Sequence[Attempt], nodes: Sequence[str]) -> Doubt:
+def _describe_stall(kind: str, gap: Span, failures: Sequence[Attempt], nodes: Sequence[str]) -> Doubt:
     return Doubt(
         Cause.DID_NOT_SERVE,
         f"No {kind} succeeded from {seconds(gap.start)} to {seconds(gap.end)}, when the system should have "
@@ -124,7 +130,8 @@ def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
         for outage in outages(view, Span(0, facts.now), 0):
             began = max(refusals[0].invoked for refusals in outage.refusals.values())
             ended = max(refusals[-1].ended for refusals in outage.refusals.values())
-            if sum(max(0, min(end, ended) - max(start, began)) for start, end in calm) > facts.recovery:
+            time_without_faults = sum(max(0, min(end, ended) - max(start, began)) for start, end in calm)
+            if time_without_faults > facts.recovery:
                 where = "" if outage.is_total else f" at {listed(sorted(outage.refusals))}"
                 yield Doubt(
                     Cause.DID_NOT_SERVE, f"No {outage.kind} had succeeded{where} since {seconds(began)}."

@@ -22,9 +22,12 @@ MAX_KEYS_CHANGED = 2_000
 
 MIN_RISE = 0.05
 """A smaller rise may be a habit that the baseline was too short for, such as closing old connections."""
-SUSPECTED_RISE, CLEAR_RISE, PROVED_RISE = 0.1, 0.001, 0.000_001
-"""If chance explains a rise less well than this, the run waits; can't pass; has a violation. A run makes some
-dozens of comparisons, and failures come in bursts, so the last two are far below the usual levels."""
+SUSPECTED_RISE = 0.1
+"""If a rise of failures is less probable than this by chance, the run waits to see more."""
+CLEAR_RISE = 0.001
+"""Below this the run can't pass. It makes dozens of comparisons, so the usual levels would be too high."""
+PROVED_RISE = 0.000_001
+"""Below this the rise is a violation. Failures come in bursts, which makes them look less probable."""
 FEW_SPANS = 10
 """A run with more spans divides `CLEAR_RISE` by their number, or each would add to its chance of failing."""
 UNEXPLAINED_SHARE = 0.1
@@ -32,7 +35,7 @@ UNEXPLAINED_SHARE = 0.1
 USUAL_REFUSALS = 0.2
 """Nodes that refuse more than this before the faults may each own only some keys."""
 RECENT_ATTEMPTS = 30
-"""A node has to serve so many in a row to live down a failure. One in six failing does that once in 200."""
+"""A failure is forgotten after so many successes in a row. If one in six fails, that happens once in 200."""
 ATTEMPTS_AFTER_A_RETURN = 10
 """A node's first successes may be luck. One that refuses half of all has so many in a row once in 1,000."""
 SUSPICION_FACTOR = 2

@@ -3,6 +3,11 @@
 A *stretch* is the time between two changes (a fault began, ended, or was cleared), so the same nodes and
 links are disturbed throughout. A system claims to recover within some seconds of each change. That claim is
 checked in stretches that are at least as long, if the system claims to serve with the remaining nodes.
+
+`stretches` cuts a whole run up in this way, for the sanity checks. `spans_to_serve` is stricter, since a
+violation may rest on it: it keeps only stretches under faults that the system tolerates, and takes the time
+for a recovery off their start. Both derive a `Reach` from the active faults, which says what nodes are silent
+and what links are impaired, and ask `healthy_spans.Serving` whether enough nodes are left.
 """
 
 from __future__ import annotations
@@ -80,16 +85,22 @@ def _spans_to_serve(facts: Facts, faults: Sequence[FaultRecord], since: int) -> 
     spans = []
     tolerated = facts.system.tolerated() if records else ()
     of_unknown_effect = {fault.id for fault in faults if not (fault.silent or fault.impaired)}
-    for (changed, stop), on in zip(pairwise([*changes, end]), _active(records, changes), strict=True):
-        if not all(fault.fault in tolerated and _is_served_under(facts, fault, changed) for fault in on):
+    for (changed, stop), active in zip(
+        pairwise([*changes, end]), _active_faults(records, changes), strict=True
+    ):
+        if not all(fault.fault in tolerated and _is_served_under(facts, fault, changed) for fault in active):
+            continue
+        reach = _without_the_dead(disturbed_by(active, changed), facts.dead)
+        serving_sets = serving.sets(reach)
+        if not serving_sets:
             continue
         # Of several sets with which it could serve, the system may choose any.
-        if sets := serving.sets(_without_the_dead(disturbed_by(on, changed), facts.dead)):
-            start = changed + facts.recovery + facts.skip_idle
-            nodes = frozenset.intersection(*sets)
-            touched = {node for fault in on if fault.id in of_unknown_effect for node in fault.nodes}
-            nodes |= _nodes_that_keep_their_role(facts, touched, nodes, changed + facts.recovery, stop)
-            spans.append(SpanToServe(changed, start, stop, nodes, tuple(fault.id for fault in on)))
+        nodes = frozenset.intersection(*serving_sets)
+        touched = {node for fault in active if fault.id in of_unknown_effect for node in fault.nodes}
+        recovered = changed + facts.recovery
+        nodes |= _nodes_that_keep_their_role(facts, touched, nodes, recovered, stop)
+        fault_ids = tuple(fault.id for fault in active)
+        spans.append(SpanToServe(changed, recovered + facts.skip_idle, stop, nodes, fault_ids))
     return spans
 
 
@@ -135,7 +146,7 @@ def claimed_reach(facts: Facts) -> list[Reach]:
     records = []
     for fault in facts.disturbances:
         record = _with_full_extent(facts, fault)
-        is_claimed = fault.fault in tolerated and _is_served_under(facts, record, -1)
+        is_claimed = fault.fault in tolerated and _is_served_under(facts, record, time=-1)  # before any end
         records.append(record if is_claimed else replace(record, silent=everyone))
     return disturbances(records)
 
@@ -143,11 +154,11 @@ def claimed_reach(facts: Facts) -> list[Reach]:
 def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultRecord]:
     """Yield the spans in which a node had stopped by itself, as if a fault had held it down."""
     for node in facts.nodes.values():
-        ups = sorted(life.up for life in node.lives if life.up is not None)
+        up_times = sorted(life.up for life in node.lives if life.up is not None)
         for life in node.lives:
             if life.left_node_down or (with_restarts and life.restarts):
-                later = bisect_right(ups, life.end)
-                back = ups[later] if later < len(ups) else None
+                next_up = bisect_right(up_times, life.end)
+                back = up_times[next_up] if next_up < len(up_times) else None
                 yield FaultRecord(
                     f"exit of {node.name}", "exit", silent=(node.name,), began=life.end, cleared=back
                 )
@@ -159,17 +170,19 @@ def stretches(
     """Cut the run into stretches, up to `end`. Until a fault is cleared it counts as on."""
     times = {0, end}
     for record in records:
-        times.update(t for t in (record.began, record.ended, record.cleared) if t is not None and t < end)
+        times.update(
+            time for time in (record.began, record.ended, record.cleared) if time is not None and time < end
+        )
     serving = Serving(members, system)
     result = []
     for_safety_only = implied_weather(system)
     dead = _deaths(records)
     serves_during_faults = claims_service_during_faults(system, members)
     changes = sorted(times)
-    for (start, stop), on in zip(pairwise(changes), _active(records, changes[:-1]), strict=True):
-        claimed = bool(serving.sets(_without_the_dead(disturbed_by(on, start), dead), certain=False))
-        claimed &= all(serves_during_faults and record.fault not in for_safety_only for record in on)
-        result.append(Stretch(start, stop, frozenset(record.id for record in on), claimed))
+    for (start, stop), active in zip(pairwise(changes), _active_faults(records, changes[:-1]), strict=True):
+        claimed = bool(serving.sets(_without_the_dead(disturbed_by(active, start), dead), certain=False))
+        claimed &= all(serves_during_faults and record.fault not in for_safety_only for record in active)
+        result.append(Stretch(start, stop, frozenset(record.id for record in active), claimed))
     return result
 
 
@@ -188,8 +201,8 @@ def disturbances(records: Sequence[FaultRecord]) -> list[Reach]:
     changes = sorted(times)
     dead = _deaths(records)
     return [
-        _without_the_dead(disturbed_by(on, time), dead)
-        for on, time in zip(_active(records, changes), changes, strict=True)
+        _without_the_dead(disturbed_by(active, time), dead)
+        for active, time in zip(_active_faults(records, changes), changes, strict=True)
     ]
 
 
@@ -203,14 +216,18 @@ def _without_the_dead(reach: Reach, dead: Mapping[str, int]) -> Reach:
     return reach._replace(silent={*reach.silent, *died}) if died else reach
 
 
-def _active(records: Sequence[FaultRecord], times: Sequence[int]) -> Iterator[list[FaultRecord]]:
+def _active_faults(records: Sequence[FaultRecord], times: Sequence[int]) -> Iterator[list[FaultRecord]]:
     """Yield the faults that are on at each of some rising times, in the order of `records`."""
-    coming = deque(
-        sorted((fault.began, place) for place, fault in enumerate(records) if fault.began is not None)
-    )
-    on: list[int] = []
+    starts = ((fault.began, index) for index, fault in enumerate(records) if fault.began is not None)
+    coming = deque(sorted(starts))
+    begun: list[int] = []
     for time in times:
         while coming and coming[0][0] <= time:
-            on.append(coming.popleft()[1])
-        on = sorted(place for place in on if (cleared := records[place].cleared) is None or cleared > time)
-        yield [records[place] for place in on]
+            _, index = coming.popleft()
+            begun.append(index)
+        begun = sorted(index for index in begun if not _is_cleared(records[index], time))
+        yield [records[index] for index in begun]
+
+
+def _is_cleared(fault: FaultRecord, time: int) -> bool:
+    return fault.cleared is not None and fault.cleared <= time

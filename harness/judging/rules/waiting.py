@@ -1,5 +1,9 @@
 """Tells a run that is under way whether to wait, by the rules that will judge it. Every wait has a bound.
 
+The runner calls `before_faults`, `between_faults` and `after_faults` again and again with the facts so far.
+Each applies the judge's rules: without an objection the run goes on, with only open doubts it waits, and
+otherwise it stops. The functions at the end say how long to insist on the final reads and writes.
+
 The bounds follow from the system's `recovery` and `startup`:
 
 - The whole system, or one key, may fail without a fault for three times `recovery`, and at least for 10 s
@@ -71,7 +75,7 @@ def before_faults(facts: Facts) -> Next:
     if not any(node.is_server for node in facts.nodes.values()):
         return Next.GO_ON  # our own nodes work when they are ready, and a plan may aim at their first steps
     if unsteady := judge_staying_up(facts, SETTLE):
-        return _after_objections(facts, unsteady, facts.now)
+        return _wait_or_stop(facts, unsteady, facts.now)
     if facts.claims_to_serve and (_awaits_first_service(facts) or _awaits_first_jobs(facts)):
         return Next.WAIT
     return Next.GO_ON
@@ -118,7 +122,9 @@ def _awaits_first_jobs(facts: Facts) -> bool:
     # Another node without a port may be a slower worker, or a scheduler that never ends a job.
     first = min(ends[0] for ends in facts.jobs.values())
     others = [node for name, node in facts.nodes.items() if name not in facts.jobs and not node.has_finished]
-    return any(node.up_when == "running" for node in others) and facts.now < 2 * first + facts.recovery
+    may_have_slower_worker = any(node.up_when == "running" for node in others)
+    # Give it twice the time that the first worker needed, and that of a recovery.
+    return may_have_slower_worker and facts.now < 2 * first + facts.recovery
 
 
 def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = True) -> Next:
@@ -138,7 +144,7 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
     if is_asking and not objections and (rise := rise_since_last_fault(facts)):
         objections.append(rise)
     if objections:
-        return _after_objections(facts, objections, _patience_used(facts, since))
+        return _wait_or_stop(facts, objections, _patience_used(facts, since))
     if facts.is_brief or not (is_asking and must_serve(facts)):
         return Next.GO_ON
     if _has_more_to_ask(facts, since) or (stay_up and _may_relapse(facts, quiet)):
@@ -168,7 +174,7 @@ def _patience_used(facts: Facts, since: int) -> int:
     return facts.now - max(since, facts.horizon)
 
 
-def _after_objections(facts: Facts, objections: Sequence[Objection], waited: int) -> Next:
+def _wait_or_stop(facts: Facts, objections: Sequence[Objection], waited: int) -> Next:
     has_time = waited < WAIT_FACTOR * facts.longest_patience
     return Next.WAIT if _are_open(objections) and has_time else Next.STOP
 
@@ -186,23 +192,24 @@ def _has_more_to_ask(facts: Facts, since: int) -> bool:
         if is_recovering and not any(track.last_served() for track in tracks.values()):
             return True
         for node, track in running_tracks(facts, kind).items():
-            if track.last_served() and not track.invoked_during(since, facts.now):
-                # Its clients may hang in other calls. If they don't, the workload seldom does this.
-                is_answering = facts.attempts.by_node[node].first_served(since) is not None
-                patience = facts.patience if is_answering else facts.patience_with(node)
-                if _patience_used(facts, since) < patience and not _was_left(facts, node, since):
-                    return True
+            is_unasked = track.last_served() and not track.invoked_during(since, facts.now)
+            if not is_unasked:
+                continue
+            # Its clients may hang in other calls. If they don't, the workload seldom does this.
+            is_answering = facts.attempts.by_node[node].first_served(since) is not None
+            patience = facts.patience if is_answering else facts.patience_with(node)
+            if _patience_used(facts, since) < patience and not _have_clients_moved_on(facts, node, since):
+                return True
     return False
 
 
-def _was_left(facts: Facts, node: str, since: int) -> bool:
+def _have_clients_moved_on(facts: Facts, node: str, since: int) -> bool:
     """Return whether the clients of our own nodes have moved on from one, as they do from a former leader."""
     if node not in facts.nodes or facts.nodes[node].protocol != STEPS_PROTOCOL:
         return False
     asked = facts.attempts.all.invoked_during(since, facts.now)
-    return len(asked) >= ATTEMPTS_FOR_A_TURN * len(facts.members) and all(
-        attempt.node != node for attempt in asked
-    )
+    would_have_had_a_turn = len(asked) >= ATTEMPTS_FOR_A_TURN * len(facts.members)
+    return would_have_had_a_turn and all(attempt.node != node for attempt in asked)
 
 
 # The end of a run.

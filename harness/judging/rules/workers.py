@@ -1,4 +1,4 @@
-"""What worked before the faults works after them: each worker of a job queue.
+"""Finds the workers of a job queue that ended jobs before the faults, and end none after them.
 
 No client talks to a worker, so it can't refuse anything. It shows that it works by ending jobs. As with
 other nodes, a standby may take the place of one that worked before.
@@ -23,16 +23,15 @@ if TYPE_CHECKING:
 def idle_workers(facts: Facts, since: int) -> list[str]:
     """Return the workers that have ended no job since a time, unless standbys have taken their places."""
     working = {node for node, ends in facts.jobs.items() if ends[-1] >= since}
-    at_first = {
-        node for node, ends in facts.jobs.items() if ends[0] <= facts.before_faults.end
-    } - facts.gone()
+    at_first = {node for node, ends in facts.jobs.items() if ends[0] <= facts.before_faults.end}
+    at_first -= facts.gone()
     if len(working) >= len(at_first):
         return []
     return sorted(at_first - working)
 
 
 def judge_workers(facts: Facts) -> list[Objection]:
-    """Return an objection to the workers that ended no job in the drain."""
+    """Return an objection to the workers that ended no job in the drain, the last wait for all jobs."""
     if facts.ending.healed is None or facts.ending.final is None:
         return []
     since = facts.ending.final
