@@ -29,9 +29,10 @@ class Bursty(Generator):
             current = [burst.interval for burst in self.bursts if burst.at <= now < burst.at + burst.lasts]
             interval = min(current, default=self.interval)
             if interval != paced.interval:
-                paced = replace(paced, interval=interval, due=now)
+                paced = replace(paced, interval=interval, due=now)  # the new pace begins at once
         answer, paced = paced.op(context)
         if isinstance(answer, Pending):
+            # Wake up for the next burst too, even if no operation is due by then.
             wakes = [burst.at for burst in self.bursts if burst.at > now]
             if answer.until is not None:
                 wakes.append(answer.until)

@@ -1,4 +1,8 @@
-"""Hands a simulated run to the judge while it is in memory, as searches and the shrinker need it."""
+"""Hands a simulated run to the judge while it is in memory, as searches and the shrinker need it.
+
+A *case* is the `RunSpec` of one simulated run. `assess` judges its outcome, and returns an `Assessment`: the
+violations, and any outage that the run was too short to prove. `follow_up.py` repeats such a run for longer.
+"""
 
 from __future__ import annotations
 
@@ -53,7 +57,8 @@ class Assessment:
     def outage(self) -> str:
         """A sentence on what did not serve, or "". A crash or a proved outage explains any silence."""
         judgement = self.judgement
-        if judgement is None or not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds):
+        is_explained = not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds)
+        if judgement is None or is_explained:
             return ""
         checks = [check for check in self.checks if check.valid is not False]
         if not has_outage(replace(judgement, checks=checks, gates=[*self.failed_gates]), interrupted=False):
@@ -98,11 +103,13 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
     """Judge a run. If it stalled, repeat it to see whether patient clients are served."""
     run = outcome.as_finished(resolved)
     judgement = judge_run(run, timeout=CHECK_TIMEOUT)
-    if slow := only_slow(outcome, resolved, judgement.checks):
-        judgement = judge_run(replace(run, second_run=SecondRun(only_slow=slow)), timeout=CHECK_TIMEOUT)
+    if only_slow_checks := only_slow(outcome, resolved, judgement.checks):
+        judgement = judge_run(
+            replace(run, second_run=SecondRun(only_slow=only_slow_checks)), timeout=CHECK_TIMEOUT
+        )
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
-    failed = [
+    failed_gates = [
         gate for gate in judgement.gates if not gate.held and gate.gate not in (*GATE_CAUSES, *POOLED_GATES)
     ]
     is_script = outcome.case.operations is not None
-    return Assessment([*aborted, *judgement.checks], judgement, () if is_script else failed)
+    return Assessment([*aborted, *judgement.checks], judgement, () if is_script else failed_gates)

@@ -87,12 +87,12 @@ class Coverage:
 
 
 def _by_workload(table: Table) -> dict[str, dict[str, dict[str, int]]]:
-    found: dict[str, dict[str, dict[str, int]]] = {}
+    nested: dict[str, dict[str, dict[str, int]]] = {}
     for name, counts in sorted(table.items()):
-        found[name] = {}
+        nested[name] = {}
         for under, count in sorted(counts.items(), key=lambda item: (item[0].fault != NO_FAULT, item[0])):
-            found[name].setdefault(under.workload, {})[under.fault] = count
-    return found
+            nested[name].setdefault(under.workload, {})[under.fault] = count
+    return nested
 
 
 def merge(parts: Iterable[Coverage]) -> Coverage:
@@ -119,10 +119,10 @@ def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
 
     Such a note reaches no milestone. `series` are all notes of its node.
     """
-    at_first = takewhile(lambda other: other.time == series[0].time, series)
-    return any((other.kind, other.fields) == (note.kind, note.fields) for other in at_first) and any(
-        other.kind == "started" and other.time == note.time for other in series
-    )
+    first_notes = takewhile(lambda other: other.time == series[0].time, series)
+    if not any((other.kind, other.fields) == (note.kind, note.fields) for other in first_notes):
+        return False
+    return any(other.kind == "started" and other.time == note.time for other in series)
 
 
 def rules_of(node: type[BaseNode]) -> dict[str, str]:
@@ -130,15 +130,15 @@ def rules_of(node: type[BaseNode]) -> dict[str, str]:
 
     A bug that overrides a rule is still that rule.
     """
-    verbs = {*dir(Node)}
+    inherited_names = {*dir(Node)}
     if issubclass(node, External):
-        verbs.update(dir(Service if can(node, WHOLE_PROGRAM) else Library), dir(Lockstep))
+        inherited_names.update(dir(Service if can(node, WHOLE_PROGRAM) else Library), dir(Lockstep))
     rules: dict[str, str] = {}
     for base in reversed(node.__mro__):
         if base is BaseNode or not issubclass(base, BaseNode):
             continue
         for name, value in vars(base).items():
-            if isfunction(value) and not name.startswith("_") and name not in verbs:
+            if isfunction(value) and not name.startswith("_") and name not in inherited_names:
                 rules.setdefault(name, f"{base.__module__.rpartition('.')[2]}.{name}")
     return rules
 
@@ -156,10 +156,13 @@ class Meter:
     def __init__(self, classes: Mapping[str, type[BaseNode]], workload: str) -> None:
         self._workload = workload
         self._rules: dict[str, None] = {}
-        self._on: tuple[tuple[str, str], ...] = ()
-        self._tables: dict[tuple[str, ...], Counter[str]] = {}
-        self._table = self._switch()
+        self._active_faults: tuple[tuple[str, str], ...] = ()
+        """The id and the name of each fault that is on."""
+        self._calls_by_faults: dict[tuple[str, ...], Counter[str]] = {}
+        """How often each rule was called, by the names of the faults that were on."""
+        self._current_calls = self._counter_for_active_faults()
         self._changes: list[tuple[int, tuple[str, ...]]] = [(0, ())]
+        """From which time on which faults were on."""
         self.classes = {role: self._add_meters(node) for role, node in classes.items()}
 
     def _add_meters(self, node: type[BaseNode]) -> type[BaseNode]:
@@ -175,18 +178,18 @@ class Meter:
         """Record that a fault began or ended."""
         fault = (line["id"], line["fault"])
         if line["phase"] == "begin":
-            self._on = (*self._on, fault)
+            self._active_faults = (*self._active_faults, fault)
         elif line["phase"] in ("off", "abandoned"):
-            self._on = tuple(other for other in self._on if other != fault)
+            self._active_faults = tuple(other for other in self._active_faults if other != fault)
         else:
             return
-        self._table = self._switch()
-        self._changes.append((line["time"], self._names()))
+        self._current_calls = self._counter_for_active_faults()
+        self._changes.append((line["time"], self._active_names()))
 
     def coverage(self, outcome: SimulatedOutcome) -> Coverage:
         """Return what was counted, and the notes of the run under the faults of their time."""
         rules: Counts = {shown: Counter() for shown in self._rules}
-        for faults, table in self._tables.items():
+        for faults, table in self._calls_by_faults.items():
             for name, calls in table.items():
                 self._add(rules[name], faults, calls)
         patterns = milestones_of(outcome.system)
@@ -206,16 +209,16 @@ class Meter:
         for fault in faults or (NO_FAULT,):
             counts[Under(self._workload, fault)] += calls
 
-    def _names(self) -> tuple[str, ...]:
-        return tuple(sorted({name for _, name in self._on}))
+    def _active_names(self) -> tuple[str, ...]:
+        return tuple(sorted({name for _, name in self._active_faults}))
 
-    def _switch(self) -> Counter[str]:
-        return self._tables.setdefault(self._names(), Counter())
+    def _counter_for_active_faults(self) -> Counter[str]:
+        return self._calls_by_faults.setdefault(self._active_names(), Counter())
 
     def _count_calls(self, name: str, rule: Callable[..., Any]) -> Callable[..., Any]:
         @wraps(rule)
         def counted(*arguments: Any, **options: Any) -> Any:
-            self._table[name] += 1
+            self._current_calls[name] += 1
             return rule(*arguments, **options)
 
         return counted

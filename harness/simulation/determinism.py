@@ -11,7 +11,13 @@ Of a long run, only the first 200,000 entries are compared. Otherwise the check 
 
     python -m splitbrain.simulation.determinism
 
-is the other process. It reads a case, and then requests about it.
+is the other process. It reads a case, and then requests about it, as lines of JSON:
+
+    digests    run the case twice; answer with the digests of the traces, and the globals that changed
+    lines N    the entries of the Nth of those traces
+    suspects   the calls of clocks, global randomness and the like that a run makes
+    places     the globals that a run changes
+    changes    for some such globals, the source lines that change them
 """
 
 from __future__ import annotations
@@ -115,20 +121,22 @@ def compare_traces(
     resolved = resolved or resolve(case)
     if has_python_programs(resolved.system):
         hash_seeds = [hash_seed_of(case.settings) for _ in hash_seeds[:1]]
-    is_elsewhere = any_can(resolved.classes.values(), OWN_PROCESS)
+    has_own_processes = any_can(resolved.classes.values(), OWN_PROCESS)
     with ExitStack() as stack:
-        others = [stack.enter_context(closing(_Other(case, seed, "digests"))) for seed in hash_seeds]
-        trace = _traced(case, resolved) if here is None else here()
+        others = [stack.enter_context(closing(_OtherProcess(case, seed, "digests"))) for seed in hash_seeds]
+        trace = _record_trace(case, resolved) if here is None else here()
         if trace is None:
             return None
         digest = _digest_of_lines(trace)
         for other in others:
-            for run, there in enumerate(other.first["digests"]):
-                if there != digest:
-                    hint = (lambda: PROGRAM_HINT) if is_elsewhere else partial(_hint, case, other)
+            for run, other_digest in enumerate(other.first["digests"]):
+                if other_digest != digest:
+                    find_cause = partial(_find_likely_cause, case, other)
+                    hint = (lambda: PROGRAM_HINT) if has_own_processes else find_cause
                     return first_difference(trace.lines, other.ask("lines", run), hint)
-        kept = outside(case) if any(other.first["places"] for other in others) else []
-        return Divergence(0, 0, "", "", "", explain_outside(kept)) if kept else None
+        has_changed_globals = any(other.first["places"] for other in others)
+        changes = outside(case) if has_changed_globals else []
+        return Divergence(0, 0, "", "", "", explain_outside(changes)) if changes else None
 
 
 def first_difference(here: Sequence[str], there: Sequence[str], hint: Callable[[], str]) -> Divergence | None:
@@ -136,7 +144,9 @@ def first_difference(here: Sequence[str], there: Sequence[str], hint: Callable[[
     for step, (one, other) in enumerate(zip_longest(here, there, fillvalue=NOTHING)):
         if one != other:
             time, _, node, _ = here[min(step, len(here) - 1)].split(" ", 3)
-            return Divergence(step, literal_eval(time), node, one, other, _exception(here, there) + hint())
+            return Divergence(
+                step, literal_eval(time), node, one, other, _describe_exception(here, there) + hint()
+            )
     return None
 
 
@@ -146,21 +156,21 @@ def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
     That finds clocks, unseeded randomness and state that outlives a run, but no dependence on the hash seed.
     """
     traces: list[Trace] = []
-    programs = any_can(resolved.classes.values(), OWN_PROCESS)
-    classes = () if programs else resolved.classes.values()
-    kept = changed_by(lambda: traces.append(_traced(case, resolved)), classes)
-    traces.append(_traced(case, resolved))
-    if programs:
+    has_own_processes = any_can(resolved.classes.values(), OWN_PROCESS)
+    classes = () if has_own_processes else resolved.classes.values()
+    changed_globals = changed_by(lambda: traces.append(_record_trace(case, resolved)), classes)
+    traces.append(_record_trace(case, resolved))
+    if has_own_processes:
         hint = PROGRAM_HINT
-    elif kept:
-        hint = explain_outside([f"`{place.name}` is changed" for place in kept])
+    elif changed_globals:
+        hint = explain_outside([f"`{place.name}` is changed" for place in changed_globals])
     else:
         hint = "Both runs were in one process, so the node reads a real clock or unseeded randomness."
-    different = first_difference(traces[0].lines, traces[1].lines, lambda: hint)
-    return Divergence(0, 0, "", "", "", hint) if kept and different is None else different
+    divergence = first_difference(traces[0].lines, traces[1].lines, lambda: hint)
+    return Divergence(0, 0, "", "", "", hint) if changed_globals and divergence is None else divergence
 
 
-def _traced(case: RunSpec, resolved: Resolved) -> Trace:
+def _record_trace(case: RunSpec, resolved: Resolved) -> Trace:
     traces: list[Trace | None] = []
     trace = simulate(
         case,
@@ -182,7 +192,7 @@ def _digest_of_lines(trace: Trace) -> str:
     return blake2b("\n".join(trace.lines).encode("utf-8", "surrogatepass")).hexdigest()
 
 
-def _exception(here: Sequence[str], there: Sequence[str]) -> str:
+def _describe_exception(here: Sequence[str], there: Sequence[str]) -> str:
     """Return a line about the first exception in either trace: it may matter more than the difference."""
     for line in (*here, *there):
         _, kind, rest = line.split(" ", 2)
@@ -192,23 +202,24 @@ def _exception(here: Sequence[str], there: Sequence[str]) -> str:
     return ""
 
 
-def _hint(case: RunSpec, other: _Other) -> str:
-    with closing(_Other(case, other.hash_seed, "digests")) as again:
-        repeats = again.first["digests"] == other.first["digests"]
+def _find_likely_cause(case: RunSpec, other: _OtherProcess) -> str:
+    """Return the likely cause of a divergence, by ruling out one cause after another."""
+    with closing(_OtherProcess(case, other.hash_seed, "digests")) as again:
+        is_repeatable = again.first["digests"] == other.first["digests"]
     suspects = other.ask("suspects")
-    if suspects and (not repeats or any("hash" in each for each in suspects)):
+    if suspects and (not is_repeatable or any("hash" in suspect for suspect in suspects)):
         return (
             f"Likely cause: {'; '.join(suspects)}. A node must take the time from `now`, and its randomness "
             "from the seed of `Started`."
         )
-    if not repeats:
+    if not is_repeatable:
         return (
             "Two fresh processes differ even with the same hash seed: the code reads a clock, the global "
             "random state, addresses (`id`, a default `repr`), files or the environment."
         )
-    kept = outside(case, other.hash_seed)
-    if kept:
-        return explain_outside(kept)
+    changes = outside(case, other.hash_seed)
+    if changes:
+        return explain_outside(changes)
     if other.hash_seed == os.environ.get("PYTHONHASHSEED"):
         return (
             "Fresh processes agree, so an installed library keeps state between runs: name it in `packages`."
@@ -221,11 +232,11 @@ def _hint(case: RunSpec, other: _Other) -> str:
 
 def outside(case: RunSpec, hash_seed: str = HASH_SEEDS[0]) -> list[str]:
     """Describe each global that a run changes, with the source line that changes it."""
-    with closing(_Other(case, hash_seed, "places")) as fresh:
+    with closing(_OtherProcess(case, hash_seed, "places")) as fresh:
         places = fresh.first
     if not places:
         return []
-    with closing(_Other(case, hash_seed, "changes", places)) as fresh:
+    with closing(_OtherProcess(case, hash_seed, "changes", places)) as fresh:
         return list(fresh.first)
 
 
@@ -279,7 +290,7 @@ def _start_process(environment: dict[str, str]) -> subprocess.Popen[str]:
     )
 
 
-class _Other:
+class _OtherProcess:
     """A fresh process with its own hash seed that answers requests about a case."""
 
     def __init__(self, case: RunSpec, hash_seed: str, *request: Any) -> None:
@@ -333,12 +344,12 @@ class _Other:
 @collection_rare()
 def serve(requests: TextIO, answers: TextIO) -> None:
     """Take the case of the first line, and answer what each further line asks about it."""
-    for answer in _answers(requests):
+    for answer in _answer_requests(requests):
         answers.write(json.dumps(answer) + "\n")
         answers.flush()
 
 
-def _answers(requests: TextIO) -> Iterator[dict[str, Any]]:
+def _answer_requests(requests: TextIO) -> Iterator[dict[str, Any]]:
     first = requests.readline()
     if not first:  # the command has ended without a case
         return
@@ -352,26 +363,29 @@ def _answers(requests: TextIO) -> Iterator[dict[str, Any]]:
             request, *arguments = json.loads(line)
             answer: Any
             if request == "digests":
-                places = changed_by(lambda: traces.append(_traced(case, resolved)), resolved.classes.values())
+                classes = resolved.classes.values()
+                places = changed_by(lambda: traces.append(_record_trace(case, resolved)), classes)
                 if not has_python_programs(resolved.system):  # their modules are new in each run
-                    traces.append(_traced(case, resolved))
+                    traces.append(_record_trace(case, resolved))
                 answer = {"digests": [*map(_digest_of_lines, traces)], "places": places}
             elif request == "lines":
                 answer = traces[arguments[0]].lines
             elif request == "suspects":
-                answer = [str(each) for each in watched(run)]
+                answer = [str(suspect) for suspect in watched(run)]
             elif request == "places":
                 answer = changed_by(run, resolved.classes.values())
             else:
-                places = [Place(*each) for each in arguments[0]]
-                lines = changing_lines(run, places)
-                answer = [
-                    f"`{each.name}` is changed" + (f" at {lines[each]}" if each in lines else "")
-                    for each in places
-                ]
+                answer = _describe_changes(run, [Place(*fields) for fields in arguments[0]])
             yield {"answer": answer}
     except (UsageError, HarnessError) as error:
         yield {"error": str(error)}
+
+
+def _describe_changes(run: Callable[[], object], places: Sequence[Place]) -> list[str]:
+    lines = changing_lines(run, places)
+    return [
+        f"`{place.name}` is changed" + (f" at {lines[place]}" if place in lines else "") for place in places
+    ]
 
 
 if __name__ == "__main__":

@@ -1,8 +1,10 @@
 """A simulated run whose operations and faults are not planned, but given one by one while it goes on.
 
-It uses the cluster, the clients, the nemesis and the loop of any other simulated run. Each order is planned
-for the next `TICK`, just as a case would have planned it, and is then carried out by the loop. So the orders
-add up to a case (`DrivenRun.case`) that gives the same run again, and which all commands can read.
+A test calls `invoke`, `begin_fault`, `end_faults` and `deliver`, and lets time pass with `run_until`. The run
+uses the cluster, the clients, the nemesis and the loop of any other simulated run. Each call is planned for
+the next `TICK`, just as a case (the `RunSpec` of a simulated run) would have planned it, and the loop then
+runs until that time. So the calls add up to a case (`DrivenRun.case`) that gives the same run again, and
+which all commands can read.
 """
 
 from __future__ import annotations
@@ -47,13 +49,15 @@ TICK = 1_000
 OPEN_END = 100_000.0
 """The seconds for which a fault is planned while its end is not known."""
 SAMPLES = 64
+"""The most operations that `sample_operations` returns."""
 
 
 def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int) -> RunSpec:
     """Return a case without operations or faults, with which a driven run can begin.
 
-    Each node has so many clients that know no other node, and so many that do. The system need not serve,
-    since a test may ask only nodes that have to refuse. The test says itself what it waits for.
+    Each node has `clients_per_node` clients that are *tied* to it, and as many that may try other nodes. The
+    system need not serve, since a test may ask only nodes that have to refuse. The test says itself what it
+    waits for.
     """
     tied_threads = clients_per_node * len(resolved.served(case))
     recovery = max(resolved.system.recovery, case.operation_timeout)  # by then no operation is open
@@ -75,12 +79,10 @@ def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]
     plan = Plan(case.seed, resolved.system.recovery, 0.0, safety_only=True)
     calm = replace(case, operations=None, tied_threads=UNSET, concurrency=4, brief=True, plan=plan)
     invocations = [line for line in simulate(calm, resolved).lines if line["type"] == "invoke"]
-    keys = dict(Counter(repr(line.get("key")) for line in invocations).most_common(1))
-    return [
-        {"f": line["f"], "key": line.get("key"), "value": line["value"]}
-        for line in invocations
-        if repr(line.get("key")) in keys
-    ][:SAMPLES]
+    key_counts = Counter(repr(line.get("key")) for line in invocations)
+    top_keys = [key for key, _ in key_counts.most_common(1)]
+    on_top_key = [line for line in invocations if repr(line.get("key")) in top_keys]
+    return [{"f": line["f"], "key": line.get("key"), "value": line["value"]} for line in on_top_key[:SAMPLES]]
 
 
 class DrivenRun:
@@ -130,22 +132,23 @@ class DrivenRun:
         """
         world = self.world
         # The loop reads this list anew after each call of `is_over`, and wakes at its time at the latest.
-        next_look = [limit]
+        wake_at = [limit]
         holds = False
 
         def is_over(now: int) -> bool:
             nonlocal holds
             scheduled = world.next_instant()
             if scheduled is not None and scheduled <= now:
-                next_look[0] = now + 1  # more happens in this instant
+                wake_at[0] = now + 1  # more happens in this instant
                 return False
             holds = bool(condition())
             # The loop fires the clients' timers after it has asked, so their effects show a moment later.
             timer = self._phases.interpreter.next_wake(now)
-            next_look[0] = min(limit, scheduled or limit, limit if timer is None else timer + 1)
+            after_timer = limit if timer is None else timer + 1
+            wake_at[0] = min(limit, scheduled or limit, after_timer)
             return holds or now >= limit or self.has_crashed
 
-        self._advance(is_over, next_look)
+        self._advance(is_over, wake_at)
         return holds
 
     def invoke(self, f: str, key: Any, value: Any, node: str | None) -> Mapping[str, Any]:
@@ -192,7 +195,8 @@ class DrivenRun:
             target=target,
             parameters=parameters,
         )
-        prepare_again(replace(self._case, plan=Plan(self._case.seed, DURATION.most, faults=(entry,))))
+        with_only_this_fault = replace(self._case, plan=Plan(self._case.seed, DURATION.most, faults=(entry,)))
+        prepare_again(with_only_this_fault)  # only for its errors
         self._fault_kinds[name] = find_fault(self.resolved.system, name).make()
         self._fault_counts[short_name] += 1
         self._faults[entry.id] = entry
@@ -232,7 +236,7 @@ class DrivenRun:
     def case(self) -> RunSpec:
         """Return the case of the run so far."""
         duration = self._duration or (self.world.now() + TICK) / SECOND
-        # A fault that is still on ends with all others. Its own end must come after that.
+        # A fault that is still on ends with all others. Its own end must come after that, so add 1 ms.
         faults = [
             replace(entry, lasts=min(entry.lasts, round(duration - entry.instant + 0.001, 9)))
             for entry in self._faults.values()

@@ -1,4 +1,9 @@
-"""Pure functions that edit a case while keeping the references between its parts valid."""
+"""Pure functions that edit a case, the `RunSpec` of a simulated run. The shrinker tries such edits in turn.
+
+Each returns a new case whose parts still fit together. For example, removing a node also removes it from the
+targets of faults, from partitions, from crash points, and from the *overrides*, which fix the fate of single
+messages.
+"""
 
 from __future__ import annotations
 
@@ -76,13 +81,15 @@ def without_faults(case: RunSpec, groups: Collection[str]) -> RunSpec:
         if entry.fault != "power-cut":
             if stays(entry.fault):
                 faults.append(entry)
+        elif stays("kill") and stays("power-cut"):
+            faults.append(entry)
         elif stays("kill"):
-            faults.append(entry if stays("power-cut") else replace(entry, fault="kill", parameters={}))
+            faults.append(replace(entry, fault="kill", parameters={}))
     points = []
     if stays("kill"):
         points = [replace(point, power=point.power and stays("power-cut")) for point in case.crash_points]
     case = replace(with_faults(case, faults), crash_points=tuple(points))
-    if not stays("partition"):
+    if not stays("partition"):  # that group stands for all faults of the network
         network = replace(case.environment.network, loss=0.0, duplicate=0.0, reorder=0.0, adversary=UNSET)
         case = replace(case, environment=replace(case.environment, network=network), overrides=())
     return case.with_all_steps()
@@ -130,10 +137,15 @@ def without_nodes(case: RunSpec, gone: Sequence[str]) -> RunSpec:
         case,
         members=tuple(member for member in case.members if member.name in kept),
         crash_points=tuple(point for point in case.crash_points if point.node in kept),
-        overrides=tuple(override for override in case.overrides if {*override.message[:2]}.isdisjoint(gone)),
+        overrides=tuple(override for override in case.overrides if not _is_on_link_of(override, gone)),
         environment=replace(case.environment, rates=rates),
     )
     return with_faults(smaller, [fault for fault in faults if fault is not None])
+
+
+def _is_on_link_of(override: Override, nodes: Sequence[str]) -> bool:
+    sender, receiver = override.message[:2]
+    return sender in nodes or receiver in nodes
 
 
 def used_threads(case: RunSpec) -> list[int]:

@@ -1,13 +1,17 @@
-"""A short case raises a suspicion, and a longer one settles it, as on processes (`search/real/follow_up.py`).
+"""Repeats a short simulated run for longer, if it had an outage that it could not prove.
 
 Most cases of a search can't prove that a system serves less than before. Their faults begin at once, so there
 is nothing to compare with, and end soon. The *follow-up* of such a case has the same seed, settings and
-faults. But it begins calmly, has the network and the clients of an ordinary run, and looks at everything in
-the end. A fault under which the system did not serve lasts long enough for a proof.
+faults. But it begins with some seconds without faults, has the network and the clients of an ordinary run,
+and checks everything at the end. A fault under which the system did not serve lasts long enough for a proof.
+`search/real/follow_up.py` does the same on processes.
 
-A follow-up that passes clears an outage that had ended by itself. It doesn't clear one whose end the first
-run awaited in vain: no machine was busy, so that was the system's own doing. That holds unless the clients of
-the case gave up sooner than those of an ordinary run, and the same run is served once they stop doing so.
+`settle` runs follow-ups until one has no unproved outage, and then picks the result:
+
+- If the follow-up confirms the outage or finds a violation, it is the result, unless the first run had one.
+- If it passes, the first run is the result, and its outage is cleared if that had ended by itself.
+- If the first run waited in vain for the outage to end, the outage stays: no machine was busy, so that was
+  the system's own doing. The exception is a case with short timeouts that passes with the usual ones.
 """
 
 from __future__ import annotations
@@ -41,8 +45,10 @@ if TYPE_CHECKING:
 
     from ..spec.run_spec import RunSpec
 
-CALM_RATE, CALM_SECONDS = 40.0, 4.0
-"""A follow-up begins with about 160 operations, against which a tenth that fail is a proof."""
+CALM_RATE = 40.0
+CALM_SECONDS = 4.0
+"""A follow-up begins with about 160 operations without a fault. That is enough to prove later that a tenth of
+the operations fail."""
 
 
 class JudgedRun(NamedTuple):
@@ -70,19 +76,21 @@ def settle(
         last = JudgedRun(again, assess(resolved, again), last.number + 1)
     if last is first:
         return first
+    has_new_violation = bool(last.assessment.kinds)
     is_confirmed = bool(last.assessment.outage) or not OUTAGE_KINDS.isdisjoint(last.assessment.kinds)
-    if not first.assessment.kinds and (is_confirmed or last.assessment.kinds):
+    if not first.assessment.kinds and (is_confirmed or has_new_violation):
         return last
-    if is_confirmed:
-        return last if last.assessment.kinds and is_known(first) else first
+    if is_confirmed:  # and the first run has a violation of its own
+        return last if has_new_violation and is_known(first) else first
     if not _has_repeated(last.outcome, outcome):
         return first
-    if outcome.ending.stuck and not _had_only_hasty_clients(outcome, resolved):
+    has_never_recovered = outcome.ending.stuck and not _passes_with_usual_timeout(outcome, resolved)
+    if has_never_recovered:
         return first
     return first._replace(assessment=first.assessment.without_outage())
 
 
-def _had_only_hasty_clients(outcome: SimulatedOutcome, resolved: Resolved) -> bool:
+def _passes_with_usual_timeout(outcome: SimulatedOutcome, resolved: Resolved) -> bool:
     """Return whether a run passes if its clients get the usual timeout once it should serve again."""
     case = outcome.case
     healed = outcome.ending.healed
@@ -98,9 +106,8 @@ def _had_only_hasty_clients(outcome: SimulatedOutcome, resolved: Resolved) -> bo
 def _has_repeated(again: SimulatedOutcome, first: SimulatedOutcome) -> bool:
     """Return whether a follow-up went on to its end, and had each kind of fault that struck at first."""
     struck = {record.fault for record in again.records if record.began is not None}
-    return not again.cut_short and all(
-        record.fault in struck for record in first.records if record.began is not None
-    )
+    struck_at_first = {record.fault for record in first.records if record.began is not None}
+    return not again.cut_short and struck_at_first <= struck
 
 
 def nth_follow_up(case: RunSpec, resolved: Resolved, number: int) -> RunSpec:
@@ -120,10 +127,10 @@ def follow_up(resolved: Resolved, run: JudgedRun) -> RunSpec | None:
         return None
     system = resolved.system
     longer = case if run.number else _with_calm_start(run.outcome, system)
-    seconds = system.recovery + simulated_patience(system.recovery) / SECOND + SLACK_SECONDS
+    seconds_for_a_proof = system.recovery + simulated_patience(system.recovery) / SECOND + SLACK_SECONDS
     plan = longer.plan
     for faults in faults_with_an_outage(judgement):
-        plan = lengthened(plan, faults, seconds)
+        plan = lengthened(plan, faults, seconds_for_a_proof)
     longer = replace(longer, plan=plan)
     return None if longer == case else longer
 

@@ -4,7 +4,8 @@ Simulated nodes run in one process, so they share such state and it survives the
 have their own copy and lose it. Simulation results for such a node therefore don't carry over.
 
 The state is found by comparing the contents of the nodes' modules before and after a run. The source line is
-found by running again in a fresh process and comparing after each line.
+found by running again in a fresh process with `sys.settrace`, and comparing after each line. Values are
+compared by their pickles, since a list that was changed in place is still equal to itself.
 """
 
 from __future__ import annotations
@@ -45,34 +46,34 @@ def changing_lines(run: Callable[[], object], places: Sequence[Place]) -> dict[P
     modules = sorted({place.module for place in places})
     files = {getattr(sys.modules[name], "__file__", None) for name in modules}
     fingerprints = {place: _fingerprint(value) for place, value in _global_data(modules) if place in places}
-    found: dict[Place, str] = {}
+    lines: dict[Place, str] = {}
 
     def record_changes(file: str, line: int) -> None:
         for place, value in _global_data(modules):
-            if place in fingerprints and place not in found and _fingerprint(value) != fingerprints[place]:
-                found[place] = f"{Path(file).name} line {line}"
+            if place in fingerprints and place not in lines and _fingerprint(value) != fingerprints[place]:
+                lines[place] = f"{Path(file).name} line {line}"
 
-    def enter(frame: FrameType, _event: str, _argument: Any) -> Callable[..., Any] | None:
+    def trace_call(frame: FrameType, _event: str, _argument: Any) -> Callable[..., Any] | None:
         file = frame.f_code.co_filename
-        last = frame.f_lineno
-        if file not in files or len(found) == len(fingerprints):
+        last_line = frame.f_lineno
+        if file not in files or len(lines) == len(fingerprints):
             return None
 
-        def step(inner: FrameType, _event: str, _argument: Any) -> Callable[..., Any]:
-            nonlocal last
-            record_changes(file, last)
-            last = inner.f_lineno
-            return step
+        def trace_line(inner: FrameType, _event: str, _argument: Any) -> Callable[..., Any]:
+            nonlocal last_line
+            record_changes(file, last_line)
+            last_line = inner.f_lineno
+            return trace_line
 
-        return step
+        return trace_line
 
     previous = sys.gettrace()
-    sys.settrace(enter)
+    sys.settrace(trace_call)
     try:
         run()
     finally:
         sys.settrace(previous)
-    return found
+    return lines
 
 
 def modules_of(classes: Iterable[type[BaseNode]]) -> list[str]:
@@ -80,8 +81,8 @@ def modules_of(classes: Iterable[type[BaseNode]]) -> list[str]:
     own = {base.__module__ for node_class in classes for base in node_class.__mro__}
     own = {name for name in own if name in sys.modules and name not in {"abc", "builtins"}}
     packages = {name.rpartition(".")[0] for name in own if "." in name}
-    beside = {name for name in list(sys.modules) if name.rpartition(".")[0] in packages}
-    return sorted(name for name in own | beside if not name.startswith(OURS))
+    siblings = {name for name in list(sys.modules) if name.rpartition(".")[0] in packages}
+    return sorted(name for name in own | siblings if not name.startswith(OURS))
 
 
 def _global_data(modules: Iterable[str]) -> Iterator[tuple[Place, Any]]:
@@ -91,6 +92,7 @@ def _global_data(modules: Iterable[str]) -> Iterator[tuple[Place, Any]]:
 
 
 def _values(module: str, prefix: str, names: Mapping[str, Any]) -> Iterator[tuple[Place, Any]]:
+    """Yield the data among some names: plain values, default arguments, and those of the module's classes."""
     for name, value in names.items():
         plain = value.__func__ if isinstance(value, staticmethod | classmethod) else value
         if isfunction(plain):

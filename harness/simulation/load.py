@@ -1,4 +1,8 @@
-"""What the clients of a simulated run send."""
+"""What the clients of a simulated run send: the operations that its case lists, or else its workload's.
+
+The workload's operations are paced at the case's rate. A workload may wait for nodes' notes, such as the end
+of a job, and `Load.pass_on` hands those over.
+"""
 
 from __future__ import annotations
 
@@ -32,7 +36,7 @@ class Load:
         self.workload = resolved.workload_for(case)
         self._case = case
         self._recorder = recorder
-        self._heard: dict[str, int] = {}
+        self._notes_passed_on: dict[str, int] = {}
         """By node, how many of its notes the workload has been offered."""
 
     def operations(self) -> Liftable:
@@ -50,11 +54,11 @@ class Load:
         if not self.workload.awaited_notes or self._case.operations is not None:
             return
         for node, node_notes in notes.items():
-            for note in node_notes[self._heard.get(node, 0) :]:
+            for note in node_notes[self._notes_passed_on.get(node, 0) :]:
                 if note.kind in self.workload.awaited_notes:
                     self.workload.take_note(node, note.kind, note.fields)
                     self._recorder.take_note(node, note.kind, note.fields, note.time)
-            self._heard[node] = len(node_notes)
+            self._notes_passed_on[node] = len(node_notes)
 
 
 def excuse_for_silence(case: RunSpec, resolved: Resolved) -> str:

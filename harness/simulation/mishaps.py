@@ -20,7 +20,7 @@ LATE_NS = 50_000_000
 LATE_FACTOR = 5
 """A message is late if it takes longer than `LATE_NS`, and longer than so many times the median."""
 MOMENT_NS = 100_000_000
-"""Of the late messages that a node gets within this time, only the latest is kept."""
+"""Of the late messages that a node gets within this time, only the one with the longest delay is kept."""
 
 
 def longest_usual_delay(delays: Sequence[int]) -> int:
@@ -34,17 +34,19 @@ def mishaps_of(entries: Sequence[TraceEntry]) -> Mishaps | None:
     arrivals = [entry for entry in entries if entry.kind == "receive" and entry.message in sent]
     usual = longest_usual_delay([arrival.time - sent[arrival.message] for arrival in arrivals])
     late: dict[tuple[str, int], LateMessage] = {}
-    seen = set()
+    delivered = set()
     for arrival in arrivals:
         delay = arrival.time - sent[arrival.message]
-        place = (arrival.node, arrival.time // MOMENT_NS)
-        longest_so_far = late[place].delay if place in late else usual
+        node_and_moment = (arrival.node, arrival.time // MOMENT_NS)
+        longest_so_far = late[node_and_moment].delay if node_and_moment in late else usual
         if delay > longest_so_far:
             kind = str(arrival.fields.get("type"))
-            is_copy = arrival.message in seen
-            late[place] = LateMessage(arrival.time, arrival.node, arrival.peer, kind, delay, is_copy)
-        seen.add(arrival.message)
+            is_copy = arrival.message in delivered
+            late[node_and_moment] = LateMessage(
+                arrival.time, arrival.node, arrival.peer, kind, delay, is_copy
+            )
+        delivered.add(arrival.message)
     losses = (entry.time for entry in entries if entry.kind == "lost" and entry.fields == "loss")
     copies = (entry.time for entry in entries if entry.kind == "copy")
-    found = Mishaps(next(losses, None), next(copies, None), tuple(late.values()))
-    return None if found == Mishaps() else found
+    mishaps = Mishaps(next(losses, None), next(copies, None), tuple(late.values()))
+    return None if mishaps == Mishaps() else mishaps

@@ -46,16 +46,16 @@ class Suspect(NamedTuple):
 
 def watched(run: Callable[[], object]) -> list[Suspect]:
     """Call `run`, and return the suspect call sites in the order of their first calls."""
-    found: dict[Suspect, None] = {}
-    library = tuple(
+    suspects: dict[Suspect, None] = {}
+    stdlib_folders = tuple(
         {sysconfig.get_path("stdlib"), sysconfig.get_path("platstdlib"), str(Path(random.__file__).parent)}
     )
-    shared = random.random.__self__  # type: ignore[attr-defined]  # the generator behind the module's functions
+    global_random = random.random.__self__  # type: ignore[attr-defined]  # the generator behind the module's functions
 
     def profile(frame: FrameType, event: str, called: Any) -> None:
-        name = _name_of_call(called, shared) if event == "c_call" else None
-        if name is not None and (place := _place(frame, library)):
-            found.setdefault(Suspect(name, *place))
+        name = _name_of_call(called, global_random) if event == "c_call" else None
+        if name is not None and (place := _find_users_line(frame, stdlib_folders)):
+            suspects.setdefault(Suspect(name, *place))
 
     previous = sys.getprofile()
     sys.setprofile(profile)
@@ -63,13 +63,13 @@ def watched(run: Callable[[], object]) -> list[Suspect]:
         run()
     finally:
         sys.setprofile(previous)
-    return list(found)[:MOST_SUSPECTS]
+    return list(suspects)[:MOST_SUSPECTS]
 
 
-def _name_of_call(called: Any, shared: object) -> str | None:
+def _name_of_call(called: Any, global_random: object) -> str | None:
     """Return the name of a function if it is nondeterministic, otherwise None."""
     owner = getattr(called, "__self__", None)
-    if owner is shared:
+    if owner is global_random:
         return f"random.{called.__name__}"
     if isinstance(owner, type):
         name = f"{owner.__name__}.{called.__name__}"
@@ -78,7 +78,7 @@ def _name_of_call(called: Any, shared: object) -> str | None:
     return name if name in UNREPEATABLE else None
 
 
-def _place(frame: FrameType | None, library: tuple[str, ...]) -> tuple[str, int] | None:
+def _find_users_line(frame: FrameType | None, stdlib_folders: tuple[str, ...]) -> tuple[str, int] | None:
     """Return the innermost place outside the standard library, None if that is the harness or a library."""
     while frame is not None:
         file = frame.f_code.co_filename
@@ -86,7 +86,7 @@ def _place(frame: FrameType | None, library: tuple[str, ...]) -> tuple[str, int]
         is_ours = module == "__main__" or (module.startswith("splitbrain.") and not is_authors(module))
         if is_ours or "site-packages" in file or "dist-packages" in file:
             return None  # a library's `id` or clock is nothing that the user could change
-        if not file.startswith(("<", *library)):
+        if not file.startswith(("<", *stdlib_folders)):
             return file, frame.f_lineno
         frame = frame.f_back
     return None

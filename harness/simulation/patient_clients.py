@@ -1,7 +1,9 @@
-"""Confirms a simulated stall with patient clients. An answer that came after our own timeout was an answer.
+"""Tests whether an outage in a simulated run was only slowness, by repeating the run with longer timeouts.
 
-A longer timeout from the start would give another run, which may never get to the stall. So the case is
-repeated exactly until the stall is under way, and only then do the clients begin to wait for longer.
+An operation that timed out may have been about to succeed. A longer timeout from the start would give another
+run, which may never get to the outage. So the case is repeated exactly until the outage is under way, and
+only then do the clients become *patient*: they wait as long as the system may take to recover, three times
+over. If they are served, the system was slow and not stuck.
 """
 
 from __future__ import annotations
@@ -59,17 +61,17 @@ def with_patient_clients(case: RunSpec, resolved: Resolved, *, timeout: int, sin
 def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bool:
     """Return whether patient clients get the answers whose lack is the violation."""
     evidence = stall.evidence
-    bound = simulated_patience(resolved.system.recovery)
-    if case.operation_timeout * SECOND >= bound or stall.kind == "IDLE":
+    patience = simulated_patience(resolved.system.recovery)
+    if case.operation_timeout * SECOND >= patience or stall.kind == "IDLE":
         return False
     began: int = evidence.get("from", evidence.get("time"))
-    recovery = bound // PATIENCE_FACTOR
+    recovery = patience // PATIENCE_FACTOR
     patient_from = began + recovery
 
     def is_answered(attempt: Attempt) -> bool:
-        return attempt.status == "ok" and attempt.ended <= began + bound
+        return attempt.status == "ok" and attempt.ended <= began + patience
 
-    again = with_patient_clients(case, resolved, timeout=bound, since=patient_from)
+    again = with_patient_clients(case, resolved, timeout=patience, since=patient_from)
     attempts = facts_of(again.as_finished(resolved)).attempts.all
     if "from" in evidence:  # nothing at all was served, so one answer refutes that
         return any(map(is_answered, attempts.invoked_during(patient_from, FOREVER)))
@@ -84,4 +86,7 @@ def _is_concerned(attempt: Attempt, evidence: Mapping[str, Any]) -> bool:
     """Return whether an attempt is like those that failed in an outage."""
     if "key" in evidence:
         return bool(attempt.key == evidence["key"])
-    return attempt.node in evidence["nodes"] and attempt.kind in (evidence["refused"] or [attempt.kind])
+    if attempt.node not in evidence["nodes"]:
+        return False
+    refused_kinds = evidence["refused"]  # empty if the nodes served nothing at all
+    return not refused_kinds or attempt.kind in refused_kinds

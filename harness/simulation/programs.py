@@ -1,4 +1,10 @@
-"""Setup for simulating whole Python programs, such as Maelstrom programs, as nodes."""
+"""Setup for simulating whole Python programs, such as Maelstrom programs, as nodes.
+
+A system names such a program by its command. If that runs a Python script, directly or by its `#!` line, the
+simulator can load the script into this process. `simulated_classes` then replaces the node's class with a
+subclass of `MaelstromNode` that names the script. The hash seed is pinned, so that the program iterates over
+its sets in the same order in each run.
+"""
 
 from __future__ import annotations
 
@@ -37,16 +43,21 @@ def _python_script(command: Sequence[object]) -> tuple[Path, tuple[str, ...], bo
     """Return the script of a command, its arguments, and whether `-u` is on; None if it is not Python."""
     program, *arguments = map(str, command)
     if PYTHON.fullmatch(Path(program).name) or program == sys.executable:
-        at = next((at for at, argument in enumerate(arguments) if not argument.startswith("-")), None)
-        if at is None or not Path(arguments[at]).is_file():
+        position = next((i for i, argument in enumerate(arguments) if not argument.startswith("-")), None)
+        if position is None or not Path(arguments[position]).is_file():
             return None
-        return Path(arguments[at]).absolute(), tuple(arguments[at + 1 :]), "-u" in arguments[:at]
+        options_of_python = arguments[:position]
+        return (
+            Path(arguments[position]).absolute(),
+            tuple(arguments[position + 1 :]),
+            "-u" in options_of_python,
+        )
     try:
         with Path(program).open("rb") as file:
-            first = file.readline(256)
+            first_line = file.readline(256)  # as much of a `#!` line as Linux reads
     except OSError:
         return None
-    words = os.fsdecode(first[2:]).split() if first.startswith(b"#!") else []
+    words = os.fsdecode(first_line[2:]).split() if first_line.startswith(b"#!") else []
     if not any(PYTHON.fullmatch(Path(word).name) for word in words):
         return None
     return Path(program).absolute(), tuple(arguments), "-u" in words

@@ -20,7 +20,11 @@ def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessm
     for violation in assessment.violations:
         broken.setdefault(violation.kind, violation.summary)
     doubts = assessment.doubts
-    verdict = "invalid" if broken else "unknown" if doubts else "valid"
+    verdict = "valid"
+    if broken:
+        verdict = "invalid"
+    elif doubts:
+        verdict = "unknown"
     return RunResult(
         system=resolved.system.name,
         started="",

@@ -1,4 +1,7 @@
-"""The generator and the clients of a case that lists its operations, as a shrunk or a driven one does."""
+"""The generator and the clients of a case that lists its operations, instead of drawing them from a workload.
+
+The shrinker makes such cases, and so does a test that drives a run step by step (`driven_run.py`).
+"""
 
 from __future__ import annotations
 
@@ -27,7 +30,8 @@ class Script(Generator):
         """Return the first operation that is due on a free thread."""
         soonest: int | None = None
         for thread, operations in enumerate(self.threads):
-            if not operations or not context.free >> thread & 1:
+            is_free = context.free >> thread & 1
+            if not operations or not is_free:
                 continue
             first = operations[0]
             if first.at <= context.time:

@@ -1,4 +1,9 @@
-"""Runs a case on a simulated cluster, with the same interpreter, nemesis and phases as a real run."""
+"""Runs a case, the `RunSpec` of one simulated run, with the same clients, nemesis and phases as a real run.
+
+`simulate` builds a cluster with virtual time (the `world`) and starts its nodes. A `Session` connects the
+clients and the nemesis to it, lets the runner's `Driver` take the run through its phases, and collects the
+`SimulatedOutcome`. Nothing is written to disk, and nothing is judged here (`check_case.py`).
+"""
 
 from __future__ import annotations
 
@@ -236,14 +241,14 @@ class Session:
         """Make the clients and the nemesis, and return the loop that runs them."""
         world = self._world
 
-        def look(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
+        def on_progress(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             watch(phase, now, interpreter, nemesis)
             self._load.pass_on(world.notes)
             if enough is not None and not self._is_enough:
                 self._is_enough = enough(self._history, world.notes)
 
-        self._phases = self._loop(
-            look, lambda: self._is_enough or interrupted(), fail_fast=enough is not None
+        self._phases = self._build_loop(
+            on_progress, lambda: self._is_enough or interrupted(), fail_fast=enough is not None
         )
         return self._phases
 
@@ -260,7 +265,7 @@ class Session:
             self._ending = Driver(phases, self._recorder, nodes, case, workload, machine=Machine()).drive()
         self._course = phases.course()
 
-    def _loop(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:
+    def _build_loop(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:
         case = self._case
         resolved = self._resolved
         world = self._world
@@ -271,7 +276,7 @@ class Session:
             operations = stalled.with_writes(operations)
             watch = stalled.watching(watch)
             planned = replace(case, plan=replace(case.plan, faults=()))  # the driver hands them over
-        if case.operations is None:
+        if case.operations is None:  # a workload is asked for each kind of operation under each fault
             operations = with_every_kind(operations, case, resolved, lambda: nemesis.status.last_change)
         interpreter = interpreter_for(case, with_tied_clients(resolved, case), operations, self._recorder)
         if excuse := excuse_for_silence(case, resolved):
@@ -292,7 +297,7 @@ class Session:
         course = self._course
         status = self._phases.nemesis.status
         entries = world.trace.entries if world.trace else []
-        of_programs = {remark: None for log in processes.logs.values() for remark in log.remarks}
+        of_programs = dict.fromkeys(remark for log in processes.logs.values() for remark in log.remarks)
         return SimulatedOutcome(
             case=self._case,
             system=self._resolved.system,
