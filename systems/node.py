@@ -25,6 +25,9 @@ never wait.
 the log is replaced by those that `compact_state` returns, and by the cached answers. A large state is written
 only when the log has outgrown it (`log_length.py`).
 
+*A retried request is served once.* The node keeps each client's newest request with its answer. A copy of it
+gets the cached answer, or none if the first copy is still being served. An older request is ignored.
+
 `Node` translates this to the events and effects of `contract.py`. `fields.py` reads the handlers' signatures.
 """
 
@@ -243,9 +246,10 @@ class Node(contract.BaseNode):
         """
         client, msg_id, _ = request
         latest = self._latest_requests.get(client)
-        if self._replaying or latest is None or msg_id > latest.msg_id:
-            if latest is None or msg_id > latest.msg_id:
-                latest = self._latest_requests[client] = _LatestRequest(msg_id)
+        if latest is None or msg_id > latest.msg_id:  # this process never got the request
+            self._latest_requests[client] = _LatestRequest(msg_id, unanswered=0, answer=body)
+            return
+        if self._replaying:
             if msg_id == latest.msg_id:
                 latest.answer = body
                 latest.unanswered = 0
@@ -416,8 +420,8 @@ class Node(contract.BaseNode):
         elif request.msg_id < latest.msg_id:
             return  # the client has abandoned it and sent a newer request
         elif not self.once or not (latest.unanswered or latest.answer):
-            latest.unanswered += 1
-        else:
+            latest.unanswered += 1  # serve it again: the system deduplicates, or it was told to retry
+        else:  # a copy of a request that is being served, or has its answer
             if latest.answer and self.may_answer():
                 self.effects.append(Reply(client, request.msg_id, latest.answer, self.newest))
             return
@@ -461,6 +465,7 @@ class Node(contract.BaseNode):
         self._replaying = False
 
     def _take(self, record: Mapping[str, Json]) -> None:
+        """Apply a record by calling its `wrote_` handler."""
         handler = self._wrote.get(record["type"])
         fields = None if handler is None else handler.read(record)
         if fields is None:

@@ -77,14 +77,14 @@ MEMBER = re.compile(r'"(?P<name>type|key|value|from|to)":(?P<value>"[^"]*"?|[^,{
 def repair(torn: str) -> Mapping[str, Json] | None:
     """Return the record that a torn text looks like, or None if not even its key can be read."""
     operation: dict[str, Json] = {"value": None, "from": None, "to": None}
-    for found in MEMBER.finditer(torn.partition('"operation":{')[2]):
-        text = found["value"]
+    for member in MEMBER.finditer(torn.partition('"operation":{')[2]):
+        text = member["value"]
         if text.startswith('"') and (len(text) == 1 or not text.endswith('"')):
             text += '"'
         try:
-            operation[found["name"]] = json.loads(text)
+            operation[member["name"]] = json.loads(text)
         except ValueError:
-            operation[found["name"]] = None
+            operation[member["name"]] = None
     if "type" not in operation or "key" not in operation:
         return None
     return {"type": "operation", "request": ["", 0, ""], "operation": operation}

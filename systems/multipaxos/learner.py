@@ -1,9 +1,12 @@
 """The learner role of a server (Lamport 2001, sections 2.3 and 3), which applies chosen commands in order.
 
 The leader learns first and informs the others. A server that is behind the leader asks for the missed slots.
+A learned command is written to the log, and applied once all earlier slots are. One that lies far beyond a
+gap waits in memory (`far_ahead`) instead.
 
-A command is [client, msg_id, operation, time], or null for a no-op. A client that gets no answer retries, so
-one request may be chosen for two slots. It is applied only in the first.
+A command is [client, msg_id, operation, time], or null for a no-op. Its first two fields name it in notes. A
+client that gets no answer retries, so one request may be chosen for two slots. It is applied only in the
+first.
 """
 
 from __future__ import annotations
@@ -82,9 +85,9 @@ class Learner(Node):
         """Apply a command unless it is a duplicate, and answer the request that waits for this slot."""
         self.note("applied", slot=slot, value=command and command[:2], after=None)
         if command is not None:
-            client, msg_id, operation, at = command
+            client, msg_id, operation, time = command
             if not self.was_done(client, msg_id):
-                self.answers[client] = msg_id, self.state.apply(operation, at)
+                self.answers[client] = msg_id, self.state.apply(operation, time)
         request = self.waiting.pop(slot, None)
         if request is None:
             return

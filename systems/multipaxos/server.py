@@ -7,6 +7,10 @@ violate safety.
 The paper leaves the election open. A leader stays for as long as it hears a majority, by two rules from
 Ongaro's thesis (2014). A server takes a new ballot only after a *pre-vote*, in which a majority says that it
 hears no leader either (9.6). And a leader that hears no majority steps down (6.2).
+
+The life of a leader is: `when_no_leader` asks for pre-votes, `prepare` asks for promises, `take_over`
+proposes again what those report, and `serve_any` gives each new command a slot. A message with a higher
+ballot ends it (`before_message`).
 """
 
 from __future__ import annotations
@@ -144,7 +148,8 @@ class Server(Snapshots):
 
     def take_over(self, accepted: list[tuple[int, Ballot, Json]]) -> None:
         """Propose again what may have been chosen, and fill the gaps with commands that do nothing (3)."""
-        newest = {slot: command for slot, _, command in sorted(accepted, key=lambda proposal: proposal[:2])}
+        by_slot_and_ballot = sorted(accepted, key=lambda proposal: proposal[:2])
+        newest = {slot: command for slot, _, command in by_slot_and_ballot}  # the highest ballot comes last
         self.proposed = {}
         self.acceptances = {}
         self.next_slot = self.done + 1
@@ -164,7 +169,7 @@ class Server(Snapshots):
 
     def hears_a_majority(self) -> bool:
         """Lead only while a majority answers, since heartbeats keep the others from electing (thesis 6.2)."""
-        since = self.now - 2 * self.settings["patience"]
+        since = self.now - 2 * self.settings["patience"]  # the longest election timeout
         followers = [peer for peer, time in self.follower_heard_at.items() if time >= since]
         return is_majority([self.name, *followers], self.servers)
 

@@ -104,9 +104,9 @@ class Snapshots(Acceptor, Learner):
 
     def on_chunk(self, src: str, slot: int, offset: int, data: str, size: int) -> None:
         """Collect a snapshot, and install it. Ignore a chunk that doesn't continue the text."""
-        download = self.downloads.get(src, Download(slot, ""))
         if slot <= self.done:
             return
+        download = self.downloads.get(src, Download(slot, ""))
         text = download.text if download.slot == slot else ""
         if offset == len(text):
             text += data

@@ -6,6 +6,9 @@ vote and remaining entries replace the old log in one atomic write, so a crash l
 A leader sends its snapshot to a follower that lacks compacted entries. The text is sent in chunks, each with
 its offset, one in flight at a time. The follower answers with the length that it has, and sending resumes
 from there. Heartbeats continue meanwhile and detect a lost chunk, as they do for entries.
+
+A leader postpones a compaction while a follower is catching up, and keeps some *trailing* entries in memory.
+Otherwise the entries that the follower needs next would be gone each time that it got to them.
 """
 
 from __future__ import annotations
@@ -61,9 +64,9 @@ class Compaction(Quorums):
     def _followers_catching_up(self) -> list[Progress]:
         """Return the followers that answer, and have not caught up since they were sent a snapshot."""
         followers = self.leadership.followers.values() if self.leadership else ()
-        since = self.clock.steady - self.limits.election_maximum
+        heard_since = self.clock.steady - self.limits.election_maximum
         behind = (progress for progress in followers if progress.state is not FollowerState.REPLICATING)
-        return [progress for progress in behind if progress.heard >= since]
+        return [progress for progress in behind if progress.heard >= heard_since]
 
     def is_compaction_overdue(self) -> bool:
         """Wait for no follower once the log has twice its usual length: a distant one is always behind."""
@@ -112,7 +115,7 @@ class Compaction(Quorums):
         """Return whether the next entry for a follower was compacted away (7)."""
         return progress.next <= self.log.base_index
 
-    def send_chunk(self, led: Leadership, peer: str, progress: Progress) -> None:
+    def send_chunk(self, leadership: Leadership, peer: str, progress: Progress) -> None:
         """Send the next chunk of a snapshot (7, figure 13).
 
         A transfer stays with its snapshot as long as the log has the entries that follow it.
@@ -126,13 +129,13 @@ class Compaction(Quorums):
         offset = min(transfer.offset, len(text))
         data = text[offset : offset + self.limits.snapshot_chunk]
         progress.flight = snapshot.index
-        progress.flight_round = led.round
+        progress.flight_round = leadership.round
         progress.flight_time = self.clock.steady
         self.send(
             peer,
             "install_snapshot",
             term=self.term,
-            round=led.round,
+            round=leadership.round,
             index=snapshot.index,
             index_term=snapshot.term,
             offset=offset,
@@ -149,25 +152,27 @@ class Compaction(Quorums):
 
     def on_snapshot_received(self, follower: str, term: int, round_: int, index: int, offset: int) -> None:
         """Send the next chunk from the offset that the follower reports (7, figure 13)."""
-        led = self.leadership
+        leadership = self.leadership
         progress = self.heard_from(follower, term, round_)
-        if led is None or progress is None:
+        if leadership is None or progress is None:
             return
         transfer = progress.transfer
-        if transfer is None or transfer.snapshot.index != index or not self.needs_snapshot(progress):
-            return
-        if offset != transfer.offset:
+        if transfer is None or transfer.snapshot.index != index:
+            return  # the answer is about another snapshot
+        if self.needs_snapshot(progress) and offset != transfer.offset:
             transfer.offset = offset
-            self.send_chunk(led, follower, progress)
+            self.send_chunk(leadership, follower, progress)
 
     def heard_from(self, follower: str, term: int, round_number: int) -> Progress | None:
         """Record a follower's answer and return its progress, or None if the answer is out of date."""
-        led = self.leadership
-        progress = led.followers.get(follower) if led is not None and term == self.term else None
-        if led is None or progress is None or round_number < progress.first_round:
+        leadership = self.leadership
+        progress = (
+            leadership.followers.get(follower) if leadership is not None and term == self.term else None
+        )
+        if leadership is None or progress is None or round_number < progress.first_round:
             return None
         progress.heard = self.clock.steady
         if round_number > progress.round:
             progress.round = round_number
-            progress.confirmed = led.sent.get(round_number, NEVER)
+            progress.confirmed = leadership.sent.get(round_number, NEVER)
         return progress

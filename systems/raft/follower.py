@@ -65,16 +65,17 @@ class Follower(Compaction):
     def take_entries(self, leader: str, round_number: int, previous: int, entries: list[list[Json]]) -> None:
         """Merge entries into the log and acknowledge them (5.3)."""
         match = previous + len(entries)
-        truncated, first = self.merge(previous, entries)
-        if first <= match:
+        truncated_from, first_new = self.merge(previous, entries)
+        has_new_entries = first_new <= match
+        if has_new_entries:
             self.adopt_configuration()
         after = self.consent(leader, "appended", round_number, match)
         self.note("acknowledged", first=previous + 1, last=match, term=self.term, after=after)
         durable = self.durability.covering(match)
-        if truncated is not None:
-            self.note("truncated", from_=truncated, after=durable)
-        if first <= match:
-            self.note_appended(first, durable)
+        if truncated_from is not None:
+            self.note("truncated", from_=truncated_from, after=durable)
+        if has_new_entries:
+            self.note_appended(first_new, durable)
 
     def consent(self, leader: str, kind: str, round_number: int, match: int) -> int | None:
         """Acknowledge that the logs match up to `match`. Return the record that this waits for (5.3)."""
@@ -84,7 +85,7 @@ class Follower(Compaction):
 
     def acknowledgement_waits_for(self, match: int) -> int | None:
         """Acknowledge entries only when they and the term are durable (5.3; figure 2)."""
-        self.hard_state()
+        self.hard_state()  # writes the term, if it has changed
         return self.durability.covering(match)
 
     def is_stale(self, term: int) -> bool:
@@ -111,11 +112,9 @@ class Follower(Compaction):
         They and all later entries are kept, since the message may be old (5.3, figure 2: delete only on a
         conflict, append only new entries).
         """
-        index = previous + 1
-        last = self.log.last_index
         held = 0
-        for term, _ in entries:
-            if index + held > last or self.conflicts(index + held, term):
+        for index, (term, _) in enumerate(entries, start=previous + 1):
+            if index > self.log.last_index or self.conflicts(index, term):
                 break
             held += 1
         return held

@@ -165,32 +165,34 @@ class Joining(Election):
 
     def on_request_admission(self, server: str, term: int, nonce: int) -> None:
         """Admit a server once a later round is confirmed (rule 1). It asks again at each heartbeat."""
-        led = self.leadership
-        if led is None or term != self.term or server not in led.followers:
+        leadership = self.leadership
+        if leadership is None or term != self.term or server not in leadership.followers:
             return
-        application = led.followers[server].application
+        application = leadership.followers[server].application
         if application is None or application.nonce != nonce:
-            self.forget_progress(led, server, Application(nonce, led.round + 1))
-        elif self.may_admit(led, application):
-            self.admit(led, server, nonce)
+            self.forget_progress(leadership, server, Application(nonce, leadership.round + 1))
+        elif self.may_admit(leadership, application):
+            self.admit(leadership, server, nonce)
 
-    def may_admit(self, led: Leadership, application: Application) -> bool:
+    def may_admit(self, leadership: Leadership, application: Application) -> bool:
         """Require what a read requires (thesis 6.4), so that the commit index covers the server's removal."""
-        knows_all_commits = self.commit_index >= led.start
-        return knows_all_commits and self.confirmed_round(led) >= application.round
+        knows_all_commits = self.commit_index >= leadership.start
+        return knows_all_commits and self.confirmed_round(leadership) >= application.round
 
-    def forget_progress(self, led: Leadership, server: str, application: Application) -> None:
+    def forget_progress(self, leadership: Leadership, server: str, application: Application) -> None:
         """Begin anew with a server, since its earlier answers may be from the machine that it replaced."""
-        led.followers[server] = Progress(
+        leadership.followers[server] = Progress(
             next=self.log.last_index + 1,
-            heard=led.followers[server].heard,
+            heard=leadership.followers[server].heard,
             first_round=application.round,
             application=application,
         )
-        self.follow_members(led)
+        self.follow_members(leadership)
 
-    def admit(self, led: Leadership, server: str, nonce: int) -> None:
+    def admit(self, leadership: Leadership, server: str, nonce: int) -> None:
         """Tell a server up to where it needs the log, and don't add it before it has that much (rule 3)."""
-        if led.newcomer is not None and led.newcomer.server == server:
-            led.newcomer = led.newcomer._replace(target=max(led.newcomer.target, self.commit_index))
+        if leadership.newcomer is not None and leadership.newcomer.server == server:
+            leadership.newcomer = leadership.newcomer._replace(
+                target=max(leadership.newcomer.target, self.commit_index)
+            )
         self.send(server, "admit", term=self.term, nonce=nonce, commit=self.commit_index, after=None)

@@ -85,6 +85,7 @@ class Log:
         self._terms: list[int] = [base_term]
         self._commands: list[Json] = [None]
         self._digests: list[str] = [base_digest]
+        # The log as runs of entries with one term: the term of each run, and the index at which it starts.
         self._run_terms: list[int] = [base_term]
         self._run_starts: list[int] = [base_index]
         self._configurations = [configuration or initial_configuration(())]
@@ -150,10 +151,10 @@ class Log:
 
     def truncate(self, first: int) -> None:
         """Delete the entries from `first` on, and any configurations among them."""
-        place = max(first - self.base_index, 1)
-        del self._terms[place:]
-        del self._commands[place:]
-        del self._digests[place:]
+        offset = max(first - self.base_index, 1)
+        del self._terms[offset:]
+        del self._commands[offset:]
+        del self._digests[offset:]
         self.last_index = self.base_index + len(self._terms) - 1
         while len(self._run_starts) > 1 and self._run_starts[-1] >= first:
             self._run_starts.pop()
@@ -163,11 +164,11 @@ class Log:
 
     def compact(self, index: int) -> None:
         """Forget all entries up to `index`, which becomes the base (section 7)."""
-        place = index - self.base_index
-        del self._terms[:place]
-        del self._commands[:place]
+        offset = index - self.base_index
+        del self._terms[:offset]
+        del self._commands[:offset]
         self._commands[0] = None
-        del self._digests[:place]
+        del self._digests[:offset]
         run = bisect_right(self._run_starts, index) - 1
         del self._run_terms[:run]
         del self._run_starts[:run]
@@ -186,10 +187,10 @@ class Log:
         Terms never decrease along a log (section 5.3), so this is a binary search. A seeded bug may break
         that order; the result is then only a hint, which is all that the caller needs.
         """
-        index = bisect_right(self._run_terms, term)
-        if self._run_terms[index - 1] != term:
+        next_run = bisect_right(self._run_terms, term)
+        if self._run_terms[next_run - 1] != term:
             return None
-        return self.last_index if index == len(self._run_starts) else self._run_starts[index] - 1
+        return self.last_index if next_run == len(self._run_starts) else self._run_starts[next_run] - 1
 
     def entries(self, first: int, limit: int | None = None) -> list[list[Json]]:
         """Return the entries from `first` on, at most `limit` of them, each as `[term, command]`."""

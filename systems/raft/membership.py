@@ -5,6 +5,9 @@ committed. A server is added only after it has caught up; otherwise it would cou
 it can acknowledge anything. Changes are not queued: while one is in progress, or before a change is safe, the
 next gets a definite refusal.
 
+A new server catches up in *rounds*. Each sends it the log as it was when the round began. The server is added
+after a round that took less than an election timeout, and given up after ten that took longer.
+
 A leader changes nothing before an entry of its own term is committed. The thesis lacks this rule; its author
 published it in 2015 (raft-dev, "bug in single-server membership changes"). Without it two leaders may each
 derive a configuration from the same old one. These differ by two servers and can have disjoint majorities.
@@ -41,93 +44,104 @@ class Membership(Replication):
 
     def serve_add_server(self, request: Request, server: str) -> None:
         """Start catching up a new server, as a non-voter (thesis 4.2.1)."""
-        led = self.leadership_for_change(request)
-        if led is None:
+        leadership = self.leadership_for_change(request)
+        if leadership is None:
             return
         if server in self.configuration.members:
-            self.confirm_unchanged(led, request)
+            self.confirm_unchanged(leadership, request)
         elif server not in self.peers:
             self.refuse_change(request, PRECONDITION_FAILED, f"there is no server {server!r}")
         else:
-            led.newcomer = Newcomer(server, request, self.log.last_index, self.clock.steady)
-            self.follow_members(led)
-            led.followers[server].first_round = led.round + 1
+            leadership.newcomer = Newcomer(server, request, self.log.last_index, self.clock.steady)
+            self.follow_members(leadership)
+            leadership.followers[server].first_round = leadership.round + 1
             self.broadcast(heartbeat=True)
 
     def serve_remove_server(self, request: Request, server: str) -> None:
         """Append a configuration without the server (thesis 4.1)."""
-        led = self.leadership_for_change(request)
-        if led is None:
+        leadership = self.leadership_for_change(request)
+        if leadership is None:
             return
-        left = tuple(member for member in self.configuration.members if member != server)
-        if left == self.configuration.members:
-            self.confirm_unchanged(led, request)
-        elif left:
-            self.append_configuration(led, request, left)
+        remaining = tuple(member for member in self.configuration.members if member != server)
+        if remaining == self.configuration.members:
+            self.confirm_unchanged(leadership, request)
+        elif remaining:
+            self.append_configuration(leadership, request, remaining)
         else:
             self.refuse_change(request, PRECONDITION_FAILED, f"{server} is the last server")
 
-    def confirm_unchanged(self, led: Leadership, request: Request) -> None:
+    def confirm_unchanged(self, leadership: Leadership, request: Request) -> None:
         """Treat a request that changes nothing as a read: a newer leader may have other members (6.4)."""
-        if led.change is None:
-            led.change = Change(self.configuration.index, request, led.round + 1)
+        if leadership.change is None:
+            leadership.change = Change(self.configuration.index, request, leadership.round + 1)
             self.broadcast(heartbeat=True)
-        elif request != led.change.request:
+        elif request != leadership.change.request:
             self.refuse_change(request, TEMPORARILY_UNAVAILABLE, "another change is under way")
 
     def leadership_for_change(self, request: Request) -> Leadership | None:
         """Return the leader state if this change may begin. Otherwise refuse it and return None."""
-        led = self.leadership
-        if led is None:
+        leadership = self.leadership
+        if leadership is None:
             self.redirect(request, self.leader)
-        elif self.is_change_under_way(led):
-            is_retry = any(pending.request == request for pending in (led.newcomer, led.change) if pending)
+        elif self.is_change_under_way(leadership):
+            is_retry = any(
+                pending.request == request for pending in (leadership.newcomer, leadership.change) if pending
+            )
             if not is_retry:
                 self.refuse_change(request, TEMPORARILY_UNAVAILABLE, "another change is under way")
-        elif not self.may_change_configuration(led):
+        elif not self.may_change_configuration(leadership):
             self.refuse_change(request, TEMPORARILY_UNAVAILABLE, "this leader has committed nothing yet")
         else:
-            return led
+            return leadership
         return None
 
-    def is_change_under_way(self, led: Leadership) -> bool:
+    def is_change_under_way(self, leadership: Leadership) -> bool:
         """Allow one change at a time: none while one is uncommitted (thesis 4.1)."""
-        return led.newcomer is not None or self.configuration.index > self.commit_index
+        return leadership.newcomer is not None or self.configuration.index > self.commit_index
 
-    def may_change_configuration(self, led: Leadership) -> bool:
+    def may_change_configuration(self, leadership: Leadership) -> bool:
         """Change nothing before an entry of the leader's own term is committed (Ongaro 2015)."""
-        return self.commit_index >= led.start
+        return self.commit_index >= leadership.start
 
-    def append_configuration(self, led: Leadership, request: Request, members: tuple[str, ...]) -> None:
+    def append_configuration(
+        self, leadership: Leadership, request: Request, members: tuple[str, ...]
+    ) -> None:
         """Append the new configuration as an entry, and use it from now on (thesis 4.1)."""
-        if led.change is not None and led.change.round:  # that request changes nothing, so it makes way
-            self.refuse_change(led.change.request, TEMPORARILY_UNAVAILABLE, "another change is under way")
+        # Only a request that changes nothing waits for a round. It makes way for this one.
+        if leadership.change is not None and leadership.change.round:
+            self.refuse_change(
+                leadership.change.request, TEMPORARILY_UNAVAILABLE, "another change is under way"
+            )
         index = self.log.append(self.term, configuration_command(members))
-        led.change = Change(index, request)
+        leadership.change = Change(index, request)
         self.adopt_configuration()
-        self.await_flush(led)
+        self.await_flush(leadership)
 
     # Catching up.
 
     def on_appended(self, follower: str, term: int, round_: int, match: int) -> None:
         """Also check whether the acknowledgement ends a new server's catch-up round."""
         super().on_appended(follower, term, round_, match)
-        led = self.leadership
-        if led is not None and led.newcomer is not None and led.newcomer.server == follower:
-            self.catch_up(led, led.newcomer)
+        leadership = self.leadership
+        if (
+            leadership is not None
+            and leadership.newcomer is not None
+            and leadership.newcomer.server == follower
+        ):
+            self.catch_up(leadership, leadership.newcomer)
 
-    def catch_up(self, led: Leadership, newcomer: Newcomer) -> None:
+    def catch_up(self, leadership: Leadership, newcomer: Newcomer) -> None:
         """End a round when its entries are replicated: add the server, or begin another (thesis 4.2.1)."""
-        if led.followers[newcomer.server].match < newcomer.target:
+        if leadership.followers[newcomer.server].match < newcomer.target:
             return
         if self.has_caught_up(newcomer):
-            led.newcomer = None
+            leadership.newcomer = None
             members = (*self.configuration.members, newcomer.server)
-            self.append_configuration(led, newcomer.request, members)
+            self.append_configuration(leadership, newcomer.request, members)
         elif newcomer.round >= CATCH_UP_ROUNDS:
-            self.give_up(led, newcomer)
+            self.give_up(leadership, newcomer)
         else:
-            led.newcomer = Newcomer(
+            leadership.newcomer = Newcomer(
                 newcomer.server, newcomer.request, self.log.last_index, self.clock.steady, newcomer.round + 1
             )
 
@@ -135,30 +149,30 @@ class Membership(Replication):
         """Add a server only after a round shorter than an election timeout (thesis 4.2.1)."""
         return self.clock.steady - newcomer.began < self.limits.election_minimum
 
-    def give_up(self, led: Leadership, newcomer: Newcomer) -> None:
+    def give_up(self, leadership: Leadership, newcomer: Newcomer) -> None:
         """Abort the addition of a server that is too slow, or silent (thesis 4.2.1)."""
-        led.newcomer = None
-        self.follow_members(led)
+        leadership.newcomer = None
+        self.follow_members(leadership)
         text = f"{newcomer.server} did not catch up"
         self.refuse_change(newcomer.request, TEMPORARILY_UNAVAILABLE, text)
 
     # Finishing a change.
 
-    def settle_change(self, led: Leadership) -> None:
+    def settle_change(self, leadership: Leadership) -> None:
         """Answer a change that is committed; a leader that was removed steps down then (thesis 4.2.2)."""
-        if led.newcomer is not None:
-            silence = self.clock.steady - led.followers[led.newcomer.server].heard
+        if leadership.newcomer is not None:
+            silence = self.clock.steady - leadership.followers[leadership.newcomer.server].heard
             if silence > 2 * self.limits.election_maximum:
-                self.give_up(led, led.newcomer)
-        change = led.change
-        if change is not None and self.is_settled(led, change):
+                self.give_up(leadership, leadership.newcomer)
+        change = leadership.change
+        if change is not None and self.is_settled(leadership, change):
             self.confirm_change(change.request)
-            led.change = None
+            leadership.change = None
         if self.was_removed():
             self.become_follower(None)
 
-    def is_settled(self, led: Leadership, change: Change) -> bool:
-        return change.at <= self.commit_index and change.round <= self.confirmed_round(led)
+    def is_settled(self, leadership: Leadership, change: Change) -> bool:
+        return change.at <= self.commit_index and change.round <= self.confirmed_round(leadership)
 
     def commit(self, index: int) -> None:
         """Also note a configuration that this commits."""

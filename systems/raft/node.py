@@ -122,13 +122,13 @@ class RaftNode(Joining, Reads, ClientSessions, Membership):
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Serve a read, replicate a write, or redirect to the leader (thesis 6)."""
-        led = self.leadership
-        if led is None:
+        leadership = self.leadership
+        if leadership is None:
             self.redirect(request, self.leader)
         elif self.state_machine.is_read(operation):
-            self.await_read(led, request, operation)
+            self.await_read(leadership, request, operation)
         else:
-            self.replicate(led, request, operation)
+            self.replicate(leadership, request, operation)
 
     def synced(self, record: int) -> None:
         """Count this server's own vote or entries, now that they are durable (5.2; thesis 10.2.1)."""

@@ -1,4 +1,7 @@
-"""Descriptions of Raft's messages and notes. Unexpected input raises, and is then shown as raw fields."""
+"""Raft's messages and notes in words, for the story of a failure, as in "n1 votes for n2 in term 3".
+
+`{to}` in a text is replaced by the receivers. Unexpected input raises, and is then shown as raw fields.
+"""
 
 from __future__ import annotations
 
@@ -31,7 +34,7 @@ def message(body: Mapping[str, Any]) -> tuple[str, str]:
     return text, text
 
 
-def _append(body: Mapping[str, Any]) -> str:
+def _describe_append(body: Mapping[str, Any]) -> str:
     term = body["term"]
     entries = body["entries"]
     previous = body["previous"]
@@ -43,51 +46,51 @@ def _append(body: Mapping[str, Any]) -> str:
     return f"sends {{to}} {which} in term {term} (committed: {body['commit']})"
 
 
-def _vote(body: Mapping[str, Any]) -> str:
+def _describe_vote(body: Mapping[str, Any]) -> str:
     if body["granted"]:
         return f"votes for {{to}} in term {body['term']}"
     return f"refuses {{to}} a vote in term {body['term']}"
 
 
-def _prevote(body: Mapping[str, Any]) -> str:
+def _describe_prevote(body: Mapping[str, Any]) -> str:
     return f"would{'' if body['granted'] else ' not'} vote for {{to}} in term {body['for']}"
 
 
-def _request_vote(body: Mapping[str, Any]) -> str:
+def _describe_vote_request(body: Mapping[str, Any]) -> str:
     return f"asks {{to}} for votes in term {body['term']} (its log ends at {body['last_index']})"
 
 
-def _request_prevote(body: Mapping[str, Any]) -> str:
+def _describe_prevote_request(body: Mapping[str, Any]) -> str:
     return f"asks {{to}} for a pre-vote in term {body['for']}"
 
 
-def _snapshot(body: Mapping[str, Any]) -> str:
+def _describe_snapshot(body: Mapping[str, Any]) -> str:
     part = "the last part" if body["done"] else "a part"
     return (
         f"sends {{to}} {part} of its snapshot of entries up to {body['index']} (from byte {body['offset']})"
     )
 
 
-def _snapshot_received(body: Mapping[str, Any]) -> str:
+def _describe_snapshot_received(body: Mapping[str, Any]) -> str:
     return f"has received {body['offset']} bytes of {{to}}'s snapshot of entries up to {body['index']}"
 
 
 MESSAGES: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
-    "append_entries": _append,
+    "append_entries": _describe_append,
     "appended": lambda body: f"acknowledges {{to}}'s entries up to {body['match']}",
     "recognised": lambda body: f"accepts {{to}} as leader; their logs match up to {body['match']}",
     "rejected": lambda body: f"rejects {{to}}'s entries for lack of the preceding entry {body['previous']}",
     "outdated": lambda body: f"rejects {{to}}'s stale term (the current term is {body['term']})",
-    "request_vote": _request_vote,
-    "vote": _vote,
-    "request_prevote": _request_prevote,
-    "prevote": _prevote,
+    "request_vote": _describe_vote_request,
+    "vote": _describe_vote,
+    "request_prevote": _describe_prevote_request,
+    "prevote": _describe_prevote,
     "is_log_empty": lambda _: "asks {to} whether its log is empty",
     "log_is_empty": lambda _: "tells {to} that its log is empty",
     "request_admission": lambda _: "has a new disk, and asks {to} to admit it",
     "admit": lambda body: f"admits {{to}}, which may vote once it has entry {body['commit']}",
-    "install_snapshot": _snapshot,
-    "snapshot_received": _snapshot_received,
+    "install_snapshot": _describe_snapshot,
+    "snapshot_received": _describe_snapshot_received,
 }
 
 
@@ -96,7 +99,7 @@ def note(kind: str, fields: Mapping[str, Any]) -> str:
     return NOTES[kind](fields)
 
 
-def _role(fields: Mapping[str, Any]) -> str:
+def _describe_role(fields: Mapping[str, Any]) -> str:
     role = fields["role"]
     term = fields["term"]
     leader = fields.get("leader")
@@ -106,7 +109,7 @@ def _role(fields: Mapping[str, Any]) -> str:
 
 
 NOTES: Mapping[str, Callable[[Mapping[str, Any]], str]] = {
-    "role": _role,
+    "role": _describe_role,
     "elected": lambda fields: f"is elected in term {fields['term']}, with its log ending at {fields['last']}",
     "voted": lambda fields: f"votes for {fields['for']} in term {fields['term']}",
     "committed": lambda fields: f"commits up to {fields['index']} (of term {fields['term']})",

@@ -22,7 +22,7 @@ class Quorums(RaftState):
     def adopt_configuration(self) -> None:
         """Use the newest configuration in the log, committed or not, even after truncation (thesis 4.1)."""
         newest = self.log.configuration
-        if newest is self.configuration or newest == self.configuration:
+        if newest is self.configuration or newest == self.configuration:  # the first test is much faster
             return
         self.configuration = newest
         self.count_members(newest.members)
@@ -43,15 +43,15 @@ class Quorums(RaftState):
         if self.leadership is not None:
             self.follow_members(self.leadership)
 
-    def follow_members(self, led: Leadership) -> None:
+    def follow_members(self, leadership: Leadership) -> None:
         """Let the leader replicate to these servers, and to one that is being caught up (thesis 4.2.1)."""
-        newcomer = led.newcomer.server if led.newcomer is not None else None
-        for server in (*self.others, newcomer):
-            if server is not None and server not in led.followers:
-                led.followers[server] = Progress(next=self.log.last_index + 1, heard=self.clock.steady)
-        for server in [name for name in led.followers if name not in (*self.others, newcomer)]:
-            del led.followers[server]
-        led.voters = tuple(led.followers[server] for server in self.others)
+        wanted = self.others if leadership.newcomer is None else (*self.others, leadership.newcomer.server)
+        for server in wanted:
+            if server not in leadership.followers:
+                leadership.followers[server] = Progress(next=self.log.last_index + 1, heard=self.clock.steady)
+        for server in [name for name in leadership.followers if name not in wanted]:
+            del leadership.followers[server]
+        leadership.voters = tuple(leadership.followers[server] for server in self.others)
 
     def was_removed(self) -> bool:
         """Return whether a committed configuration excludes this server (thesis 4.2.2).

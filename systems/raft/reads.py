@@ -47,48 +47,50 @@ if TYPE_CHECKING:
 class Reads(Replication):
     """The rules of reads."""
 
-    def await_read(self, led: Leadership, request: Request, operation: dict[str, Json]) -> None:
+    def await_read(self, leadership: Leadership, request: Request, operation: dict[str, Json]) -> None:
         """Queue a read, and schedule a round unless a lease is held (thesis 6.4)."""
-        led.reads.append(PendingRead(request, operation, self.read_index(led), led.round + 1))
-        if not self.holds_lease(led):
-            self.await_flush(led)
+        leadership.reads.append(
+            PendingRead(request, operation, self.read_index(leadership), leadership.round + 1)
+        )
+        if not self.holds_lease(leadership):
+            self.await_flush(leadership)
 
-    def read_index(self, led: Leadership) -> int:
+    def read_index(self, leadership: Leadership) -> int:
         """Return the index that a read must see: all committed, and the first of this term (thesis 6.4)."""
-        return max(self.commit_index, led.start)
+        return max(self.commit_index, leadership.start)
 
-    def serve_reads(self, led: Leadership) -> None:
+    def serve_reads(self, leadership: Leadership) -> None:
         """Answer the reads whose round is confirmed and whose index is applied (thesis 6.4)."""
-        while led.reads:
-            read = led.reads[0]
-            if read.read_index > self.applied_index or not self.is_confirmed(led, read):
+        while leadership.reads:
+            read = leadership.reads[0]
+            if read.read_index > self.applied_index or not self.is_confirmed(leadership, read):
                 break
-            led.reads.popleft()
+            leadership.reads.popleft()
             self.reply(read.request, self.state_machine.apply(read.operation, self.clock.wall), after=None)
             self.note(
                 "read-answered",
                 client=read.request.client,
                 msg_id=read.request.msg_id,
                 index=self.applied_index,
-                lease=self.holds_lease(led),
+                lease=self.holds_lease(leadership),
                 after=None,
             )
-        if led.reads and self.is_round_due_for_reads(led):
-            self.await_flush(led)
+        if leadership.reads and self.is_round_due_for_reads(leadership):
+            self.await_flush(leadership)
 
-    def is_confirmed(self, led: Leadership, read: PendingRead) -> bool:
+    def is_confirmed(self, leadership: Leadership, read: PendingRead) -> bool:
         """Return whether a lease, or a round after the read arrived, confirms leadership (thesis 6.4)."""
-        return self.holds_lease(led) or self.confirmed_round(led) >= read.round
+        return self.holds_lease(leadership) or self.confirmed_round(leadership) >= read.round
 
     # Leases.
 
-    def holds_lease(self, led: Leadership) -> bool:
+    def holds_lease(self, leadership: Leadership) -> bool:
         """Return whether, by this server's clock, no other leader can exist yet (thesis 6.4.1)."""
-        return self.limits.leases and self.clock.steady - self.lease_start(led) < self.lease_duration()
+        return self.limits.leases and self.clock.steady - self.lease_start(leadership) < self.lease_duration()
 
-    def lease_start(self, led: Leadership) -> int:
+    def lease_start(self, leadership: Leadership) -> int:
         """Return when the newest round that a majority answered was sent (thesis 6.4.1)."""
-        return self.majority_of(self.clock.steady, [progress.confirmed for progress in led.voters])
+        return self.majority_of(self.clock.steady, [progress.confirmed for progress in leadership.voters])
 
     def lease_duration(self) -> int:
         """Shrink the minimum election timeout by the clock bound, once for each side (thesis 6.4.1)."""

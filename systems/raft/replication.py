@@ -1,7 +1,9 @@
 """The leader's side of log replication (Ongaro & Ousterhout 2014, section 5.3) and commitment (5.4.2).
 
 Each follower has at most one message of entries in flight. Entries that arrive meanwhile form the next batch.
-A lost batch is resent once a later heartbeat is answered, which shows that the link works.
+Each heartbeat begins a numbered *round*, which the answers echo. A batch counts as lost, and is resent, once
+a later round is answered: that shows that the link works. A follower that rejects a batch names its
+conflicting term, and the leader backs up over all of that term.
 
 The leader need not wait for its own disk (thesis, section 10.2.1). Like a follower, it counts towards a
 majority only for durable entries. A real process syncs once per turn, before its messages leave.
@@ -28,42 +30,42 @@ class Replication(Follower):
 
     def when_flush(self) -> None:
         """Write and broadcast what arrived in this turn, as one batch (5.3; thesis 10.2.2)."""
-        led = self.leadership
-        if led is None:
+        leadership = self.leadership
+        if leadership is None:
             return
-        led.flushing = False
-        self.save_new_entries(led)
-        self.broadcast(heartbeat=self.is_round_due_for_reads(led))
+        leadership.flushing = False
+        self.save_new_entries(leadership)
+        self.broadcast(heartbeat=self.is_round_due_for_reads(leadership))
 
-    def is_round_due_for_reads(self, led: Leadership) -> bool:
+    def is_round_due_for_reads(self, leadership: Leadership) -> bool:
         """Begin a round for waiting reads only when the last one is confirmed, so that reads share rounds."""
-        read_needs_new_round = bool(led.reads) and led.reads[-1].round > led.round
-        return read_needs_new_round and self.confirmed_round(led) == led.round
+        read_needs_new_round = bool(leadership.reads) and leadership.reads[-1].round > leadership.round
+        return read_needs_new_round and self.confirmed_round(leadership) == leadership.round
 
     def broadcast(self, *, heartbeat: bool) -> None:
         """Send each follower the entries that it lacks, or else, on a `heartbeat`, an empty message.
 
         A heartbeat begins a round; it repeats entries that must have been lost.
         """
-        led = self.leadership
-        assert led is not None
-        if heartbeat or led.round == 0:
-            self.begin_round(led)
+        leadership = self.leadership
+        assert leadership is not None
+        if heartbeat or leadership.round == 0:
+            self.begin_round(leadership)
             heartbeat = True
-        for peer, progress in led.followers.items():
+        for peer, progress in leadership.followers.items():
             if heartbeat and self.was_lost(progress):
                 progress.flight = 0
             if not progress.flight and progress.next <= self.log.last_index:
-                self.send_entries(led, peer, progress, self.limits.batch)
+                self.send_entries(leadership, peer, progress, self.limits.batch)
             elif heartbeat:
-                self.send_entries(led, peer, progress, 0)
+                self.send_entries(leadership, peer, progress, 0)
 
-    def begin_round(self, led: Leadership) -> None:
+    def begin_round(self, leadership: Leadership) -> None:
         """Count a broadcast, and remember when it was sent if a lease may begin with it (thesis 6.4)."""
-        led.round += 1
+        leadership.round += 1
         if self.limits.leases:
-            led.sent[led.round] = self.clock.steady
-            led.sent.pop(led.round - ROUNDS_REMEMBERED, None)
+            leadership.sent[leadership.round] = self.clock.steady
+            leadership.sent.pop(leadership.round - ROUNDS_REMEMBERED, None)
 
     def was_lost(self, progress: Progress) -> bool:
         """Return whether entries went unanswered though a later message was answered (5.3: retry)."""
@@ -71,25 +73,25 @@ class Replication(Follower):
         later_round_was_answered = progress.round > progress.flight_round
         return progress.flight > 0 and is_overdue and later_round_was_answered
 
-    def send_entries(self, led: Leadership, peer: str, progress: Progress, limit: int) -> None:
+    def send_entries(self, leadership: Leadership, peer: str, progress: Progress, limit: int) -> None:
         """Send at most `limit` entries, and name the one before them for the consistency check (5.3).
 
         If they are compacted away, send the snapshot instead (7), and heartbeats for its last entry.
         """
         if limit and self.needs_snapshot(progress):
-            self.send_chunk(led, peer, progress)
+            self.send_chunk(leadership, peer, progress)
             return
         previous = max(progress.next - 1, self.log.base_index)
         entries = first_batch(self.log.entries(progress.next, limit)) if limit else []
         if entries:
             progress.flight = previous + len(entries)
-            progress.flight_round = led.round
+            progress.flight_round = leadership.round
             progress.flight_time = self.clock.steady
         self.send(
             peer,
             "append_entries",
             term=self.term,
-            round=led.round,
+            round=leadership.round,
             previous=previous,
             previous_term=self.log.term_at(previous),
             entries=entries,
@@ -101,10 +103,10 @@ class Replication(Follower):
 
     def on_appended(self, follower: str, term: int, round_: int, match: int) -> None:
         """Handle an acknowledgement, and commit what a majority has acknowledged (5.3)."""
-        led = self.leadership
+        leadership = self.leadership
         progress = self.heard_from(follower, term, round_)
-        if led is not None and progress is not None and self.advance(led, progress, match):
-            self.commit(self.leader_commit(led))
+        if leadership is not None and progress is not None and self.advance(leadership, progress, match):
+            self.commit(self.leader_commit(leadership))
 
     def on_recognised(self, follower: str, term: int, round_: int, match: int) -> None:
         """Handle the answer to a heartbeat, which acknowledges the entry that the heartbeat named."""
@@ -120,32 +122,31 @@ class Replication(Follower):
         conflict_first: int,
     ) -> None:
         """Send earlier entries to a follower that lacks the one at `previous` (5.3)."""
-        led = self.leadership
+        leadership = self.leadership
         progress = self.heard_from(follower, term, round_)
-        if led is None or progress is None:
+        if leadership is None or progress is None:
             return
         is_about_newest_message = previous == progress.next - 1
         if is_about_newest_message and previous > progress.match:
             progress.flight = 0
             progress.next = self.next_after_rejection(progress, previous, conflict_term, conflict_first)
-            self.await_flush(led)
+            self.await_flush(leadership)
 
     def on_outdated(self, follower: str, term: int) -> None:
         """Do nothing: `before_message` has already adopted the newer term (5.1)."""
 
-    def advance(self, led: Leadership, progress: Progress, match: int) -> bool:
+    def advance(self, leadership: Leadership, progress: Progress, match: int) -> bool:
         """Raise a follower's match index and return whether it rose. It never falls (figure 2)."""
         if match <= progress.match:
             return False
-        # A match beyond this log answers an earlier incarnation. Only a seeded bug can repeat a term like
-        # that.
+        # Only a seeded bug can repeat a term, and so get an answer that matches beyond this log.
         progress.match = min(match, self.log.last_index)
         progress.next = max(progress.next, progress.match + 1)
         progress.update_state(self.commit_index)
         if progress.match >= progress.flight:
             progress.flight = 0
             if progress.next <= self.log.last_index:
-                self.await_flush(led)
+                self.await_flush(leadership)
         return True
 
     def next_after_rejection(
@@ -156,20 +157,20 @@ class Replication(Follower):
         If the leader has entries of that term, the logs may agree up to the last of them;
         otherwise all of the follower's entries of that term are wrong.
         """
-        shared = None if conflict_term is None else self.log.last_of_term(conflict_term)
-        first = conflict_first if shared is None else shared + 1
+        last_shared = None if conflict_term is None else self.log.last_of_term(conflict_term)
+        first = conflict_first if last_shared is None else last_shared + 1
         return max(progress.match + 1, min(first, rejected))
 
-    def leader_commit(self, led: Leadership) -> int:
+    def leader_commit(self, leadership: Leadership) -> int:
         """Return the highest index that is durable on a majority and may be committed (5.3, 5.4.2)."""
         own = min(self.durability.index, self.log.last_index)
-        index = self.majority_of(own, [progress.match for progress in led.voters])
+        index = self.majority_of(own, [progress.match for progress in leadership.voters])
         return index if index > self.commit_index and self.may_commit(index) else self.commit_index
 
     def may_commit(self, index: int) -> bool:
         """Commit by counting only entries of the current term; older ones follow (5.4.2, figure 8)."""
         return self.log.term_at(index) == self.term
 
-    def confirmed_round(self, led: Leadership) -> int:
+    def confirmed_round(self, leadership: Leadership) -> int:
         """Return the newest round that a majority answered in this term, the leader's own answer included."""
-        return self.majority_of(led.round, [progress.round for progress in led.voters])
+        return self.majority_of(leadership.round, [progress.round for progress in leadership.voters])

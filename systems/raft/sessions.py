@@ -26,7 +26,7 @@ APPLY_LIMIT = 1_000
 class ClientSessions(Replication):
     """The rules of sessions, and the application of entries."""
 
-    def replicate(self, led: Leadership, request: Request, operation: dict[str, Json]) -> None:
+    def replicate(self, leadership: Leadership, request: Request, operation: dict[str, Json]) -> None:
         """Append an operation to the log, or answer it if it was applied before (5.3; thesis 6.3).
 
         A copy of one that is in the log but not applied is appended again: it will be recognised.
@@ -36,17 +36,17 @@ class ClientSessions(Replication):
             self.note("retried", client=client, msg_id=msg_id, after=None)
             self.answer_from_session(request)
         else:
-            led.clients[self.propose(led, operation, client, msg_id)] = request
+            leadership.clients[self.propose(leadership, operation, client, msg_id)] = request
 
     def propose(
-        self, led: Leadership, operation: dict[str, Json], client: str | None = None, msg_id: int = 0
+        self, leadership: Leadership, operation: dict[str, Json], client: str | None = None, msg_id: int = 0
     ) -> int:
         """Append a client's or the server's own operation, and return its index (5.3).
 
         The server's own operations belong to no session, so they must be idempotent.
         """
         index = self.log.append(self.term, [client, msg_id, operation, self.clock.wall])
-        self.await_flush(led)
+        self.await_flush(leadership)
         return index
 
     def was_executed(self, client: str, msg_id: int) -> bool:
@@ -89,10 +89,10 @@ class ClientSessions(Replication):
         """Apply one command to the state machine, unless it was before (thesis 6.3)."""
         if command is None or is_configuration(command):
             return
-        client, msg_id, operation, at = command
+        client, msg_id, operation, time = command
         if client is None:
-            self.state_machine.apply(operation, at)
+            self.state_machine.apply(operation, time)
         elif self.was_executed(client, msg_id):
             self.note("retried", client=client, msg_id=msg_id, after=None)
         else:
-            self.sessions[client] = (msg_id, self.state_machine.apply(operation, at))
+            self.sessions[client] = (msg_id, self.state_machine.apply(operation, time))

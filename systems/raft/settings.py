@@ -51,7 +51,7 @@ def read_settings(settings: Mapping[str, Json]) -> Settings:
     """
     merged = {**DEFAULTS, **settings}
     low, high = merged["election"]
-    read = Settings(
+    parsed = Settings(
         heartbeat=int(merged["heartbeat"] * SECOND),
         election_minimum=int(low * SECOND),
         election_maximum=int(high * SECOND),
@@ -61,7 +61,7 @@ def read_settings(settings: Mapping[str, Json]) -> Settings:
         leases=merged["reads"] == "lease",
         clock_bound=float(merged["clock_bound"]),
     )
-    if not 0 < read.heartbeat < read.election_minimum < read.election_maximum:
+    if not 0 < parsed.heartbeat < parsed.election_minimum < parsed.election_maximum:
         raise ValueError(
             f"Raft needs 0 < heartbeat < election[0] < election[1], not {merged['heartbeat']} and "
             f"[{low}, {high}]; make the election timeout longer or the heartbeat shorter."
@@ -71,6 +71,8 @@ def read_settings(settings: Mapping[str, Json]) -> Settings:
             raise ValueError(f"Raft's `{name}` must be at least 1 {unit}, not {merged[name]}.")
     if merged["reads"] not in ("index", "lease"):
         raise ValueError(f'Raft\'s `reads` must be "index" or "lease", not {merged["reads"]!r}.')
-    if not 0 <= read.clock_bound < 1:
-        raise ValueError(f"Raft's `clock_bound` must be at least 0 and less than 1, not {read.clock_bound}.")
-    return read
+    if not 0 <= parsed.clock_bound < 1:
+        raise ValueError(
+            f"Raft's `clock_bound` must be at least 0 and less than 1, not {parsed.clock_bound}."
+        )
+    return parsed

@@ -36,7 +36,7 @@ class RaftState(Storage):
         self.prevotes: dict[str, bool] | None = None  # while it asks for pre-votes
         # Times are nanoseconds of the node's steady clock.
         self.contact = NEVER  # when it last heard from a leader
-        self.patience = self.limits.election_minimum
+        self.patience = self.limits.election_minimum  # the election timeout that was last drawn
         self.election_deadline = 0
         # Snapshots in transfer: the received part of a leader's, and the cached text of this server's.
         self.incoming: Incoming | None = None
@@ -48,9 +48,9 @@ class RaftState(Storage):
 
         The election timer keeps running: only a leader's message or a granted vote resets it (5.2).
         """
-        led = self.leadership
-        if led is not None:
-            self.save_new_entries(led)
+        leadership = self.leadership
+        if leadership is not None:
+            self.save_new_entries(leadership)
         if self.role != FOLLOWER or self.prevotes is not None:
             self.cancel("tick")
         self.role = FOLLOWER
@@ -59,14 +59,14 @@ class RaftState(Storage):
         self.votes = {}
         self.prevotes = None
         self.note_role()
-        if led is not None:
+        if leadership is not None:
             self.await_leader()
             # Reads have no effect, so refusing them is definite. Clients that wait for an entry get no
             # answer, because another leader may still commit it.
-            for read in led.reads:
+            for read in leadership.reads:
                 self.redirect(read.request, self.leader)
-            if led.newcomer is not None:
-                self.redirect(led.newcomer.request, self.leader)
+            if leadership.newcomer is not None:
+                self.redirect(leadership.newcomer.request, self.leader)
 
     def adopt_term(self, term: int, leader: str | None) -> None:
         """Enter a newer term as a follower (5.1)."""
@@ -91,18 +91,18 @@ class RaftState(Storage):
         """Schedule the next heartbeat or the next repeat of a vote request."""
         self.timer("tick", delay=self.limits.heartbeat / SECOND)
 
-    def await_flush(self, led: Leadership) -> None:
+    def await_flush(self, leadership: Leadership) -> None:
         """Broadcast at the end of this turn, once for all that arrived in it."""
-        if not led.flushing:
-            led.flushing = True
+        if not leadership.flushing:
+            leadership.flushing = True
             self.timer("flush", delay=0)
 
-    def save_new_entries(self, led: Leadership) -> None:
+    def save_new_entries(self, leadership: Leadership) -> None:
         """Write the leader's new entries while they are being replicated (thesis 10.2.1)."""
-        first = led.unsaved
+        first = leadership.unsaved
         last = self.log.last_index
         if first <= last:
-            led.unsaved = last + 1
+            leadership.unsaved = last + 1
             self.note_appended(first, self.save_entries(first, self.log.entries(first)))
 
     def note_role(self) -> None:

@@ -8,6 +8,10 @@ The persistent state is the current term, the vote in it, and the log. It is reb
     snapshot  {"snapshot"}          replaces the log up to its index (`snapshots.py`)
 
 After compaction the snapshot is the first record, and the entries begin where it ends.
+
+A write returns the number of its record, and becomes durable later. `Durability` tracks how far the disk has
+got, and tells which record a message has to wait for. Term and vote together are the *hard state*, as in
+etcd.
 """
 
 from __future__ import annotations
@@ -141,7 +145,7 @@ class Durability:
     def __init__(self, index: int = 0) -> None:
         self.index = index
         self.term = -1
-        self.newest = -1
+        self.newest = -1  # the newest durable record
         self._waiting: deque[UnsyncedEntries] = deque()
 
     def wrote_entries(self, record: int, last: int) -> None:

@@ -1,8 +1,9 @@
 """The coordinator of two-phase commit with presumed abort (Mohan & Lindsay 1983, section 3).
 
-It asks every participant of a transaction to prepare. If all vote yes in time it writes a commit record, and
-that record is the decision. Aborts are not logged: a transaction without a commit record is reported as
-aborted. A commit record is needed until all participants have acknowledged.
+A transaction is a list of actions on *cells*, each of which one participant owns. The coordinator asks every
+owner to prepare its share. If all vote yes in time it writes a commit record, and that record is the
+decision. Aborts are not logged: a transaction without a commit record is reported as aborted. A commit record
+is needed until all participants have acknowledged.
 """
 
 from typing import NamedTuple

@@ -46,10 +46,11 @@ class Participant(Node):
             return
         results = []
         for position, f, cell, argument in actions:
-            if not fits(f, values[f"{key}/{cell}"], argument):
+            name = f"{key}/{cell}"
+            if not fits(f, values[name], argument):  # such as an append to a number
                 self.refuse_to_prepare(src, txn)
                 return
-            values[f"{key}/{cell}"], result = act(f, values[f"{key}/{cell}"], argument)
+            values[name], result = act(f, values[name], argument)
             results.append([position, result])
         self.prepare(txn, values, results)
 

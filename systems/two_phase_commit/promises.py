@@ -1,4 +1,8 @@
-"""The liveness property of two-phase commit: participants block only while the coordinator is unavailable."""
+"""The liveness property of two-phase commit: participants block only while the coordinator is unavailable.
+
+A participant is *in doubt* from its yes vote until it learns the outcome. `doubts` finds those spans in the
+nodes' notes. The property is broken if one has more than 3 s in which no fault disturbed either node.
+"""
 
 from collections.abc import Iterator, Mapping
 
@@ -20,11 +24,11 @@ class BlocksOnlyWithoutCoordinator(Promise):
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the participants that stayed in doubt too long while the coordinator was reachable."""
         for voted, until in doubts(run):
-            free = run.undisturbed(voted.time, until, "coordinator", voted.node)
-            if free > MAX_DOUBT_NS:
+            undisturbed = run.undisturbed(voted.time, until, "coordinator", voted.node)
+            if undisturbed > MAX_DOUBT_NS:
                 yield Broken(
                     "LIVE",
-                    f"{voted.node} was in doubt about {voted.fields['txn']} for {free / SECOND:.1f} s "
+                    f"{voted.node} was in doubt about {voted.fields['txn']} for {undisturbed / SECOND:.1f} s "
                     "although the coordinator was up and reachable.",
                     ((voted, "it votes yes, and can't decide by itself any more"),),
                 )

@@ -11,7 +11,7 @@ BUGS = SeededBugs({"server": RaftNode}, time_limit=11)
 class UnconfirmedRead(RaftNode):
     """A leader answers a read without confirming that it still leads."""
 
-    def is_confirmed(self, led: Leadership, read: PendingRead) -> bool:
+    def is_confirmed(self, leadership: Leadership, read: PendingRead) -> bool:
         """Confirm at once (removes: the heartbeat round before a read, thesis 6.4)."""
         return True
 

@@ -23,7 +23,7 @@ class EarlyConfigChange(RaftNode):
     majority of its own that shares no server with the other's.
     """
 
-    def may_change_configuration(self, led: Leadership) -> bool:
+    def may_change_configuration(self, leadership: Leadership) -> bool:
         """Change it at once (removes: a current-term entry is committed first, Ongaro 2015)."""
         return True
 
@@ -32,7 +32,7 @@ class EarlyConfigChange(RaftNode):
 class UnconfirmedMembers(RaftNode):
     """A deposed leader confirms a change of members because its own configuration needs none."""
 
-    def confirm_unchanged(self, led: Leadership, request: Request) -> None:
+    def confirm_unchanged(self, leadership: Leadership, request: Request) -> None:
         """Answer at once (removes: the heartbeat round before an answer from local state, thesis 6.4)."""
         self.confirm_change(request)
 
