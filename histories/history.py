@@ -140,17 +140,18 @@ class Tested(NamedTuple):
         """A description of these settings for the verdict."""
         if not self.real_time:
             return f"the file has sessions and no clock, so it can show {self.consistency} at most"
-        said = [
-            f"{what}, which is checked unless {option} is given"
-            for what, option in (
-                (self.model, "--model"),
-                (" and ".join(self.levels), "--consistency"),
-                (self.total is not None and f"a total of {self.total}", "--initial"),
-            )
-            if what
+        total = f"a total of {self.total}" if self.total is not None else ""
+        by_option = {"--model": self.model, "--consistency": " and ".join(self.levels), "--initial": total}
+        declared = [
+            f"{setting}, which is checked unless {option} is given"
+            for option, setting in by_option.items()
+            if setting
         ]
-        claims = [f"was for {', and for '.join(said)}"] if said else []
-        claims += [f"assumes {' and '.join(self.assume)}"] if self.assume else []
+        claims = []
+        if declared:
+            claims.append(f"was for {', and for '.join(declared)}")
+        if self.assume:
+            claims.append(f"assumes {' and '.join(self.assume)}")
         return f"according to {self.source} the test {'; it '.join(claims)}"
 
 
@@ -250,6 +251,7 @@ class History(Sequence[Operation]):
         unread = dict(self.unread)
         for index, original in self.written.items():
             values[index], results[index], status[index] = original
+            # A field is no longer unread if the restored request or answer is the whole object that has it.
             wholes = {"request": original.value, "answer": original.result}
             unread[index] = {
                 name: value

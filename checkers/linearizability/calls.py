@@ -12,6 +12,10 @@
   process if the model uses it. Kinds are small integers, so transitions can be memoised, and crashed calls
   of one kind are interchangeable. An imported history may reuse a process after a crashed operation; the
   two then share only the name, which is what identifies a lock's holder.
+
+`normalise` drops those operations, numbers the values, gives equal rows of numbers one kind, asks the model
+about each kind once, and groups the calls by key. A function marked `@kernel` is a loop over integer columns
+that is compiled.
 """
 
 from __future__ import annotations
@@ -190,72 +194,106 @@ def normalise(
         ModelMismatch: an operation has a shape that the model doesn't know.
     """
     watch = Watch(budget or Budget())
-    operations, shapes = _evidence(history, counting(len(history)) if among is None else among, failed_cas)
+    candidates = counting(len(history)) if among is None else among
+    operations, shapes = _select_operations(history, candidates, failed_cas)
     numbering = Numbering(watch)
     values, results = numbering.of_operations(history, operations)
-    named = model.keys_within and not keyed
-    further = []
+    calls_name_keys = model.keys_within and not keyed
+    extra_columns = []
     if model.by_process:
-        further.append(picked(history.process, operations))
-    if named:
-        further.append(picked(history.key, operations))
-    kind_of, firsts = number_rows(shapes, values, results, *further)
-    shapes, values, results = (picked(column, firsts) for column in (shapes, values, results))
-    loose = nil_reads == "any"
+        extra_columns.append(picked(history.process, operations))
+    if calls_name_keys:
+        extra_columns.append(picked(history.key, operations))
+
+    # Equal rows are one kind. `fields` has the three columns with a row for each kind.
+    kind_of, first_of_kind = number_rows(shapes, values, results, *extra_columns)
+    fields = Fields._make(picked(column, first_of_kind) for column in (shapes, values, results))
+    is_loose = nil_reads == "any"
     is_large = len(operations) >= COLUMNS_MIN_CALLS
-    kept = None
-    if model.fast and not loose:
-        kept = _Numbered(Fields(shapes, values, results), history.functions, numbering)
-    described = _Described(history, model, picked(operations, firsts), shapes, loose, named, kept)
+    numeric_form = _Numbered(fields, history.functions, numbering) if model.fast and not is_loose else None
+    examples = picked(operations, first_of_kind)
+    lazy_calls = _Described(history, model, examples, fields.shapes, is_loose, calls_name_keys, numeric_form)
+
     # `vars`, because a subclass that merely inherits the flag may treat some values specially.
-    is_symmetric = vars(type(model)).get("symmetric") and not further
-    if is_symmetric and len(firsts) > MANY_KINDS:
-        patterns = find_patterns(shapes, values, results, numbering)
-        few = described.table(patterns.firsts, initial, budget).build()
-        numbers = [*map(numbering.of, few.values), NONE]  # the last is found at the place `NONE`
-        ways, accessed = patterns.accesses(
-            len(numbering.values),
-            numbers[few.initial],
-            *([numbers[value] for value in way] for way in (few.reads, few.writes, few.differs)),
+    is_symmetric = vars(type(model)).get("symmetric") and not extra_columns
+    if is_symmetric and len(first_of_kind) > MANY_KINDS:
+        kinds, observers, parts = _ask_by_pattern(
+            lazy_calls, fields, numbering, initial, budget, is_large=is_large
         )
-        reads, writes, differs = ways if is_large else map(plain, ways)
-        observer = patterns.spread(few.observer)
-        flat = patterns.spread(few.flat)
-        kinds = Kinds(
-            described,
-            observer,
-            flat,
-            reads,
-            writes,
-            differs,
-            list(map(numbering.values.__getitem__, accessed)),
-            0,
-        )
-        parts = zeros(len(firsts))
-        observers = picked(column(few.observer), patterns.of_kind)
     else:
-        table = described.table(range(len(firsts)), initial, budget)
-        kinds = table.build()
-        places = dict[Any, int]()
-        parts = column(places.setdefault(part, len(places)) for part in table.parts)
-        observers = column(kinds.observer)
-        if kept:
-            listed = _Listed(kinds.calls)
-            listed.numbered = kept
-            kinds = kinds._replace(calls=listed)
+        kinds, observers, parts = _ask_by_kind(lazy_calls, initial, budget)
+
     key = history.key if keyed else zeros(len(history))
     size = len(kind_of)
     rows = _Rows(kind_of, filled(size, 0), filled(size, 0), operations, zeros(size), zeros(size))
-    count, completed = _fill_rows(history.invoke, history.complete, key, shapes, observers, parts, rows)
+    count, completed = _fill_rows(
+        history.invoke, history.complete, key, fields.shapes, observers, parts, rows
+    )
     if count < size:
         rows = _Rows._make(shorter(column, count) for column in rows)
-    in_columns = (kept is not None or is_large) and kinds.calls is described
-    return Normalised(
-        kinds, _by_key(rows, history.keys if keyed else (None,), in_columns=in_columns), completed
+    in_columns = (numeric_form is not None or is_large) and kinds.calls is lazy_calls
+    calls_by_key = _by_key(rows, history.keys if keyed else (None,), in_columns=in_columns)
+    return Normalised(kinds, calls_by_key, completed)
+
+
+class _Answers(NamedTuple):
+    """What a model says about each kind: its description, whether it only observes, and its part's number."""
+
+    kinds: Kinds
+    observers: Column
+    parts: Column
+
+
+def _ask_by_kind(calls: _Described, initial: Any, budget: Budget | None) -> _Answers:
+    """Ask the model about every kind."""
+    table = calls.table(range(len(calls)), initial, budget)
+    kinds = table.build()
+    part_numbers = dict[Any, int]()
+    parts = column(part_numbers.setdefault(part, len(part_numbers)) for part in table.parts)
+    if calls.numbered:
+        listed = _Listed(kinds.calls)
+        listed.numbered = calls.numbered
+        kinds = kinds._replace(calls=listed)
+    return _Answers(kinds, column(kinds.observer), parts)
+
+
+def _ask_by_pattern(
+    calls: _Described,
+    fields: Fields,
+    numbering: Numbering,
+    initial: Any,
+    budget: Budget | None,
+    *,
+    is_large: bool,
+) -> _Answers:
+    """Ask a model that treats all values alike about one kind of each pattern, such as one `write`.
+
+    The answers for the other kinds follow by putting in their values.
+    """
+    patterns = find_patterns(*fields, numbering)
+    examples = calls.table(patterns.firsts, initial, budget).build()
+    numbers = [*map(numbering.of, examples.values), NONE]  # the last is found at the index `NONE`
+    accesses_of_examples = (
+        [numbers[value] for value in access] for access in (examples.reads, examples.writes, examples.differs)
     )
+    accesses, accessed = patterns.accesses(
+        len(numbering.values), numbers[examples.initial], *accesses_of_examples
+    )
+    reads, writes, differs = accesses if is_large else map(plain, accesses)
+    kinds = Kinds(
+        calls=calls,
+        observer=patterns.spread(examples.observer),
+        flat=patterns.spread(examples.flat),
+        reads=reads,
+        writes=writes,
+        differs=differs,
+        values=list(map(numbering.values.__getitem__, accessed)),
+        initial=0,
+    )
+    return _Answers(kinds, picked(column(examples.observer), patterns.of_kind), zeros(len(calls)))
 
 
-def _evidence(history: History, among: Iterable[int], failed_cas: str) -> tuple[Column, Column]:
+def _select_operations(history: History, among: Iterable[int], failed_cas: str) -> tuple[Column, Column]:
     """Return the operations that didn't fail, or observed something by failing, and their shapes."""
     observed = column(failed_cas == "observed" and name == "cas" for name in history.functions)
     unapplied = zeros(len(history))
@@ -314,6 +352,8 @@ class _Described(Sequence[Call]):
         index = self.operations[kind]
         shape = self.shapes[kind]
         known = shape & KNOWN != 0
+        # In a tuple, because a key of null is a key too.
+        key = (freeze(history.keys[history.key[index]]),) if self.named else None
         call = Call(
             history.functions[shape // SHAPES],
             history.values[index],
@@ -321,9 +361,7 @@ class _Described(Sequence[Call]):
             known,
             shape & APPLIED != 0,
             history.process[index] if self.model.by_process else None,
-            (freeze(history.keys[history.key[index]]),)
-            if self.named
-            else None,  # a key of null is a key, too
+            key,
         )
         return self.model.loosen(call) if self.loose else call
 
@@ -335,9 +373,8 @@ class _Described(Sequence[Call]):
             complaint = self.model.complaint(call)
             if complaint is not None:
                 place = self.history[self.operations[kind]].place
-                raise ModelMismatch(
-                    _mismatch(self.model, call, place, complaint, _fits(self.history, budget))
-                )
+                hint = _name_fitting_models(self.history, budget)
+                raise ModelMismatch(_describe_mismatch(self.model, call, place, complaint, hint))
             table.add(call)
         return table
 
@@ -357,16 +394,16 @@ def numbered(calls: Calls, kinds: Kinds, watch: Watch) -> tuple[Fields, Column, 
     described = kinds.calls
     if isinstance(described, (_Described, _Listed)) and (kept := described.numbered):
         return kept.fields, column(calls.kinds), kept.functions, kept.numbering
-    told = list(map(described.__getitem__, watch.over(calls.kinds, "looking up the calls")))
+    own_calls = list(map(described.__getitem__, watch.over(calls.kinds, "looking up the calls")))
     functions = dict[str, int]()
     numbering = Numbering(watch)
     shapes = column(
         functions.setdefault(call.f, len(functions)) * SHAPES + KNOWN * call.known + APPLIED * call.applied
-        for call in told
+        for call in own_calls
     )
-    numbers = numbering.of_all([call.value for call in told] + [call.result for call in told])
-    fields = Fields(shapes, numbers[: len(told)], numbers[len(told) :])
-    return fields, column(range(len(told))), list(functions), numbering
+    numbers = numbering.of_all([call.value for call in own_calls] + [call.result for call in own_calls])
+    fields = Fields(shapes, numbers[: len(own_calls)], numbers[len(own_calls) :])
+    return fields, column(range(len(own_calls))), list(functions), numbering
 
 
 class _Rows(NamedTuple):
@@ -383,17 +420,19 @@ class _Rows(NamedTuple):
 def _by_key(rows: _Rows, keys: Sequence[Any], *, in_columns: bool) -> tuple[Calls, ...]:
     """Group the calls by key and part."""
     convert = _as_array if in_columns else plain
-    of_calls = rows.kinds, rows.invokes, rows.returns, rows.indices
-    if rows.keys and not largest(rows.keys, 0) and not largest(rows.parts, 0):
-        return (Calls(keys[0], *map(convert, of_calls)),)
-    groups, firsts = number_rows(rows.keys, rows.parts)
+    call_columns = rows.kinds, rows.invokes, rows.returns, rows.indices
+    has_one_group = rows.keys and not largest(rows.keys, 0) and not largest(rows.parts, 0)
+    if has_one_group:
+        return (Calls(keys[0], *map(convert, call_columns)),)
+    # Sort the rows by group, and then cut each column into one slice for each group.
+    groups, first_rows = number_rows(rows.keys, rows.parts)
     order = places_in_order(groups)
-    lists = [convert(picked(column, order)) for column in of_calls]
-    ends = zeros(len(firsts) + 1)
-    _count_groups(groups, ends)
-    spans = list(starmap(slice, pairwise(accumulate(ends))))
-    names = [keys[rows.keys[first]] for first in firsts]
-    return tuple(map(Calls, names, *(map(column.__getitem__, spans) for column in lists)))
+    sorted_columns = [convert(picked(column, order)) for column in call_columns]
+    sizes = zeros(len(first_rows) + 1)  # after a 0, at which the first slice begins
+    _count_groups(groups, sizes)
+    slices = list(starmap(slice, pairwise(accumulate(sizes))))
+    names = [keys[rows.keys[first]] for first in first_rows]
+    return tuple(map(Calls, names, *(map(column.__getitem__, slices) for column in sorted_columns)))
 
 
 def _as_array(values: Column) -> Column:
@@ -487,7 +526,7 @@ class KindTable:
         )
 
 
-def _fits(history: History, budget: Budget | None) -> str:
+def _name_fitting_models(history: History, budget: Budget | None) -> str:
     from ..models.guess import fitting
 
     try:
@@ -497,6 +536,6 @@ def _fits(history: History, budget: Budget | None) -> str:
     return f"these would fit: {', '.join(fits)}" if fits else "none of the built-in models fits this history"
 
 
-def _mismatch(model: Model, call: Call, place: str, complaint: str, hint: str) -> str:
+def _describe_mismatch(model: Model, call: Call, place: str, complaint: str, hint: str) -> str:
     where = f"The operation at {place} doesn't fit the model {model.name}"
     return f"{where}: {show_name(call.f)} {printable(complaint)}; {hint}."

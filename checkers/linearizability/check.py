@@ -61,7 +61,9 @@ KEYS_PER_BATCH = 64
 """The number of keys passed to `fast/short_keys.py` at once."""
 MAX_REPORTED_KEYS = 10
 """How many invalid keys are reported, each with its witness."""
-FIRST_TURN_SECONDS, TURN_SECONDS_PER_CALL, TURN_GROWTH = 1.0, 1e-4, 4
+FIRST_TURN_SECONDS = 1.0
+TURN_SECONDS_PER_CALL = 1e-4
+TURN_GROWTH = 4
 """How long a key may take before the others get their turn, and by what factor that grows in each round.
 
 A key begins anew in its next turn, so the time changes the order of the work, and not a key's outcome.
@@ -285,26 +287,17 @@ def _conclude(
         )
     if refuted:
         budget.progress.refuted = True
-        witnesses: list[Witness] = []
-        confirmations = []
         refuted = _earliest_first(refuted, examined, model, budget)
         used |= {key.algorithm for key in refuted}
         result = replace(result, method="+".join(sorted(used)))
-        for key in refuted[:MAX_REPORTED_KEYS]:
-            witness, is_confirmed = _witness(
-                question, examined, key, budget, is_first=not witnesses, large=large
-            )
-            if is_confirmed is False:  # a bug in a fast algorithm, so a general search decides this key anew
-                budget.progress.refuted = False
-                again = _decide(key.calls, *openings.of(key.calls, columns.kinds), model, budget, method=WALK)
-                corrected = [again if other.calls is key.calls else other for other in outcomes]
-                examined = examined._replace(outcomes=corrected)
-                result = _conclude(question, budget, method, examined, seconds, large=large)
-                return replace(result, reason=f"{result.reason} {OVERRULED.format(key.algorithm)}")
-            witnesses.append(witness)
-            confirmations.append(is_confirmed)
+        witnesses, is_confirmed, disproved = _find_witnesses(question, examined, refuted, budget, large=large)
+        if disproved is not None:  # a bug in a fast algorithm
+            budget.progress.refuted = False
+            corrected = _decide_again(disproved, examined, model, budget)
+            result = _conclude(question, budget, method, corrected, seconds, large=large)
+            return replace(result, reason=f"{result.reason} {OVERRULED.format(disproved.algorithm)}")
         result = _invalid(result, question, witnesses, options, refuted, kinds=columns.kinds)
-        return result if any(confirmations) else replace(result, reason=f"{result.reason} {UNCONFIRMED}")
+        return result if is_confirmed else replace(result, reason=f"{result.reason} {UNCONFIRMED}")
     if columns.completed and all(isinstance(key.outcome, Linearization) for key in outcomes):
         orders = _orders_of(outcomes)
         return replace(
@@ -317,6 +310,38 @@ def _conclude(
 
     cause = "not-decided" if columns.completed else ""
     return replace(result, reason=unknown_reason(history, columns, outcomes, keyed=keyed), cause=cause)
+
+
+class _Witnesses(NamedTuple):
+    """The witnesses of the first refuted keys, and what a second algorithm says about them."""
+
+    witnesses: list[Witness]
+    is_any_confirmed: bool
+    disproved: KeyOutcome | None
+    """A key whose refutation is wrong. The keys after it have no witnesses yet."""
+
+
+def _find_witnesses(
+    question: Question, examined: _Examined, refuted: Sequence[KeyOutcome], budget: Budget, *, large: int
+) -> _Witnesses:
+    witnesses: list[Witness] = []
+    is_any_confirmed = False
+    for key in refuted[:MAX_REPORTED_KEYS]:
+        witness, is_confirmed = _witness(question, examined, key, budget, is_first=not witnesses, large=large)
+        if is_confirmed is False:
+            return _Witnesses(witnesses, is_any_confirmed, disproved=key)
+        witnesses.append(witness)
+        is_any_confirmed |= bool(is_confirmed)
+    return _Witnesses(witnesses, is_any_confirmed, disproved=None)
+
+
+def _decide_again(key: KeyOutcome, examined: _Examined, model: Model, budget: Budget) -> _Examined:
+    """Replace the outcome of one key by that of a general search."""
+    kinds, state = examined.openings.of(key.calls, examined.columns.kinds)
+    again = _decide(key.calls, kinds, state, model, budget, method=WALK)
+    return examined._replace(
+        outcomes=[again if other.calls is key.calls else other for other in examined.outcomes]
+    )
 
 
 def _assumptions(question: Question, openings: Openings) -> dict[str, Any]:
@@ -410,9 +435,9 @@ def _first_outcome(
             if found := searches.optimistically():
                 return KeyOutcome(calls, *found)
             algorithm = transactions_by_key.ALGORITHM
-            seen = transactions_by_key.refuted(calls, kinds, model, initial, budget)
-            if seen is not None:
-                return KeyOutcome(seen.view.calls, seen.outcome, algorithm, view=seen.view)
+            refutation = transactions_by_key.refuted(calls, kinds, model, initial, budget)
+            if refutation is not None:
+                return KeyOutcome(refutation.view.calls, refutation.outcome, algorithm, view=refutation.view)
         decided = dispatch.decide(calls, kinds, model, initial, budget, method=method, searches=searches)
     except BudgetExceeded as exceeded:
         when = "while its transactions were checked key by key" if algorithm else "before its check began"
@@ -469,11 +494,9 @@ def _valid_reason(completed: int, keys: int) -> str:
 def _model_reference(model: Model) -> str:
     """Return the model's name, qualified for a custom model so that it can't pass for a built-in one."""
     kind = type(original(model))
-    return (
-        model.name
-        if kind.__module__.startswith(BUILT_IN_PREFIX)
-        else f"{kind.__module__}:{kind.__qualname__}"
-    )
+    if kind.__module__.startswith(BUILT_IN_PREFIX):
+        return model.name
+    return f"{kind.__module__}:{kind.__qualname__}"
 
 
 def _orders_of(outcomes: Sequence[KeyOutcome]) -> list[dict[str, Any]]:

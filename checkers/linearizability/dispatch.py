@@ -1,8 +1,15 @@
-"""Chooses the algorithm for a key: the data type's own, the register algorithms, or a general search.
+"""Chooses the algorithm for a key.
 
-A model names the near-linear algorithm of its data type (`Model.fast`): a function of the key's calls, their
-kinds and a `Watch`, such as `decide` in `fast/queues.py`. Only registers are named here: their
-algorithms fit any model whose calls read and write one value.
+These are tried in order, until one decides it:
+
+1. The near-linear algorithm of the model's data type (`Model.fast`), such as `decide` in `fast/queues.py`. It
+   is a function of the key's calls, their kinds and a `Watch`.
+2. The register algorithms (`fast/registers.py`), which fit any model whose calls read and write one value.
+   Some *necessary conditions* can only refute. The algorithm of *zones* decides a key whose values are each
+   written once.
+3. The general searches (`search/choose.py`), which fit any model but may take exponential time.
+
+An algorithm that doesn't apply returns `Undecided`. `method` can select a single step or search.
 """
 
 from __future__ import annotations
@@ -83,33 +90,42 @@ def decide(
     if fast is not None and method in ("auto", "fast"):
         outcome = _run_within_budget(fast.decide, fast.name, calls, kinds, watch)
         assert outcome is not None
-        if method == "fast" or _is_last(outcome):
+        if method == "fast" or _is_final(outcome):
             return Decided(outcome, fast.name)
         tried.append(Tried(fast.name, outcome))
     if method != "configurations":
-        accesses = registers.accesses_of(calls, kinds)
-        refute = partial(registers.refute, accesses=accesses)
-        zones = partial(registers.decide, accesses=accesses)
-        # These conditions hold with repeated values too, and most real bugs break one of them.
-        refutation = (
-            _run_within_budget(refute, "necessary-conditions", calls, kinds, watch) if accesses else None
-        )
-        if refutation is not None:
-            return Decided(refutation, "necessary-conditions")
-        outcome = _run_within_budget(zones, "zones", calls, kinds, watch)
-        assert outcome is not None
-        if accesses and not _is_last(outcome):
-            stale = partial(registers.refute_stale_read, accesses=accesses)
-            if refutation := _run_within_budget(stale, "necessary-conditions", calls, kinds, watch):
-                return Decided(refutation, "necessary-conditions")
-        if method == "fast" or _is_last(outcome):
-            return Decided(outcome, "zones")
-        if accesses:
-            tried.append(Tried("zones", outcome))
+        decided = _try_register_algorithms(calls, kinds, watch, tried, is_last_step=method == "fast")
+        if decided is not None:
+            return decided
     from .search import choose
 
     decided = searches.decide() if searches else choose.decide(calls, kinds, model, initial, budget)
     return decided._replace(tried=[*tried, *decided.tried])
+
+
+def _try_register_algorithms(
+    calls: Calls, kinds: Kinds, watch: Watch, tried: list[Tried], *, is_last_step: bool
+) -> Decided | None:
+    """Return the outcome if no general search is to follow. Otherwise add the attempt to `tried`."""
+    accesses = registers.accesses_of(calls, kinds)
+
+    def run(algorithm: Callable[..., Outcome | None], name: str) -> Outcome | None:
+        return _run_within_budget(partial(algorithm, accesses=accesses), name, calls, kinds, watch)
+
+    # These conditions hold with repeated values too, and most real bugs break one of them.
+    if accesses and (refutation := run(registers.refute, "necessary-conditions")):
+        return Decided(refutation, "necessary-conditions")
+    outcome = run(registers.decide, "zones")
+    assert outcome is not None
+    if _is_final(outcome):
+        return Decided(outcome, "zones")
+    if accesses and (refutation := run(registers.refute_stale_read, "necessary-conditions")):
+        return Decided(refutation, "necessary-conditions")
+    if is_last_step:
+        return Decided(outcome, "zones")
+    if accesses:
+        tried.append(Tried("zones", outcome))
+    return None
 
 
 def _run_within_budget(
@@ -130,6 +146,6 @@ def _run_within_budget(
     return Undecided(f"{reason} in the algorithm {name}; last step: {watch.progress()}", ended=True)
 
 
-def _is_last(outcome: Outcome) -> bool:
+def _is_final(outcome: Outcome) -> bool:
     """Return whether the outcome is final: decided, or out of budget."""
     return not isinstance(outcome, Undecided) or outcome.ended

@@ -1,4 +1,9 @@
-"""The outcome of an algorithm for one key: a linearization, a refutation, or undecided."""
+"""The outcome of an algorithm for one key: a linearization, a refutation, or undecided.
+
+A *call* is an operation, named by its index among those of the key. It has *crashed* if it never returned.
+The *walk* is the general search, which goes from one return to the next and keeps the states that the object
+can be in (`search/configuration_graph.py`). If none is left at some return, that point is the *cut*.
+"""
 
 from __future__ import annotations
 
@@ -127,5 +132,6 @@ class KeyOutcome(NamedTuple):
     view: View | None = None
     """The projection of the calls onto one key, if that refuted a history of multi-key transactions."""
     is_put_off: bool = False
+    """Whether its turn ended before it was decided, so that it gets a longer one after the other keys."""
     passed: int = 0
     """How many of the key's returns an order is known to explain, if the key is undecided."""

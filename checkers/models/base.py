@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Container, Hashable, Iterable, Sequence
 
 
-class _Mark:
+class _Sentinel:
     __slots__ = ("_name",)
 
     def __init__(self, name: str) -> None:
@@ -43,10 +43,10 @@ class _Mark:
         return self._name
 
 
-ILLEGAL: Final = _Mark("ILLEGAL")
+ILLEGAL: Final = _Sentinel("ILLEGAL")
 """Returned by `step` if the call's result is impossible in that state."""
 
-NOTHING: Final = _Mark("NOTHING")
+NOTHING: Final = _Sentinel("NOTHING")
 """Marks an unused field of an `Access`."""
 
 
@@ -244,7 +244,8 @@ class Model:
     def merging(self, calls: Iterable[Call]) -> Merging | None:
         """Return a `Merging` that leaves few states, even if crashed calls take effect again and again.
 
-        A proof by prices needs that. The verifier has to merge the same states to check such a proof.
+        The search that proves by counting crashed calls needs that (`linearizability/search/lagrangian`). The
+        verifier has to merge the same states to check such a proof.
         """
         del calls
         return None
@@ -413,11 +414,9 @@ def changed_complaint(call: Call, mutators: tuple[str, ...]) -> str | None:
 
 def unapplied_complaint(call: Call) -> str | None:
     """Return a complaint if a call other than a cas is marked as not applied."""
-    return (
-        None
-        if call.applied or call.f == "cas"
-        else "is marked as not applied, which is allowed only for a cas"
-    )
+    if call.applied or call.f == "cas":
+        return None
+    return "is marked as not applied, which is allowed only for a cas"
 
 
 def list_complaint(call: Call) -> str | None:

@@ -1,12 +1,19 @@
 """Searches the configuration graph of any model, linearizing just in time.
 
-Wing & Gong (1993) search the orders of a history; Lowe (2016) linearizes just in time. A *configuration*
-summarises a prefix of a linearization: the state, which of the open calls (running now, completed later) it
-contains, and which crashed calls (its *use*). The walk advances from return to return. When a call returns,
-every configuration without it is extended by open calls until it contains the call, and is dropped if that is
-impossible. Linearizing later is never worse, so nothing is linearized before a return requires it. The
-history is linearizable exactly if a configuration survives the last return. At most 2^open x states
-configurations are alive, and memory is linear in the history.
+Wing & Gong (1993) search the orders of a history; Lowe (2016) linearizes just in time. A call is *open* from
+its invocation to its return, and *crashed* if it never returns. A *configuration* summarises a prefix of a
+linearization by three things: the model's state, the open calls that it contains, and the crashed calls that
+it contains (its *use*).
+
+The walk advances from return to return. When a call returns, every configuration without it is extended by
+open calls until it contains the call, and is dropped if that is impossible. Linearizing later is never worse,
+so nothing is linearized before a return requires it. The history is linearizable exactly if a configuration
+survives the last return. At most 2^open x states configurations are alive, and memory is linear in the
+history.
+
+For example, `write 1` and `read -> 1` are open on a register that holds 0. When the read returns, it is
+illegal in the only configuration. So that is extended by the write, and then by the read. What survives is
+"state 1, with the write taken".
 
 Prunings, each exact:
 
@@ -30,7 +37,8 @@ Prunings, each exact:
    same effect (they hide the previous value), so they become one kind. They aren't dropped, because a call
    that compared unequal may need one.
 
-Linearizations are linked lists shared between configurations, so dead branches free their links.
+Each configuration has its linearization so far as a linked list, its *trail*. Trails share their links, so
+dead branches free theirs. Sets of calls are bit masks, and `mask & -mask` picks the lowest bit of one.
 """
 
 from __future__ import annotations
@@ -171,16 +179,16 @@ class Walk:
         progress.completed = len(completed)
         for call in completed:
             self._invoke_until(returns[call])
-            bit = self.open.bit_of(call)
+            returning_bit = self.open.bit_of(call)
             survivors: dict[int, Trail] = {}
             waiting: list[tuple[int, Trail]] = []
             for configuration, trail in self.alive.items():
-                if configuration & bit:
-                    survivors[configuration ^ bit] = trail
+                if configuration & returning_bit:
+                    survivors[configuration ^ returning_bit] = trail
                 else:
                     waiting.append((configuration, trail))
             if waiting:
-                extend(waiting, bit, survivors)
+                extend(waiting, returning_bit, survivors)
             if not survivors:
                 return self._refutation(call, self._upcoming)
             self.alive = survivors
@@ -192,31 +200,31 @@ class Walk:
                 if len(states) == 1:
                     self._known = Known(call, states[0])
             if count <= MAX_EXPLAINED_CALLS:
-                few = len(survivors) <= MAX_KEPT_CONFIGURATIONS
-                self.passed.append((call, survivors) if few else self._describe_passed(call, survivors))
+                are_few = len(survivors) <= MAX_KEPT_CONFIGURATIONS
+                self.passed.append((call, survivors) if are_few else self._describe_passed(call, survivors))
         return Linearization(unwind(next(iter(self.alive.values()))))
 
     def _extend_with_crashed(
-        self, waiting: list[tuple[int, Trail]], wanted: int, survivors: dict[int, Trail]
+        self, waiting: list[tuple[int, Trail]], returning_bit: int, survivors: dict[int, Trail]
     ) -> None:
-        """Linearize calls until the wanted one is in, and crashed ones where they can help."""
+        """Linearize calls until the returning one is in, and crashed ones where they can help."""
         useful = self.supply.useful(opening.kind for opening in self.open.by_bit.values())
         if useful:
-            self._extend_by_runs(useful, waiting, wanted, survivors)
+            self._extend_by_runs(useful, waiting, returning_bit, survivors)
         else:
-            self._extend(waiting, wanted, survivors)
+            self._extend(waiting, returning_bit, survivors)
         if len(survivors) > 1:
             self._keep_undominated(survivors)
 
     def _extend(  # noqa: C901 - the innermost loop: a call per configuration would double its cost
-        self, waiting: list[tuple[int, Trail]], wanted: int, survivors: dict[int, Trail]
+        self, waiting: list[tuple[int, Trail]], returning_bit: int, survivors: dict[int, Trail]
     ) -> None:
-        """Linearize open calls in every order until the wanted one is in; no crashed call can help."""
+        """Linearize open calls in every order until the returning one is in; no crashed call can help."""
         width = self.width
         full = self.full
-        opened = self.open.by_bit
+        open_by_bit = self.open.by_bit
         nodes = self.nodes
-        crashed = self.supply.size > 0
+        has_crashed_calls = self.supply.size > 0
         memo = self.transitions.memo
         step = self.transitions.step
         spend = self.budget.spend
@@ -225,37 +233,39 @@ class Walk:
         while waiting:
             configuration, trail = waiting.pop()
             spend()
-            state, used = nodes[configuration >> width] if crashed else (configuration >> width, 0)
-            todo = observers & ~configuration
+            state, used = nodes[configuration >> width] if has_crashed_calls else (configuration >> width, 0)
+            # Pruning 1: take each observer that is legal. This is `absorb`, inlined.
+            untried = observers & ~configuration
             before = configuration
-            while todo:
-                bit = todo & -todo
-                todo ^= bit
-                call, kind = opened[bit]
+            while untried:
+                bit = untried & -untried
+                untried ^= bit
+                call, kind = open_by_bit[bit]
                 after = memo[kind].get(state)
                 if (step(kind, state) if after is None else after) == state:
                     configuration |= bit
                     trail = (call, trail)
-            if configuration & wanted:
-                survivors.setdefault(configuration ^ wanted, trail)
+            if configuration & returning_bit:
+                survivors.setdefault(configuration ^ returning_bit, trail)
                 continue
             if configuration != before:
                 if configuration in seen:
                     continue
                 seen.add(configuration)
+            # Branch on each open call that changes the state.
             mask = configuration & full
-            todo = mutators & ~mask
-            while todo:
-                bit = todo & -todo
-                todo ^= bit
-                call, kind = opened[bit]
+            untried = mutators & ~mask
+            while untried:
+                bit = untried & -untried
+                untried ^= bit
+                call, kind = open_by_bit[bit]
                 after = memo[kind].get(state)
                 if after is None:
                     after = step(kind, state)
                 if after == IMPOSSIBLE:
                     continue
-                extended = (self._node(after, used) if crashed else after) << width | mask | bit
-                if bit == wanted:
+                extended = (self._node(after, used) if has_crashed_calls else after) << width | mask | bit
+                if bit == returning_bit:
                     survivors.setdefault(extended ^ bit, (call, trail))
                 elif extended not in seen:
                     seen.add(extended)
@@ -265,22 +275,22 @@ class Walk:
         self,
         useful: Sequence[int],
         waiting: list[tuple[int, Trail]],
-        wanted: int,
+        returning_bit: int,
         survivors: dict[int, Trail],
     ) -> None:
         """Like `_extend`, but useful crashed calls may precede a call, fewest first."""
-        runs_of: dict[int, list[CrashedInARow]] = {}
+        runs_by_node: dict[int, list[CrashedInARow]] = {}
         visited: dict[tuple[int, int], list[int]] = {}
-        levels: dict[int, list[tuple[int, Trail]]] = {}
+        by_crashed_count: dict[int, list[tuple[int, Trail]]] = {}
         for configuration, trail in waiting:
             used = self.nodes[configuration >> self.width].used
-            levels.setdefault(used.bit_count(), []).append((configuration, trail))
-        while levels:
+            by_crashed_count.setdefault(used.bit_count(), []).append((configuration, trail))
+        while by_crashed_count:
             # Fewest crashed calls first, so a configuration is visited before all that it dominates.
-            level = min(levels)
-            configuration, trail = levels[level].pop()
-            if not levels[level]:
-                del levels[level]
+            fewest = min(by_crashed_count)
+            configuration, trail = by_crashed_count[fewest].pop()
+            if not by_crashed_count[fewest]:
+                del by_crashed_count[fewest]
             self.budget.spend()
             node = configuration >> self.width
             mask = configuration & self.full
@@ -290,27 +300,27 @@ class Walk:
             if dominated(used, uses):
                 continue
             uses.append(used)
-            if mask & wanted:
-                survivors.setdefault(node << self.width | mask ^ wanted, trail)
+            if mask & returning_bit:
+                survivors.setdefault(node << self.width | mask ^ returning_bit, trail)
                 continue
-            if node not in runs_of:
-                runs_of[node] = self.supply.runs(state, used, useful, self.transitions, self.budget)
-            for after, use, bit, path in self.successors(state, used, mask, runs_of[node]):
+            if node not in runs_by_node:
+                runs_by_node[node] = self.supply.runs(state, used, useful, self.transitions, self.budget)
+            for after, use, bit, path in self.successors(state, used, mask, runs_by_node[node]):
                 extended = self._node(after, use) << self.width | mask | bit
-                longer = trail
+                longer_trail = trail
                 for call in path:
-                    longer = (call, longer)
-                if bit == wanted:
-                    survivors.setdefault(extended ^ bit, longer)
+                    longer_trail = (call, longer_trail)
+                if bit == returning_bit:
+                    survivors.setdefault(extended ^ bit, longer_trail)
                 else:
-                    levels.setdefault(use.bit_count(), []).append((extended, longer))
+                    by_crashed_count.setdefault(use.bit_count(), []).append((extended, longer_trail))
 
     def absorb(self, state: int, mask: int, trail: Trail) -> tuple[int, Trail]:
         """Linearize every open observer that is legal in the state (pruning 1)."""
-        todo = self.open.observers & ~mask
-        while todo:
-            bit = todo & -todo
-            todo ^= bit
+        untried = self.open.observers & ~mask
+        while untried:
+            bit = untried & -untried
+            untried ^= bit
             call, kind = self.open.by_bit[bit]
             if self.transitions.step(kind, state) == state:
                 mask |= bit
@@ -322,10 +332,10 @@ class Walk:
     ) -> Iterable[tuple[int, int, int, tuple[int, ...]]]:
         """Yield (state, use, bit, calls) for each open call alone, and after each run that it demands."""
         step = self.transitions.step
-        todo = (self.open.observers | self.open.mutators) & ~mask
-        while todo:
-            bit = todo & -todo
-            todo ^= bit
+        untried = (self.open.observers | self.open.mutators) & ~mask
+        while untried:
+            bit = untried & -untried
+            untried ^= bit
             call, kind = self.open.by_bit[bit]
             alone = step(kind, state)
             if alone != IMPOSSIBLE:
@@ -383,8 +393,9 @@ class Walk:
 
     def _describe_passed(self, call: int, alive: Iterable[int]) -> Passed:
         """Describe the configurations that were alive just after a return."""
-        needed = -1 if self.supply.size else 0
-        if needed:
+        needed = 0
+        if self.supply.size:
+            needed = -1  # all bits, of which those remain that every configuration has used
             for configuration in alive:
                 needed &= self.nodes[configuration >> self.width].used
         return Passed(call, self._states(alive), tuple(sorted(self._crashed_calls_in(needed))))

@@ -1,6 +1,11 @@
 """Crashed calls, counted by kind and used only where a completed call needs them.
 
-See `search/configuration_graph.py` for the theory (symmetry, demand, unnamed values).
+A crashed call never returned, so it may take effect at any time after its invocation, or never. To try every
+subset of them in every order would be hopeless. `Supply` narrows that down in two steps. `useful` picks the
+kinds that can matter to an open call. `runs` then searches breadth-first for sequences of those (*runs*), and
+keeps one only if no other reaches the same state with a subset of its calls.
+
+`search/configuration_graph.py` proves that this loses no linearization (symmetry, demand, unnamed values).
 """
 
 from __future__ import annotations
@@ -86,37 +91,38 @@ class Supply:
         reads = self._kinds.reads
         differs = self._kinds.differs
         writers = self._writers
-        pending = []
+        values_to_supply = []
         for kind in open_kinds:
             if differs[kind] != NONE:
                 return available
             if reads[kind] != NONE:
-                pending.append(reads[kind])
-        needed = set(pending)
+                values_to_supply.append(reads[kind])
+        needed = set(values_to_supply)
         chosen: list[int] = []
-        while pending:
-            for number in writers.get(pending.pop(), ()):
+        while values_to_supply:
+            for number in writers.get(values_to_supply.pop(), ()):
                 if self._invoked[number]:
                     chosen.append(number)
                     value = reads[self.groups[number].kind]
                     if value != NONE and value not in needed:
                         needed.add(value)
-                        pending.append(value)
+                        values_to_supply.append(value)
         return chosen
 
     def runs(
         self, state: int, used: int, useful: Sequence[int], transitions: Transitions, budget: Budget
     ) -> list[CrashedInARow]:
         """Return the undominated runs of useful crashed calls that leave another state, shortest first."""
-        found: dict[int, list[int]] = {}
+        uses_by_state: dict[int, list[int]] = {}
         runs: list[CrashedInARow] = []
-        level = [CrashedInARow(state, used, ())]
-        while level:
-            longer: list[CrashedInARow] = []
-            for run in level:
+        current_runs = [CrashedInARow(state, used, ())]
+        while current_runs:
+            longer_runs: list[CrashedInARow] = []
+            for run in current_runs:
                 for number in useful:
                     kind, members, offset = self.groups[number]
-                    taken = ((run.used >> offset) & ((1 << len(members)) - 1)).bit_length()
+                    bits_of_group = (run.used >> offset) & ((1 << len(members)) - 1)
+                    taken = bits_of_group.bit_length()  # the oldest are taken first, so this counts them
                     if taken >= self._invoked[number]:
                         continue
                     budget.spend()
@@ -125,11 +131,11 @@ class Supply:
                     if after in (run.state, state) or after < 0:
                         continue
                     use = run.used | (1 << (offset + taken))
-                    if not dominated(use, found.setdefault(after, [])):
-                        found[after].append(use)
-                        longer.append(CrashedInARow(after, use, (*run.calls, members[taken])))
-            runs += longer
-            level = longer
+                    if not dominated(use, uses_by_state.setdefault(after, [])):
+                        uses_by_state[after].append(use)
+                        longer_runs.append(CrashedInARow(after, use, (*run.calls, members[taken])))
+            runs += longer_runs
+            current_runs = longer_runs
         return runs
 
 
