@@ -24,7 +24,7 @@ HARMLESS = (
         "if self.commit_index >= index:\n            return\n        self.commit_index",
     ),
     ("election.py", "self.vote in (None, candidate)", "self.vote is None or self.vote == candidate"),
-    ("election.py", "+ own >= self.majority", "+ own > self.majority - 1"),
+    ("election.py", "own_vote_counts >= self.majority", "own_vote_counts > self.majority - 1"),
     ("sessions.py", "if last == request.msg_id:", "if request.msg_id == last:"),
 )
 """Other changes in the commit with the regression."""
