@@ -1,8 +1,9 @@
 """The supervisor's implementation of actions on nodes and links. Each action is idempotent.
 
-An action that must wait (for a process to be reaped, stopped or ready) leaves its ticket with the node, and
-is completed by a later event. Each event also completes the tickets whose condition has become impossible, so
-every ticket is completed exactly once.
+The controller sends each action with a *ticket*, a number that comes back in the `done` message with its
+outcome. An action that must wait (for a process to be reaped, stopped or ready) leaves its ticket in a list
+of its node, and is completed by a later event. Each event also completes the tickets whose condition has
+become impossible, so every ticket is completed exactly once.
 """
 
 from __future__ import annotations
@@ -36,9 +37,11 @@ class Actions:
 
     def __init__(self, supervisor: Supervisor) -> None:
         self._supervisor = supervisor
-        self._deaths: dict[str, list[int]] = defaultdict(list)
-        self._starts: dict[str, list[int]] = defaultdict(list)
-        self._stops: dict[str, deque[_PauseOrResume]] = defaultdict(deque)
+        self._awaiting_death: dict[str, list[int]] = defaultdict(list)
+        """By node, the tickets of kills and power cuts that wait for its process to be reaped."""
+        self._awaiting_start: dict[str, list[int]] = defaultdict(list)
+        """By node, the tickets of restarts that wait for it to be ready."""
+        self._pause_queues: dict[str, deque[_PauseOrResume]] = defaultdict(deque)
         """Queued pauses and resumes. Each waits until the previous one is observed.
 
         Otherwise a SIGCONT could discard a pending SIGSTOP, which would never be observed.
@@ -48,19 +51,19 @@ class Actions:
         self._lapses: dict[int, str] = {}
         """By ticket: why the fault that this action ends had ended already."""
         self._hostile: dict[str, HostileClient] = {}
-        self.clocks = ClockReadings(supervisor.loop, self._done)
+        self.clocks = ClockReadings(supervisor.loop, self._complete)
 
     def begin(self, command: dict[str, Any]) -> None:  # noqa: C901  a case for each action
         """Begin the action of a `do` command; `done` follows, now or later."""
         ticket = command["ticket"]
         node = self._supervisor.nodes.get(command.get("node", ""))
-        done = partial(self._done, ticket)
+        done = partial(self._complete, ticket)
         server = cast("ServerProcess", node)  # the controller sends the actions that use it to servers only
         match command["action"]:
             case "Kill" if node:
-                self._end(ticket, node, "kill", None)
+                self._kill(ticket, node, "kill", None)
             case "PowerCut" if node:
-                self._end(ticket, node, "power-cut", command)
+                self._kill(ticket, node, "power-cut", command)
             case "Restart" if node:
                 self._restart(ticket, node)
             case "Pause" | "Resume" if node:
@@ -77,11 +80,12 @@ class Actions:
                 server.execute(command["command"], command["timeout"], done)
             case _:
                 try:
-                    done(dict((self._at_once(node, command) if node else self._on_links(command)) or {}))
+                    outcome = self._act_on_node(node, command) if node else self._act_on_links(command)
+                    done(dict(outcome or {}))
                 except OSError as error:
                     done({}, str(error))
 
-    def _at_once(self, node: NodeProcess, command: dict[str, Any]) -> Mapping[str, Any]:  # noqa: PLR0911  as above
+    def _act_on_node(self, node: NodeProcess, command: dict[str, Any]) -> Mapping[str, Any]:  # noqa: PLR0911  as above
         """Carry out an action on a node that need not wait, and return its outcome."""
         devices = node.devices
         match command["action"]:
@@ -109,7 +113,7 @@ class Actions:
                 return self._harass(node, command["bodies"])
         raise ValueError(f"Unknown action {command}")
 
-    def _on_links(self, command: dict[str, Any]) -> Mapping[str, Any] | None:
+    def _act_on_links(self, command: dict[str, Any]) -> Mapping[str, Any] | None:
         match command["action"]:
             case "SetLinks":
                 self._supervisor.links.lay(command["fault"], command["links"])
@@ -120,22 +124,22 @@ class Actions:
                 return self._supervisor.links.counts()
         raise ValueError(f"Unknown action {command}")
 
-    def _done(self, ticket: int, outcome: dict[str, Any], error: str | None = None) -> None:
+    def _complete(self, ticket: int, outcome: dict[str, Any], error: str | None = None) -> None:
         if ticket in self._lapses:
             outcome = {**outcome, LAPSED: [self._lapses.pop(ticket)]}
         self._supervisor.pipe.write({"done": {"ticket": ticket, "outcome": outcome, "error": error}})
 
-    def _end(self, ticket: int, node: NodeProcess, how: str, cut: dict[str, Any] | None) -> None:
+    def _kill(self, ticket: int, node: NodeProcess, how: str, power_cut: dict[str, Any] | None) -> None:
         incarnation = node.incarnation
         if incarnation is None:
             node.is_due = False  # the fault holds it down, whatever its restart policy says
-            lost = {} if cut is None else {"unsynced": 0, "kept": 0, "torn": False}
-            self._done(ticket, {"pid": node.last_pid, **lost})
+            lost = {} if power_cut is None else {"unsynced": 0, "kept": 0, "torn": False}
+            self._complete(ticket, {"pid": node.last_pid, **lost})
             return
-        self._deaths[node.name].append(ticket)
+        self._awaiting_death[node.name].append(ticket)
         if incarnation.ending is None:
             incarnation.ending = how
-            incarnation.cut = cut
+            incarnation.cut = power_cut
             self.started(node.name, {}, f"{node.name} was killed while it started.")
         node.devices.tell_disk("freeze")  # a sync in progress must not finish
         node.signal(signal.SIGKILL)
@@ -149,33 +153,33 @@ class Actions:
             outcome |= node.save_folder(incarnation) if incarnation.ending in ("kill", "power-cut") else {}
         except (OSError, ValueError) as problem:
             error = f"The disk of {node.name} could not be updated after the node died: {problem}."
-        for ticket in self._deaths.pop(node.name, ()):
-            self._done(ticket, outcome, error)
+        for ticket in self._awaiting_death.pop(node.name, ()):
+            self._complete(ticket, outcome, error)
         self._paused.pop(node.name, None)
         self.clocks.died(node)
         self.advance_pauses(node)
-        if self._starts.get(node.name) and incarnation.ending in ("kill", "power-cut"):
+        if self._awaiting_start.get(node.name) and incarnation.ending in ("kill", "power-cut"):
             self._supervisor.start(node)  # the restart was requested before the old incarnation was reaped
 
     def _restart(self, ticket: int, node: NodeProcess) -> None:
         incarnation = node.incarnation
         if incarnation is not None and incarnation.ready is not None and incarnation.ending is None:
-            self._done(ticket, {"pid": incarnation.pid})
+            self._complete(ticket, {"pid": incarnation.pid})
             return
-        self._starts[node.name].append(ticket)
+        self._awaiting_start[node.name].append(ticket)
         if incarnation is None:
             self._supervisor.start(node)
 
     def started(self, node: str, outcome: dict[str, Any], error: str | None = None) -> None:
         """Complete the restarts that waited for a node. Without a `pid`, it did not come up."""
-        for ticket in self._starts.pop(node, ()):
-            self._done(ticket, {"pid": None, **outcome}, error)
+        for ticket in self._awaiting_start.pop(node, ()):
+            self._complete(ticket, {"pid": None, **outcome}, error)
 
     def _pause_or_resume(self, ticket: int, node: NodeProcess, *, stopped: bool) -> None:
         if not stopped:
             self._check_still_paused(ticket, node)
-        self._stops[node.name].append(_PauseOrResume(ticket, stopped))
-        if len(self._stops[node.name]) == 1:
+        self._pause_queues[node.name].append(_PauseOrResume(ticket, stopped))
+        if len(self._pause_queues[node.name]) == 1:
             self.advance_pauses(node)
 
     def _note_paused(self, node: NodeProcess, incarnation: Incarnation) -> None:
@@ -192,15 +196,15 @@ class Actions:
 
     def advance_pauses(self, node: NodeProcess) -> None:
         """Complete the pauses and resumes that the last observed state satisfies; begin the next."""
-        waiting = self._stops[node.name]
+        waiting = self._pause_queues[node.name]
         while waiting:
             ticket, stopped = waiting[0]
             incarnation = node.incarnation
             if incarnation is None or incarnation.ending is not None:
-                self._done(ticket, {"pid": node.last_pid, "stopped": False})
+                self._complete(ticket, {"pid": node.last_pid, "stopped": False})
             elif incarnation.stopped == stopped:
                 self._note_paused(node, incarnation)
-                self._done(ticket, {"pid": incarnation.pid, "stopped": stopped, **node.evidence()})
+                self._complete(ticket, {"pid": incarnation.pid, "stopped": stopped, **node.evidence()})
             else:
                 node.signal(signal.SIGSTOP if stopped else signal.SIGCONT)
                 return
@@ -218,7 +222,7 @@ class Actions:
 
     def _set_clock(self, ticket: int, node: NodeProcess, rate: float, offset: float) -> None:
         if node.devices.clock is None:
-            self._done(ticket, {}, f"{node.name} uses the host's clock, which can't be set.")
+            self._complete(ticket, {}, f"{node.name} uses the host's clock, which can't be set.")
             return
         node.devices.clock.set(rate, offset, self._supervisor.loop.clock())
         self.clocks.confirm(ticket, node, rate, offset)

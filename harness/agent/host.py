@@ -64,7 +64,7 @@ class HostAgent(Supervisor):
         self.mounts = ExitStack()
         self.pipe.write({"host": {"identity": identity(directory.parent)}})
 
-    def _command(self, message: dict[str, Any]) -> None:
+    def _handle_command(self, message: dict[str, Any]) -> None:
         if "lease" in message:
             self._guard.renew()
             self.pipe.write(
@@ -80,12 +80,12 @@ class HostAgent(Supervisor):
             # No lease is read meanwhile. A longer one is safe, since there is no fault to undo yet.
             self._guard.renew(LEASES_TO_DEPLOY)
             self.pipe.write({"deploying": {}})
-            super()._command(message)
+            super()._handle_command(message)
             self._guard.renew()
             self.pipe.write({"deployed": {}})
         else:
             self._in_order = self._in_order or "close" in message
-            super()._command(message)
+            super()._handle_command(message)
 
     @cached_property
     def _depot(self) -> Depot:
@@ -119,11 +119,11 @@ class HostAgent(Supervisor):
                     numbers.append(number)
         self.pipe.write({"reserved": reserved})
 
-    def _open(self, what: Mapping[str, Any]) -> None:
+    def _open(self, fields: Mapping[str, Any]) -> None:
         archive = str(self._directory / "agent.pyz")
         command = [sys.executable, "-I", "-S", archive]
         directory = str(self._directory / "nodes")
-        site = {**what, "archive": archive, "command": command, "directory": directory}
+        site = {**fields, "archive": archive, "command": command, "directory": directory}
         try:
             user_code.check_packages(site.pop("packages", {}), command)
         except OSError as error:

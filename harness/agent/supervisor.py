@@ -18,7 +18,10 @@ and without being asked: {"started": {node, pid}}, {"up": {node, pid, client}}, 
 {"triggered": {node, trigger, effect}}, {"points": {node, seen}},
 {"program": {node, path, image, version}}, {"aborted": {sentence, log}}.
 
-What differs between the protocols of nodes is in their subclass of `NodeProcess`.
+An *incarnation* is one process of a node. The main loop waits for commands, for the nodes' messages and for
+timers, and reaps children. When a process ends, `_handle_state_change` tells a kill that was ordered from an
+exit of the node's own, reports it, and applies the node's restart policy. `actions.py` carries out the `do`
+commands. What differs between the protocols of nodes is in their subclass of `NodeProcess`.
 
 It is a session leader, so that a terminal's Ctrl-C reaches the controller alone, which then decides.
 It has one thread. Code that has to wait for a child or a message registers a callback, and returns.
@@ -77,7 +80,7 @@ class Supervisor:
         self.nodes: dict[str, NodeProcess] = {}
         self.links: Links
         self.pipe = JsonPipe(
-            self.loop.selector, os.dup(0), os.dup(1), self._command, self._kill_all_and_close
+            self.loop.selector, os.dup(0), os.dup(1), self._handle_command, self._kill_all_and_close
         )
         self._actions = Actions(self)
         self._children: Children | None = None
@@ -96,10 +99,10 @@ class Supervisor:
         try:
             while not (self._closing and all(node.incarnation is None for node in self.nodes.values())):
                 now = self.loop.clock()
-                due = self.links.pump(now) if self.nodes else None
-                self.loop.turn(
-                    now + CHILD_POLL_INTERVAL_NS if due is None else min(due, now + CHILD_POLL_INTERVAL_NS)
-                )
+                wake = now + CHILD_POLL_INTERVAL_NS
+                if self.nodes and (due := self.links.pump(now)) is not None:
+                    wake = min(wake, due)
+                self.loop.turn(wake)
                 self._reap()
         finally:
             self._kill_all()
@@ -111,7 +114,7 @@ class Supervisor:
                 if not self._site.addresses:  # on a host the guard still needs it, and then deletes it
                     Path(self._site.archive).unlink(missing_ok=True)
 
-    def _command(self, message: dict[str, Any]) -> None:
+    def _handle_command(self, message: dict[str, Any]) -> None:
         if "do" in message:
             self._actions.begin(message["do"])
         elif "probe" in message:
@@ -127,8 +130,8 @@ class Supervisor:
 
     # Opening
 
-    def _open(self, what: Mapping[str, Any]) -> None:
-        site = self._site = Site(self.loop, self.pipe.write, **what)
+    def _open(self, fields: Mapping[str, Any]) -> None:
+        site = self._site = Site(self.loop, self.pipe.write, **fields)
         (protocol,) = {launch["protocol"] for launch in site.launches.values()}
         try:
             self.links, self.nodes = import_module(PROTOCOLS[protocol], __package__).deploy(site)
@@ -142,7 +145,7 @@ class Supervisor:
             self._children = Children(self.loop, self.pipe.write)
         for node in self.nodes.values():
             if node.devices.disk is not None:
-                node.devices.disk.listen(self.loop.selector, partial(self._disk_said, node))
+                node.devices.disk.listen(self.loop.selector, partial(self._handle_disk_event, node))
             if not self._closing and not node.launch.get("after"):
                 self.start(node)
 
@@ -156,7 +159,9 @@ class Supervisor:
         node.is_due = False
         node.first_started = node.first_started or self.loop.clock()
         try:
-            incarnation = node.start(self.loop.selector, lambda message: self._said(node, message))
+            incarnation = node.start(
+                self.loop.selector, lambda message: self._handle_node_message(node, message)
+            )
         except OSError as error:
             self.pipe.write({"started": {"node": node.name}})
             why = f"it could not be started: {error.strerror}"
@@ -171,9 +176,9 @@ class Supervisor:
 
     def _allow_startup(self, node: NodeProcess, incarnation: Incarnation) -> None:
         skipped = node.devices.skipped
-        self.loop.after(node.launch["startup"], lambda: self._overdue(node, incarnation, skipped))
+        self.loop.after(node.launch["startup"], lambda: self._kill_if_not_up(node, incarnation, skipped))
 
-    def _overdue(self, node: NodeProcess, incarnation: Incarnation, skipped: int) -> None:
+    def _kill_if_not_up(self, node: NodeProcess, incarnation: Incarnation, skipped: int) -> None:
         if node.incarnation is not incarnation or incarnation.ready or incarnation.ending:
             return
         # Its time does not run while it is paused, nor while the controller skips idle time for it.
@@ -186,7 +191,7 @@ class Supervisor:
 
     # Messages from nodes
 
-    def _said(self, node: NodeProcess, message: dict[str, Any]) -> None:
+    def _handle_node_message(self, node: NodeProcess, message: dict[str, Any]) -> None:
         incarnation = node.incarnation
         if incarnation is None:
             return
@@ -200,13 +205,13 @@ class Supervisor:
         elif "probed" in message:
             self.pipe.write({"probed": {"node": node.name, **message["probed"]}})
         elif "ready" in message:
-            self._ready(node, incarnation, message["ready"])
+            self._handle_ready(node, incarnation, message["ready"])
         elif "failed" in message:
             incarnation.failure = str(message["failed"])
         elif "raised" in message:
             incarnation.raised = str(message["raised"])
 
-    def _disk_said(self, node: NodeProcess, event: dict[str, Any]) -> None:
+    def _handle_disk_event(self, node: NodeProcess, event: dict[str, Any]) -> None:
         if "failed" not in event:
             self._actions.forward_disk_event(node, event)
         elif not self._closing:
@@ -217,7 +222,7 @@ class Supervisor:
             self.pipe.write({"aborted": {"sentence": self._disk_failure, "log": ""}})
             node.signal(signal.SIGKILL)
 
-    def _ready(self, node: NodeProcess, incarnation: Incarnation, ports: dict[str, Any]) -> None:
+    def _handle_ready(self, node: NodeProcess, incarnation: Incarnation, ports: dict[str, Any]) -> None:
         try:
             node.came_up()
         except LaunchError as error:
@@ -263,22 +268,21 @@ class Supervisor:
             node.report_end(asked="kill")
             self._actions.died(node, incarnation)
             return
-        account = node.account_of(incarnation, status)
-        restarts = self._restarts(node, incarnation, status)
+        how, log, error = node.account_of(incarnation, status)
+        restarts = self._apply_restart_policy(node, incarnation, status)
         self._report_exit(
-            node, *account, restarts=restarts, obeyed=status == 0, overdue=incarnation.is_overdue
+            node, how, log, error, restarts=restarts, obeyed=status == 0, overdue=incarnation.is_overdue
         )
         if incarnation.ending is None:
-            self._actions.started(node.name, {"exited": account[0]})
+            self._actions.started(node.name, {"exited": how})
         self._actions.died(node, incarnation)
 
-    def _restarts(self, node: NodeProcess, incarnation: Incarnation, status: int) -> bool:
+    def _apply_restart_policy(self, node: NodeProcess, incarnation: Incarnation, status: int) -> bool:
         """Apply a node's restart policy, and tell whether that covers this exit."""
         policy = node.launch.get("restart", "no")
         is_covered = policy == "always" or (policy == "on-failure" and status != 0)
-        is_late = (
-            not self._opened and self.loop.clock() - node.first_started > node.launch["startup"] * SECOND
-        )
+        is_startup_over = self.loop.clock() - node.first_started > node.launch["startup"] * SECOND
+        is_late = is_startup_over and not self._opened
         has_outside_cause = incarnation.failure or self._disk_failure
         if not is_covered or is_late or has_outside_cause:
             return False

@@ -1,8 +1,12 @@
 """The `Backend` for real processes, made of a placement, launches and clients (`parts.py`).
 
-An agent supervises the nodes of its host (`splitbrain.agent`). This class starts the roles in their order,
-and turns actions into orders for agents and their messages into events. Only `open`, `poll` and `close`
-block.
+The *placement* says on which host each node runs, and starts an *agent* there, a process that supervises the
+host's nodes (`splitbrain.agent`). A *launch* says how one node is started. The *clients* hold the connections
+over which operations are sent.
+
+This class starts the roles in their order. Then `perform` turns each action into orders for the agents, and
+`heard` turns their messages into events, which `poll` hands to the runner. All pipes and sockets share one
+selector, which `turn` serves. Only `open`, `poll` and `close` block.
 """
 
 from __future__ import annotations
@@ -58,6 +62,8 @@ if TYPE_CHECKING:
 
 SILENCE_SECONDS = 30.0
 """How long past a node's `startup` its agent may take to say that it did not come up."""
+START_POLL_SECONDS = 0.05
+"""How often the conditions for starting further nodes are looked at."""
 ABORT_LOG_LINES = 4
 """Lines of a program's log that the verdict of an aborted run quotes."""
 
@@ -156,8 +162,8 @@ class ProcessCluster:
         """Why an agent has given up."""
         self._closed = False
         self._tickets = count(1)
-        self._points: dict[str, list[DiskPoint]] = {}
-        self._laid: dict[str, Collection[tuple[str, str]]] = {}
+        self._disk_points: dict[str, list[DiskPoint]] = {}
+        self._links_by_fault: dict[str, Collection[tuple[str, str]]] = {}
         self.on_note: Callable[[str, str, Mapping[str, Any]], None] = lambda _node, _kind, _fields: None
         """Gets each watched note as it comes."""
         self.on_tap: Callable[[Mapping[str, Any]], None] = lambda _tapped: None
@@ -211,17 +217,13 @@ class ProcessCluster:
         deadline = self._start_deadline()
         are_linked = False
         while len(serving) < len(roles):
-            self.turn(0.05)
+            self.turn(START_POLL_SECONDS)
             self._check_start()
-            reached = {
-                "started": [role for role in roles if roles[role].isdisjoint(waiting)],
-                "ready": serving,
-            }
-            for node, after in tuple(waiting.items()):
-                if all(role in reached[state] for role, state in after.items()):
-                    self.placement.agents[self.placement.homes[node]].write({"start": node})
-                    del waiting[node]
-                    deadline = self._start_deadline()
+            started = [role for role in roles if roles[role].isdisjoint(waiting)]
+            for node in _nodes_that_may_start(waiting, started=started, ready=serving):
+                self.placement.agents[self.placement.homes[node]].write({"start": node})
+                del waiting[node]
+                deadline = self._start_deadline()
             are_all_up = self._came_up.issuperset(set(self.nodes).difference(waiting))
             if not are_all_up and self.clock() >= deadline:
                 raise HarnessError(
@@ -285,7 +287,7 @@ class ProcessCluster:
     @property
     def crash_points(self) -> Sequence[DiskPoint]:
         """The points that the faulty disks have seen, node after node."""
-        return [point for points in self._points.values() for point in points]
+        return [point for points in self._disk_points.values() for point in points]
 
     def now(self) -> int:
         """Return nanoseconds since `open` returned, as the nodes count them: with what was skipped."""
@@ -297,12 +299,12 @@ class ProcessCluster:
         Raises:
             HarnessError: the cluster is gone.
         """
-        first = True
-        while first or not self.events:
+        has_looked = False  # it looks at least once, even if events are waiting or the time is up
+        while not (has_looked and self.events):
             wait = until - self.now()
-            if not first and wait <= 0:
+            if has_looked and wait <= 0:
                 break
-            first = False
+            has_looked = True
             for due in (self.clients.pump(), self.probes.due(), self.placement.pump()):
                 if due is not None:
                     wait = min(wait, due - self.clock())
@@ -327,19 +329,17 @@ class ProcessCluster:
     def perform(self, action: Action) -> int:
         """Begin an action and return its ticket. Never blocks."""
         ticket = next(self._tickets)
-        problem = (
-            self._problem(action)
-            if self.placement.agents
-            else "The cluster has not been started, or has already been shut down."
-        )
+        problem: str | None = "The cluster has not been started, or has already been shut down."
+        if self.placement.agents:
+            problem = self._find_problem(action)
         if problem is not None:
             self.events.append(ActionDone(ticket, {}, problem))
         elif self.clients.perform(ticket, action):
-            pass
+            pass  # the clients have carried it out themselves
         elif isinstance(action, Probe):
             self._probe(ticket, action)
         elif isinstance(action, SetLinks | ClearLinks | LinkCounters):
-            self._of_links(ticket, action)
+            self._perform_on_links(ticket, action)
         else:
             self._order(ticket, action, {self.placement.homes[action.node]: asdict(action)})
         return ticket
@@ -373,12 +373,12 @@ class ProcessCluster:
         if source in placement.agents:
             placement.agents[source].write({"probe": {"id": ticket, "source": ends[0], "dest": ends[1]}})
 
-    def _of_links(self, ticket: int, action: SetLinks | ClearLinks | LinkCounters) -> None:
+    def _perform_on_links(self, ticket: int, action: SetLinks | ClearLinks | LinkCounters) -> None:
         """Have the hosts at both ends of each link apply its policy, or else the clients."""
         hosts, homes = self.placement.agents, self.placement.homes
         match action:
             case SetLinks(fault, links):
-                self._laid[fault] = links.keys()
+                self._links_by_fault[fault] = links.keys()
                 self.clients.lay(fault, {ends: links[ends] for ends in links if CLIENTS in ends})
                 commands: dict[str, dict[str, Any]] = {}
                 for ends, policy in links.items():
@@ -389,14 +389,14 @@ class ProcessCluster:
                 self._order(ticket, action, commands, {"links": len(links)})
             case ClearLinks(fault):
                 struck = dated(self.clients.lift(fault), self.now())
-                cleared = {"links": len(self._laid.pop(fault, ())), **struck}
+                cleared = {"links": len(self._links_by_fault.pop(fault, ())), **struck}
                 self._order(ticket, action, {host: {"fault": fault} for host in hosts}, cleared)
             case LinkCounters():
                 self._order(ticket, action, {host: {} for host in hosts}, self.clients.counts())
 
-    def _problem(self, action: Action) -> str | None:
+    def _find_problem(self, action: Action) -> str | None:
         """Return why an action is invalid, so that it is never sent to an agent."""
-        for name in _names(action):
+        for name in _nodes_named_in(action):
             if name not in self.nodes and name != CLIENTS:
                 return f"The cluster has no node {name!r}."
         if isinstance(action, SetLinks):
@@ -411,57 +411,57 @@ class ProcessCluster:
 
     def heard(self, host: str, message: Mapping[str, Any]) -> None:
         """Handle a message of a host's supervisor (`agent/supervisor.py`)."""
-        (kind, what), *_ = message.items()
-        if self.clients.heard(kind, what):
+        (kind, fields), *_ = message.items()
+        if self.clients.heard(kind, fields):
             return
         match kind:
             case "done":
-                self.orders.reported(host, **{**what, "outcome": dated(what["outcome"], self.now())})
+                self.orders.reported(host, **{**fields, "outcome": dated(fields["outcome"], self.now())})
             case "noted":
-                self.events.append(NodeNoted(what["node"], what["kind"], what["fields"]))
-                self.on_note(what["node"], what["kind"], what["fields"])
+                self.events.append(NodeNoted(fields["node"], fields["kind"], fields["fields"]))
+                self.on_note(fields["node"], fields["kind"], fields["fields"])
             case "tapped" | "untapped":
-                self.on_tap(what)
+                self.on_tap(fields)
             case "probed":
-                self.probes.arrived(what["id"], (what["src"], what["node"]))
+                self.probes.arrived(fields["id"], (fields["src"], fields["node"]))
             case "triggered":
                 self.events.append(
-                    Triggered(what["node"], what["trigger"], what["effect"], what.get("where"))
+                    Triggered(fields["node"], fields["trigger"], fields["effect"], fields.get("where"))
                 )
             case "points":
-                self._points[what["node"]] = [DiskPoint(**point) for point in what["seen"]]
+                self._disk_points[fields["node"]] = [DiskPoint(**point) for point in fields["seen"]]
             case "program":
                 add_program(
-                    self.programs, ServerProgram(**{**what, "uploaded": tuple(what.get("uploaded", ()))})
+                    self.programs, ServerProgram(**{**fields, "uploaded": tuple(fields.get("uploaded", ()))})
                 )
             case "refused" | "aborted":
-                self._given_up(host, what)
+                self._record_failure(host, fields)
             case _:
-                self._heard_of_process(host, kind, what)
+                self._handle_process_message(host, kind, fields)
 
-    def _heard_of_process(self, host: str, kind: str, what: Any) -> None:
+    def _handle_process_message(self, host: str, kind: str, fields: Any) -> None:
         match kind:
             case "up":
-                self._came_up.add(what["node"])
-                self.records[what["node"]].update({"up": self.now()})
-                self.listening[what["node"]] = (self.placement.address(host), what["client"])
-                self.events.append(NodeUp(what["node"], what["pid"]))
+                self._came_up.add(fields["node"])
+                self.records[fields["node"]].update({"up": self.now()})
+                self.listening[fields["node"]] = (self.placement.address(host), fields["client"])
+                self.events.append(NodeUp(fields["node"], fields["pid"]))
             case "down":
-                self.listening[what["node"]] = None
+                self.listening[fields["node"]] = None
                 if self.skipper is not None:
-                    self.skipper.launchers.pop(what["node"], None)
+                    self.skipper.launchers.pop(fields["node"], None)
             case "started":
-                self.records[what["node"]].start(self.now())
-                if self.skipper is not None and "pid" in what:
-                    self.skipper.launchers[what["node"]] = what["pid"]
+                self.records[fields["node"]].start(self.now())
+                if self.skipper is not None and "pid" in fields:
+                    self.skipper.launchers[fields["node"]] = fields["pid"]
             case "ended":
-                if self.placement.addresses and what.get("error"):
-                    what["error"] = what["error"].replace(HERE, f"on the host {host}", 1)
-                self._record_exit(what.pop("node"), what)
-            case "children" if "crash" in what:
-                self.records[what["node"]].add_crash(ChildCrash(time=self.now(), **what["crash"]))
+                if self.placement.addresses and fields.get("error"):
+                    fields["error"] = fields["error"].replace(HERE, f"on the host {host}", 1)
+                self._record_exit(fields.pop("node"), fields)
+            case "children" if "crash" in fields:
+                self.records[fields["node"]].add_crash(ChildCrash(time=self.now(), **fields["crash"]))
             case "children":
-                self.records[what["node"]].has_hidden_children = True
+                self.records[fields["node"]].has_hidden_children = True
 
     def _record_exit(self, node: str, how: Mapping[str, Any]) -> None:
         life = self.records[node].update({**how, "ended": self.now()})
@@ -471,15 +471,17 @@ class ProcessCluster:
             self.events.append(NodeExited(node, life.status, life.log, life.error))
             self.clients.exited(node)
 
-    def _given_up(self, host: str, what: Mapping[str, str]) -> None:
+    def _record_failure(self, host: str, fields: Mapping[str, str]) -> None:
         """Record the first reason why an agent can't start its nodes, or has aborted the run."""
         if self._failure is not None:
             return
-        sentence = what["sentence"]
-        blame = what.get("blame")
+        sentence = fields["sentence"]
+        blame = fields.get("blame")
         if blame is None:
-            last = " | ".join(line.strip()[:200] for line in what["log"].splitlines()[-ABORT_LOG_LINES:])
-            sentence += f" Its standard error ends with `{last}`." if last else ""
+            log_tail = " | ".join(
+                line.strip()[:200] for line in fields["log"].splitlines()[-ABORT_LOG_LINES:]
+            )
+            sentence += f" Its standard error ends with `{log_tail}`." if log_tail else ""
             self._failure = UndecidedError(sentence)
             self.events.append(Aborted(sentence))
             return
@@ -489,13 +491,22 @@ class ProcessCluster:
             can_be_simulated = self.launches[self.nodes[0]]["protocol"] == "steps"
             advice = f"Leave out the faults that need it{', or use --on sim' * can_be_simulated}."
             refusal = self._failure = UnavailableFaultError(f"{sentence} {advice}")
-            refusal.lacks = tuple(what.get("lacks", ()))
+            refusal.lacks = tuple(fields.get("lacks", ()))
             refusal.why = sentence
             return
         self._failure = (HarnessError if blame == "harness" else UsageError)(sentence)
 
 
-def _names(action: Action) -> list[str]:
+def _nodes_that_may_start(waiting: Mapping[str, Mapping[str, str]], **roles_in: Collection[str]) -> list[str]:
+    """Return the nodes whose awaited roles have all reached their states. `roles_in` has them by state."""
+    return [
+        node
+        for node, awaited in waiting.items()
+        if all(role in roles_in[state] for role, state in awaited.items())
+    ]
+
+
+def _nodes_named_in(action: Action) -> list[str]:
     if isinstance(action, SetLinks):
         return [name for ends in action.links for name in ends]
     if isinstance(action, Probe):

@@ -217,7 +217,7 @@ def check_usable(name: str, fault: Fault, backend: str, system: type[System]) ->
             f"The fault {name} is not available on {backend}; use --on {' or --on '.join(able)}."
         )
     # Every backend can cut the power, but not of every system.
-    abilities = (*fault.capabilities(), *["power"] * fault.cuts_power)
+    abilities = (*fault.capabilities(), "power") if fault.cuts_power else fault.capabilities()
     if why := system.obstacle(fault.name, abilities, backend):
         raise UsageError(f"The fault {name} can't be used on {system.name}: {why}.")
     if fault.needs is not None and not getattr(system, fault.needs, False):

@@ -12,6 +12,11 @@ phases of `occurrence.Phase`:
     waiting -> beginning -> on -> ending -> ended -> over          (at its time)
     waiting -> armed -> beginning -> ...                           (when its trigger fires)
 
+An `Occurrence` is one such fault with its phase. A *trigger* is set in a node, which stops right after a
+chosen effect, such as sending a vote, until the fault has struck. Two kinds of entry make new occurrences as
+the run goes on, each of which is a *strike*: a *series* crashes a server at one disk call after another
+(`crash_points.py`), and a *chase* follows the node that serves the clients (`chase.py`).
+
 Three rules make it safe. Every action is journaled before it is performed. A fault that failed to begin, in
 part or altogether, is ended like any other. `EndAll` ends every fault in any phase, so the cluster is intact
 once the nemesis has settled, but for the nodes that a fault has left dead on purpose.
@@ -61,6 +66,9 @@ RETRY = SECOND // 50
 
 END_EVIDENCE_TIMEOUT_NS = 10 * SECOND
 """How long it may take to show that a fault has ended."""
+
+EVIDENCE_SHARE = 0.8
+"""Evidence of a fault must come within this share of its remaining time, so that it comes while it is on."""
 
 NEVER = 1 << 63
 
@@ -206,9 +214,8 @@ class Nemesis:
         wakes += [chase.next_wake() for chase in self._chases]
         self._wake = min((wake for wake in wakes if wake is not None), default=NEVER)
         status.is_acting = not self._performer.idle
-        status.settled = not status.is_acting and all(
-            occurrence.phase in IDLE for occurrence in status.current
-        )
+        are_all_idle = all(occurrence.phase in IDLE for occurrence in status.current)
+        status.settled = are_all_idle and not status.is_acting
         status.is_idle = status.settled and self._wake == NEVER
 
     # The plan.
@@ -217,10 +224,10 @@ class Nemesis:
         if entry.when is None or entry.when.until is UNSET:
             self._add(entry)
         elif entry.when.effect == SERVED:
-            around = Surroundings(
+            surroundings = Surroundings(
                 self._cluster, self._faults, self._companions, self._leaders, self._add_strike
             )
-            self._chases.append(Chase(entry, around, self._plan.seed))
+            self._chases.append(Chase(entry, surroundings, self._plan.seed))
         elif entry.when.effect == MOVED:
             self._companions.append(entry)
         else:
@@ -249,7 +256,7 @@ class Nemesis:
             chase.close()
         for series in self.status.series:
             series.close()
-            self._continue(series, now)
+            self._advance_series(series, now)
         for occurrence in self.status.current:
             if occurrence.phase is Phase.WAITING:
                 self._abandon(occurrence, "The run ended before the fault began.", now)
@@ -267,12 +274,12 @@ class Nemesis:
     def _plan_strikes(self, now: int) -> None:
         self.status.take_up(now)
         for series in self.status.series:
-            self._continue(series, now)
+            self._advance_series(series, now)
         for chase in self._chases:
             chase.advance(now)
         self.status.take_up(now)
 
-    def _continue(self, series: Series, now: int) -> None:
+    def _advance_series(self, series: Series, now: int) -> None:
         """Start the next strike of a series if it is due, and withdraw one that is no longer wanted."""
         wake = series.next_wake()
         last = series.last
@@ -339,7 +346,8 @@ class Nemesis:
             self._release(event.node, now, on_disk=event.where is not None)
             return
         aim = read_aim(occurrence.entry.when.node, self._cluster)
-        if aim is not None and aim.kind and event.node not in self._nodes.leading()[aim.kind]:
+        leader_kind = aim.kind if aim else None
+        if leader_kind and event.node not in self._nodes.leading()[leader_kind]:
             # It is armed again before it goes on, so that no effect in between is missed.
             self._arm_on(event.node, occurrence, now, again=True)
             self._release(event.node, now, on_disk=occurrence.on_disk)
@@ -354,8 +362,8 @@ class Nemesis:
 
     # Beginning.
 
-    def _view(self, occurrence: Occurrence) -> ClusterView:
-        active = self._others(occurrence)
+    def _view_of_cluster(self, occurrence: Occurrence) -> ClusterView:
+        active = self._other_active_faults(occurrence)
         cuts = [cut for cut in active if cut.phase is Phase.ON and isinstance(cut.fault, Partition)]
         return ClusterView(
             cluster=self._cluster,
@@ -372,7 +380,7 @@ class Nemesis:
 
     def _begin(self, occurrence: Occurrence, now: int) -> None:
         entry = occurrence.entry
-        view = self._view(occurrence)
+        view = self._view_of_cluster(occurrence)
         try:
             injection = begin_on_hosts(
                 occurrence.fault, entry, view, random.Random(f"{self._plan.seed}/{entry.id}")
@@ -403,7 +411,7 @@ class Nemesis:
                     self._performer.cut_restart_short(action.node, now)
         self._carry_out(occurrence, "begin", injection.begin, now)
 
-    def _on(self, occurrence: Occurrence, now: int) -> None:
+    def _enter_on(self, occurrence: Occurrence, now: int) -> None:
         """Handle a fully injected fault: release the node stopped at its trigger, and start observing."""
         assert occurrence.injection is not None
         occurrence.phase = Phase.ON
@@ -414,8 +422,8 @@ class Nemesis:
         if occurrence.triggered is not None:
             self._release(occurrence.triggered, now, on_disk=occurrence.on_disk)
         evidence = occurrence.injection.took_effect
-        left = (occurrence.due - now) / SECOND
-        evidence = replace(evidence, within=min(evidence.within, 0.8 * left))
+        seconds_left = (occurrence.due - now) / SECOND
+        evidence = replace(evidence, within=min(evidence.within, EVIDENCE_SHARE * seconds_left))
         sight = self._sight(occurrence)
         occurrence.watch = Watch(
             "on", evidence, occurrence.observations, sight, self._performer, patience=None
@@ -438,7 +446,8 @@ class Nemesis:
         self._log(occurrence, "end", now, actions=[action_to_json(action) for action in actions])
         self._carry_out(occurrence, "end", actions, now)
 
-    def _off(self, occurrence: Occurrence, now: int) -> None:
+    def _enter_ended(self, occurrence: Occurrence, now: int) -> None:
+        """Handle a fault whose ending actions are done: begin to look for evidence that it is over."""
         assert occurrence.injection is not None
         occurrence.cleared = now
         occurrence.phase = Phase.ENDED
@@ -460,6 +469,7 @@ class Nemesis:
         occurrence.watch.advance(now)
 
     def _conclude(self, occurrence: Occurrence, has_ended: bool, now: int) -> None:  # noqa: FBT001  a verdict, not a mode
+        """Record what was observed of a fault that is over."""
         assert occurrence.injection is not None
         final = occurrence.injection.took_effect.judged(occurrence.observations)
         occurrence.took_effect = occurrence.took_effect if final is None else final
@@ -491,7 +501,7 @@ class Nemesis:
         assert occurrence.injection is not None
         occurrence.pending = len(actions)
         if not actions:
-            self._next(occurrence, stage, now)
+            self._enter_next_phase(occurrence, stage, now)
         elif occurrence.injection.in_order:
             self._act(occurrence, stage, actions, now)
         else:
@@ -504,25 +514,28 @@ class Nemesis:
         self._executor.act(occurrence.entry.id, stage, actions[0], acted, now, until=occurrence.ends(now))
 
     def _record_outcome(
-        self, occurrence: Occurrence, later: Sequence[Action | Ask], seen: Observation, now: int
+        self, occurrence: Occurrence, later: Sequence[Action | Ask], observation: Observation, now: int
     ) -> None:
         """Record an action's outcome, and enter the next phase after the last one."""
-        if isinstance(seen.action, Kill | PowerCut):
+        if isinstance(observation.action, Kill | PowerCut):
             # Notes may have come between the order and the death.
-            self._nodes.forget(seen.action.node)
-        occurrence.observations.append(seen)
-        occurrence.error = occurrence.error or seen.error
+            self._nodes.forget(observation.action.node)
+        occurrence.observations.append(observation)
+        occurrence.error = occurrence.error or observation.error
         occurrence.pending -= 1
         assert occurrence.injection is not None
-        if seen.error and seen.stage == "begin" and occurrence.injection.stops_at_error:
-            self._next(occurrence, seen.stage, now)
+        if observation.error and observation.stage == "begin" and occurrence.injection.stops_at_error:
+            self._enter_next_phase(occurrence, observation.stage, now)
         elif later:
-            self._act(occurrence, seen.stage, later, now)
+            self._act(occurrence, observation.stage, later, now)
         elif occurrence.pending == 0:
-            self._next(occurrence, seen.stage, now)
+            self._enter_next_phase(occurrence, observation.stage, now)
 
-    def _next(self, occurrence: Occurrence, stage: Stage, now: int) -> None:
-        (self._on if stage == "begin" else self._off)(occurrence, now)
+    def _enter_next_phase(self, occurrence: Occurrence, stage: Stage, now: int) -> None:
+        if stage == "begin":
+            self._enter_on(occurrence, now)
+        else:
+            self._enter_ended(occurrence, now)
 
     def _submit(self, action: Action, now: int) -> None:
         """Perform an action whose outcome is not needed. It is harmless if the node dies meanwhile."""
@@ -531,9 +544,9 @@ class Nemesis:
     # Helpers.
 
     def _sight(self, occurrence: Occurrence, *, ended: bool = False) -> Sight:
-        return sight_over(self._nodes, lambda: self._others(occurrence), ended=ended)
+        return sight_over(self._nodes, lambda: self._other_active_faults(occurrence), ended=ended)
 
-    def _others(self, occurrence: Occurrence) -> list[Occurrence]:
+    def _other_active_faults(self, occurrence: Occurrence) -> list[Occurrence]:
         """Return the other faults that may have an effect now."""
         return [other for other in self.status.in_phase(*ACTIVE) if other is not occurrence]
 

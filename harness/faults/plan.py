@@ -13,8 +13,9 @@ write`, `persist commit`. The node stops right after the effect, so a power cut 
 wide. `target` is one of the forms in `targets.py`, or null to let the fault choose.
 
 A server's triggers wait for calls on its disk instead, such as `fsync wal/*.log` (`crash_points.py`).
-A fault that waits for `served` follows the serving node (`chase.py`). Faults at messages stand in `trials`
-(`trials.py`).
+A fault that waits for `served` is a *chase*: it moves to whichever node serves the clients (`chase.py`). One
+that waits for `moved` is its *companion*, and strikes when the chase moves. Faults at single messages stand
+in `trials` (`trials.py`).
 
 The same plan runs on every backend. Real backends replay the plan, not the schedule.
 """
@@ -179,9 +180,8 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     def _check_limits(self) -> None:
         trials = self.trials or ()
         at_messages = [fault for trial in trials for fault in trial.faults]
-        waits = sum(fault.seconds for fault in at_messages) + sum(
-            trial.rest + trial.delay for trial in trials
-        )
+        waits = sum(fault.seconds for fault in at_messages)
+        waits += sum(trial.rest + trial.delay for trial in trials)
         for limit, found in (
             (FAULTS, len(self.faults) + len(at_messages)),
             (TRIALS, len(trials)),
@@ -228,7 +228,8 @@ def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> 
                 f"{entry.id}: it would begin {entry.instant:g} s into a run of {plan.duration:g} s; "
                 "move it, or let the run last longer (--time-limit, or `duration` in the plan)."
             )
-        if not (hasattr(fault, "policy") and links_between(entry.target, cluster)):
+        is_aimed_at_links = hasattr(fault, "policy") and links_between(entry.target, cluster)
+        if not is_aimed_at_links:
             check_target(entry, cluster)
         fault.with_parameters(entry).check(entry, cluster)
         if entry.when is not None and entry.when.is_of_chase:

@@ -105,19 +105,22 @@ class Context(NamedTuple):
     def free_thread(self) -> int:
         """Return one of the free threads, picked by `draw`. At least one must be free."""
         free = self.free
-        if free & (free - 1):
-            turn = self.draw % len(self.processes)
-            later = free >> turn
-            if later:
-                return turn + (later & -later).bit_length() - 1
-            return (free & -free).bit_length() - 1
-        return free.bit_length() - 1
+        has_several = free & (free - 1)  # which clears the lowest bit
+        if not has_several:
+            return free.bit_length() - 1
+        # Take the first free thread from a random one on, and wrap around. `x & -x` is the lowest bit of x.
+        start = self.draw % len(self.processes)
+        from_start = free >> start
+        if from_start:
+            return start + (from_start & -from_start).bit_length() - 1
+        return (free & -free).bit_length() - 1
 
     def free_threads(self) -> list[int]:
         """Return all free threads in cyclic order, starting with the one picked by `draw`."""
         count = len(self.processes)
-        turn = self.draw % count
-        return [thread for step in range(count) if self.free >> (thread := (turn + step) % count) & 1]
+        start = self.draw % count
+        in_turn = (*range(start, count), *range(start))
+        return [thread for thread in in_turn if self.free >> thread & 1]
 
     def invocation(self, f: str, key: Any = None, value: Any = None) -> Invocation:
         """Return an operation that begins now, on one of the free threads. At least one must be free."""
@@ -207,7 +210,8 @@ class OneOperation(Generator):
             thread = context.free_thread()
         else:
             thread = context.thread_of(self.process)
-            if context.processes[thread] != self.process or not context.threads >> thread & 1:
+            is_replaced = context.processes[thread] != self.process  # as after a timeout
+            if is_replaced or not context.threads >> thread & 1:
                 return EXHAUSTED
             if not context.free >> thread & 1:
                 return PENDING, self
@@ -237,6 +241,7 @@ class InOrder(Wrapper):
 
 
 _MAX_EMPTY_GENERATORS = 1000
+"""A function that returns so many empty generators in a row would probably never return anything else."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -251,10 +256,10 @@ class FromFunction(Wrapper):
             answer, following = current.op(context)
             if answer is not None:
                 return answer, self.around(following)
-            made = self.function(context)
-            if made is None:
+            returned = self.function(context)
+            if returned is None:
                 return EXHAUSTED
-            current = lift(made)
+            current = lift(returned)
         name = getattr(self.function, "__qualname__", repr(self.function))
         raise GeneratorError(
             f"The generator function {name} returned {_MAX_EMPTY_GENERATORS} empty generators in a row; "
@@ -311,10 +316,10 @@ def first_ready(
         generators = replaced(generators, position, following)
         if isinstance(answer, Invocation):
             return answer, position, generators
-        if answer is not None and (waiting is None or _end(answer) < _end(waiting)):
+        if answer is not None and (waiting is None or _wake_time(answer) < _wake_time(waiting)):
             waiting = answer
     return waiting, -1, generators
 
 
-def _end(pending: Pending) -> float:
+def _wake_time(pending: Pending) -> float:
     return float("inf") if pending.until is None else pending.until

@@ -1,13 +1,15 @@
 """Takes a run through its phases (`loop.py`), whether it is real or simulated.
 
     warm-up    operations, until the nodes are at work
-    faults     the plan. A paced one waits for a recovery between its faults (`pacing.py`)
+    faults     the plan. A *paced* one waits for a recovery between its faults (`pacing.py`)
     recovery   operations, until each node has served again, also on new connections, and stayed up
     final      the workload's final operations, for as long as they bring new results
     read-back  the keys are read and written through each node (`key_rounds.py`)
 
-This module decides nothing about the system. It asks the judge whether to wait (`judging/rules/waiting.py`),
-and leaves out what remains once the verdict can't change.
+Each phase runs the loop until a condition holds. This module decides nothing about the system. To end a wait
+(`_wait`), it hands the facts so far to the judge's rules (`judging/rules/waiting.py`), which say to wait, to
+go on or to stop. Meanwhile `_watch` looks for crashes. Once the verdict can't change, the run is *stopped*,
+and what remains is left out. The times at which the phases ended go into an `Ending`, which the judge reads.
 
 A shrunk run lists its operations, final ones too. It has no phase after its faults but to send the rest.
 """
@@ -112,7 +114,7 @@ class Driver:
         self._ending = Ending()
         self._stopped = ""
         """Why nothing that remains of the run could change its verdict."""
-        self._last_look = 0
+        self._final_reads_until = 0
         """Until when final reads go on although the run has stopped. They may show a second bug."""
         self._next_watch = 0
         self._machine = machine
@@ -121,7 +123,6 @@ class Driver:
 
     def drive(self) -> Ending:
         """Run all phases, and return how they went. The backend stays open."""
-        phases = self._phases
         self._workload.catch_up_seconds = self._facts().system.recovery
         if self._spec.operations is not None:
             return self._follow_script()
@@ -136,19 +137,8 @@ class Driver:
         elif not self._ending.stuck:
             # Final operations that await the nodes' notes, as a drain of jobs does, take the time they need.
             self._await_recovery(has_final_read=final is not None and not self._workload.awaited_notes)
-        phases.drain()
-        self._record(final=self._now())
-        if self._spec.plan.safety_only:  # its clients were impatient on purpose, but now they need answers
-            phases.interpreter.timeout = max(phases.interpreter.timeout, self._facts().recovery)
-        self._skip_until_ready()
-        if self._last_look or (not self._ending.stuck and _has_refusing_nodes(self._facts())):
-            self._workload.expects_refusals = True
-            final = self._final_operations()
-        if final is not None:
-            # Other final operations have time limits of their own, which skipping would use up.
-            is_drain = bool(self._facts().job_patience)
-            self._workload.wait_at_least_until(self._facts().horizon)
-            self._final(final, (lambda: 0) if is_drain else None)
+        self._phases.drain()
+        self._run_final_phase(final)
         self._read_back()
         if not self._ending.stuck:  # a node may have exited under those last operations
             stay_up = stay_up_time(self._facts())
@@ -158,6 +148,24 @@ class Driver:
         self._record(cut=self._ending.cut or self._stopped, moves=tuple(self._recorder.moves))
         self._record(busy=self._machine.load())
         return self._ending_so_far()
+
+    def _run_final_phase(self, final: Liftable) -> None:
+        """Send the workload's final operations, if it has any."""
+        interpreter = self._phases.interpreter
+        self._record(final=self._now())
+        if self._spec.plan.safety_only:  # its clients were impatient on purpose, but now they need answers
+            interpreter.timeout = max(interpreter.timeout, self._facts().recovery)
+        self._skip_until_ready()
+        goes_on_after_crash = bool(self._final_reads_until)
+        if goes_on_after_crash or (not self._ending.stuck and _has_refusing_nodes(self._facts())):
+            self._workload.expects_refusals = True
+            final = self._final_operations()  # anew, since they depend on that
+        if final is None:
+            return
+        # Only the wait for jobs may skip idle time. Other final operations have time limits of their own.
+        waits_for_jobs = bool(self._facts().job_patience)
+        self._workload.wait_at_least_until(self._facts().horizon)
+        self._send_final(final, (lambda: 0) if waits_for_jobs else None)
 
     def _follow_script(self) -> Ending:
         """Inject the faults, and go on until the listed operations and the plan's recovery are over."""
@@ -187,6 +195,7 @@ class Driver:
         return self._recorder.facts(self._now(), self._faults.all(), self._nodes, self._ending_so_far())
 
     def _recent_facts(self) -> Facts:
+        """Return the facts with only the latest faults and processes, which are quick to judge."""
         nodes = self._faults.recent_lives(self._nodes)
         return self._recorder.facts(self._now(), self._faults.recent(), nodes, self._ending_so_far())
 
@@ -200,13 +209,15 @@ class Driver:
             return bool(self._stopped)
         self._next_watch = now + WATCH_INTERVAL
         lives = [life for node in self._faults.recent_lives(self._nodes).values() for life in node.lives]
-        is_starting = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
-        if is_starting or (
-            self._phases.nemesis.status.settled and self._recorder.attempts.has_lapsed(now - SETTLE)
-        ):
+        is_slow_to_start = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
+        if is_slow_to_start or self._is_refusing_without_a_fault(now):
             self._measure_machine(now)
-        if any(life.child_crashes or (life.ended is not None and life.asked != KILL) for life in lives):
+        has_exits = any(
+            life.child_crashes or (life.ended is not None and life.asked != KILL) for life in lives
+        )
+        if has_exits:
             fatal_exit = partial(waiting.fatal_exit, since=self._faults.exits_settled_until())
+            # The recent facts are cheap, but may lack an excuse. So all facts have to confirm them.
             objection = fatal_exit(self._recent_facts()) and fatal_exit(self._facts())
             if isinstance(objection, Violation):
                 self.crash = objection
@@ -215,7 +226,11 @@ class Driver:
                 self._stopped = "a node never came up"
         return bool(self._stopped)
 
+    def _is_refusing_without_a_fault(self, now: int) -> bool:
+        return self._phases.nemesis.status.settled and self._recorder.attempts.has_lapsed(now - SETTLE)
+
     def _is_pointless(self, now: int, waiting_since: int) -> bool:
+        """Return whether to give up a wait, because the run has a violation already."""
         if now > waiting_since + LONG_WAIT and self._violation() is not None:
             self._stopped = HAD_A_VIOLATION
         return self._watch(now)
@@ -226,7 +241,7 @@ class Driver:
         ask_at = [began]  # the loop wakes up for it, even if nothing else happens
         facts = self._recent_facts()
         answer = Next.WAIT
-        late = began + stay_up_time(facts)
+        measure_from = began + stay_up_time(facts)
         horizon = facts.horizon if may_skip else 0
 
         def is_over(now: int) -> bool:
@@ -236,10 +251,12 @@ class Driver:
             if now >= ask_at[0] and not self._idle.is_skipping:
                 asked = self._now()
                 answer = question(self._recent_facts())
-                if answer is Next.STOP:
+                if answer is Next.STOP:  # confirm it with all facts
                     answer = question(self._facts())
-                ask_at[0] = asked + _pause(facts, waited=asked - began, took=self._now() - asked)
-            if now > late:  # to measure delays the clients, so an ordinary wait goes without
+                ask_at[0] = asked + _time_until_next_question(
+                    facts, waited=asked - began, took=self._now() - asked
+                )
+            if now > measure_from:  # to measure delays the clients, so an ordinary wait goes without
                 self._measure_machine(now)
             if answer is Next.WAIT:
                 self._idle.turn(began, horizon)
@@ -283,12 +300,12 @@ class Driver:
         self._record(left_out=pacer.kinds_left_out)
 
     def _heal(self) -> None:
-        """End all faults. If that is slow, a harsh load pauses: a new member may never catch up with it."""
+        """End all faults. If that is slow, pause a heavy load: a new member may never catch up with it."""
         interpreter = self._phases.interpreter
-        late = self._now() + SETTLE
+        hold_from = self._now() + SETTLE
 
         def meanwhile(now: int) -> None:
-            if self._spec.plan.safety_only and now > late:
+            if self._spec.plan.safety_only and now > hold_from:
                 interpreter.is_held = True
             if not self._watch(now) and not self._phases.cut_short:
                 self._idle.during_fault()
@@ -361,19 +378,18 @@ class Driver:
         end = began + recovery
         self._phases.phase("recovery", lambda now: has_served() or now >= end, by=(end,))
         if has_served():
-            self._last_look = self._now() + self._facts().patience
+            self._final_reads_until = self._now() + self._facts().patience
 
     def _is_over(self) -> bool:
-        return bool(self._stopped) and self._now() >= self._last_look
+        return bool(self._stopped) and self._now() >= self._final_reads_until
 
     def _reconnect(self) -> None:
         """Give each client a new connection, since a server may keep its old ones and accept no more."""
         phases = self._phases
         facts = self._facts()
         has_servers = any(node.is_server for node in self._nodes.values())
-        if facts.has_load_command or not (
-            has_servers and facts.claims_to_serve and self._workload.may_reconnect()
-        ):
+        is_worth_it = has_servers and facts.claims_to_serve and not facts.has_load_command
+        if not (is_worth_it and self._workload.may_reconnect()):
             return
         interpreter = phases.interpreter
         interpreter.is_held = True
@@ -391,9 +407,9 @@ class Driver:
         """Give the time of `--skip-idle` to a system whose usual operations don't show whether it is back."""
         seconds_left = (self._facts().horizon - self._now()) / SECOND
         if seconds_left > 0 and (checks := self._workload.until_ready(self._options)) is not None:
-            self._final(time_limit(seconds_left, checks), lambda: 0)
+            self._send_final(time_limit(seconds_left, checks), lambda: 0)
 
-    def _final(self, operations: Liftable, waiting_since: Callable[[], int] | None) -> None:
+    def _send_final(self, operations: Liftable, waiting_since: Callable[[], int] | None) -> None:
         """Run final operations while they bring new results, and record why they were cut short, if so.
 
         Idle time is skipped only if `waiting_since` says since when they have been waiting for the system.
@@ -405,17 +421,20 @@ class Driver:
         facts = self._facts()
         began = facts.now
         duration = self._spec.plan.duration
-        slow = round(max(MIN_SLOW_TIMEOUT_SECONDS, duration) * SECOND)
-        interpreter.longer_timeouts = dict.fromkeys(self._workload.slow_functions, slow)
+        slow_timeout = round(max(MIN_SLOW_TIMEOUT_SECONDS, duration) * SECOND)
+        interpreter.longer_timeouts = dict.fromkeys(self._workload.slow_functions, slow_timeout)
+
+        # The phase ends after `silence` without a new result, or after `limit` in all.
         silence = max(round(self._workload.longest_silence * SECOND), WAIT_FACTOR * facts.longest_patience)
         silence += max([interpreter.timeout, *interpreter.longer_timeouts.values()])
-        limit = round(max(MIN_FINAL_LIMIT_SECONDS, 2 * duration) * SECOND) + WAIT_FACTOR * facts.job_patience
         horizon = began if waiting_since is None else max(began, facts.horizon)
-        limit += horizon - began + facts.recovery
+        skippable = horizon - began
+        limit = round(max(MIN_FINAL_LIMIT_SECONDS, 2 * duration) * SECOND)
+        limit += WAIT_FACTOR * facts.job_patience + skippable + facts.recovery
 
         def deadline() -> int:
             if self._is_pointless(self._now(), began):
-                return max(began, self._last_look)
+                return max(began, self._final_reads_until)
             return min(max(horizon, recorder.last_news) + silence, began + limit)
 
         def meanwhile(now: int) -> None:
@@ -438,14 +457,14 @@ class Driver:
         if self._is_over() or self._phases.cut_short or not self._recorder.attempts.all.last_served():
             return
         rounds = KeyRounds(
-            self._phases, self._recorder, self._workload, self._options, self._facts, self._final
+            self._phases, self._recorder, self._workload, self._options, self._facts, self._send_final
         )
         if keys := rounds.readable_keys():
             self._record(read_back=self._now(), keys=len(keys))
             self._record(keys=rounds.run(keys))
 
 
-def _pause(facts: Facts, *, waited: int, took: int) -> int:
+def _time_until_next_question(facts: Facts, *, waited: int, took: int) -> int:
     """Return how long to go on before the judge is asked again, whose last answer `took` some time."""
     if facts.timing.is_exact:  # there it takes none, but costs as much as many steps of the nodes
         return min(max(2 * ASK_INTERVAL, waited // 2), WATCH_INTERVAL)

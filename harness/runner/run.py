@@ -95,17 +95,20 @@ def execute(
         with interrupts() as interrupted:
             outcome = _perform(prepared, directory, interrupted, watch, fail_fast=fail_fast)
     except (UsageError, UndecidedError) as error:
-        if not directory.history.exists() or not directory.history.stat().st_size:
+        has_begun = directory.history.exists() and directory.history.stat().st_size > 0
+        if not has_begun:
             directory.release()
             kept = _keep_failed_start(directory)
             withdraw(directory)
-            error.args = (f"{error}\nThe nodes' logs and files are in {kept}.",) if kept else error.args
+            if kept:
+                error.args = (f"{error}\nThe nodes' logs and files are in {kept}.",)
         raise
     finish(directory, record, outcome)
     gc.collect()  # the parts of the session refer to each other, and hold every operation of the run
     verdict = judge_and_keep(directory)
     keep_what_matters(directory, verdict)
-    if (prepared.spec.hosts or has(prepared.spec.on, NAMESPACES)) and verdict.valid is True:
+    has_fetched_data = prepared.spec.hosts or has(prepared.spec.on, NAMESPACES)
+    if has_fetched_data and verdict.valid is True:
         drop_fetched_data(directory)
     for check in verdict.checks:
         if check.cause == Cause.NEVER_CAME_UP and not verdict.violations:
@@ -167,9 +170,10 @@ def _perform(
         outcome = session.drive(watch)
         session.hold_for_inspection()
     except UsageError:
-        if not (prepared.spec.plan.known_to_start and (crashed := _outcome_of_early_crash(session.backend))):
-            raise
-        return crashed
+        # If the same system has started in other runs, a crash at its start is a finding.
+        if prepared.spec.plan.known_to_start and (crashed := _outcome_of_early_crash(session.backend)):
+            return crashed
+        raise
     except OSError as error:
         raise _abort_error(directory, error) from error
     finally:
@@ -194,7 +198,7 @@ class _Session:
         self._history = Journal(directory.history)
         self._faults = Journal(directory.faults)
         self._helpers = contextlib.ExitStack()
-        self._run: Driver | None = None
+        self._driver: Driver | None = None
 
     def start_nodes(self) -> None:
         """Start the cluster. Raises UsageError if its nodes run other code than the user means to test."""
@@ -207,9 +211,9 @@ class _Session:
         """Send operations under faults, heal, and read back. Return what is known while the nodes run."""
         # One workload serves all phases: its last operations depend on the earlier ones.
         workload = self._resolved.workload_for(self._spec)
-        recorder = self._recorder(workload)
-        phases = self._phases(workload, recorder, watch)
-        self._run = Driver(
+        recorder = self._make_recorder(workload)
+        phases = self._make_phases(workload, recorder, watch)
+        self._driver = Driver(
             phases,
             recorder,
             self.backend.records,
@@ -221,7 +225,7 @@ class _Session:
         )
         if self._trials:
             self._trials.drive(phases, workload)
-        ending = self._run.drive()
+        ending = self._driver.drive()
         course = phases.course()
         stopped = self._reason_to_stop()
         nodes = deepcopy(tuple(self.backend.records.values()))  # before the tear-down ends them
@@ -272,7 +276,7 @@ class _Session:
             wrong_program=self._wrong_program(),
         )
 
-    def _recorder(self, workload: Workload) -> FactRecorder:
+    def _make_recorder(self, workload: Workload) -> FactRecorder:
         recorder = FactRecorder(self._history, self._spec, self._resolved)
 
         def take_note(node: str, kind: str, fields: Mapping[str, Any]) -> None:
@@ -282,7 +286,7 @@ class _Session:
         self.backend.on_note = take_note
         return recorder
 
-    def _phases(self, workload: Workload, recorder: FactRecorder, watch: Watcher) -> Phases:
+    def _make_phases(self, workload: Workload, recorder: FactRecorder, watch: Watcher) -> Phases:
         """Connect the clients and the nemesis to the cluster."""
         spec = self._spec
         resolved = self._resolved
@@ -327,7 +331,7 @@ class _Session:
     def _reason_to_stop(self) -> str | None:
         if not self._fail_fast:
             return None
-        return self._run.crash.summary if self._run and self._run.crash else self._violation()
+        return self._driver.crash.summary if self._driver and self._driver.crash else self._violation()
 
 
 def _abort_error(directory: RunDirectory, error: OSError) -> Exception:
@@ -395,23 +399,23 @@ def interrupts() -> Iterator[Callable[[], bool]]:
     An ignored signal stays ignored, so that a script's background job survives Ctrl-C in the foreground.
     Only the main thread hears signals, so in any other the predicate stays false.
     """
-    seen: list[int] = []
+    received: list[int] = []
     if threading.current_thread() is not threading.main_thread():
         yield lambda: False
         return
 
     @ignoring_repeated_sigterm
     def handle(number: int, _frame: object) -> None:
-        seen.append(number)
+        received.append(number)
         _taken_signals.append(number)
-        if len(seen) > 1:
+        if len(received) > 1:
             raise KeyboardInterrupt
 
     ending = [getattr(signal, name) for name in ("SIGINT", "SIGTERM", "SIGHUP") if hasattr(signal, name)]
-    heard = [number for number in ending if signal.getsignal(number) is not signal.SIG_IGN]
-    before = {number: signal.signal(number, handle) for number in heard}
+    not_ignored = [number for number in ending if signal.getsignal(number) is not signal.SIG_IGN]
+    old_handlers = {number: signal.signal(number, handle) for number in not_ignored}
     try:
-        yield lambda: bool(seen)
+        yield lambda: bool(received)
     finally:
-        for number, handler in before.items():
+        for number, handler in old_handlers.items():
             signal.signal(number, handler)

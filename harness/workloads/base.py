@@ -84,7 +84,7 @@ class Workload(ABC):
     """The kinds of notes that `take_note` gets during a run."""
     options: ClassVar[Mapping[str, Any]] = {}
     wide_options: ClassVar[Mapping[str, Any]] = {}
-    """The defaults that differ from those in `options` since the second mix."""
+    """The defaults that replace those in `options` if the run has the newer, wider mix (`mix.py`)."""
     cannot_show: ClassVar[str] = ""
     """The kinds of bugs that a user might expect it to find, and that it doesn't."""
     same_operations_as: ClassVar[str] = ""
@@ -163,9 +163,9 @@ class Workload(ABC):
             if name not in self.options:
                 known = ", ".join(sorted(self.options)) or "none"
                 raise UsageError(f"The workload {self.name} has no option {name!r}; it has: {known}.")
-            wanted = type(self.options[name])
-            fits = isinstance(value, (int, float)) if wanted is float else isinstance(value, wanted)
-            if not fits or (isinstance(value, bool) and wanted is not bool):
+            wanted_type = type(self.options[name])
+            fits = isinstance(value, (int, float)) if wanted_type is float else isinstance(value, wanted_type)
+            if not fits or (isinstance(value, bool) and wanted_type is not bool):
                 raise UsageError(
                     f"The option {name!r} of the workload {self.name} must be a value like "
                     f"{self.options[name]!r}, not {value!r}."

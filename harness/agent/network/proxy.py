@@ -84,19 +84,19 @@ class _Relay:
         self._link = link
         self._clock = clock
         self._forget = forget
-        self._partial = bytearray()
-        self._greeted = False
+        self._partial_line = bytearray()
+        self._has_passed_hello = False
         self._paused = False
 
     def join(self, selector: selectors.BaseSelector, sock: socket.socket, target: tuple[str, int]) -> bool:
         """Connect to the receiver on behalf of the sender behind `sock`; return whether that has begun."""
-        unheard = None if target[0] == LOOPBACK else ACK_TIMEOUT_MS
-        downstream = connect(selector, target, lambda _data: None, self.close, unheard)
+        ack_timeout = None if target[0] == LOOPBACK else ACK_TIMEOUT_MS
+        downstream = connect(selector, target, lambda _data: None, self.close, ack_timeout)
         if downstream is None:
             refuse(sock)
             return False
         self._downstream = downstream
-        self._upstream = Stream(selector, sock, self._forward, self._sender_left)
+        self._upstream = Stream(selector, sock, self._forward, self._handle_sender_close)
         return True
 
     def close(self) -> None:
@@ -108,14 +108,14 @@ class _Relay:
     def _forward(self, data: bytes) -> None:
         end = data.rfind(b"\n") + 1
         if not end:
-            self._partial += data
-            if len(self._partial) > MAX_LINE_BYTES:
+            self._partial_line += data
+            if len(self._partial_line) > MAX_LINE_BYTES:
                 self.close()
             return
-        lines = bytes(self._partial) + data[:end] if self._partial else data[:end]
-        self._partial = bytearray(data[end:])
-        if not self._greeted:
-            self._greeted = True
+        lines = bytes(self._partial_line) + data[:end] if self._partial_line else data[:end]
+        self._partial_line = bytearray(data[end:])
+        if not self._has_passed_hello:
+            self._has_passed_hello = True
             hello = lines.index(b"\n") + 1
             self._downstream.write(lines[:hello])
             lines = lines[hello:]
@@ -127,9 +127,9 @@ class _Relay:
         now = self._clock()
         for line in lines.split(b"\n")[:-1]:
             link.admit(self._deliver, line + b"\n", now)
-        self._hand_out(now)
+        self._deliver_due_lines(now)
 
-    def _hand_out(self, now: int) -> None:
+    def _deliver_due_lines(self, now: int) -> None:
         for sink, lines in self._link.take(now):
             sink(lines)
 
@@ -138,17 +138,17 @@ class _Relay:
         downstream.write(lines)
         if downstream.buffered > MAX_BUFFERED_BYTES and not self._paused:
             self._paused = True
-            downstream.on_drained = self._go_on
+            downstream.on_drained = self._resume_reading
             self._upstream.reading(on=False)
 
-    def _go_on(self) -> None:
+    def _resume_reading(self) -> None:
         self._paused = False
         self._upstream.reading(on=True)
 
-    def _sender_left(self) -> None:
+    def _handle_sender_close(self) -> None:
         now = self._clock()
         self._link.end(self._finish, now)
-        self._hand_out(now)
+        self._deliver_due_lines(now)
 
     def _finish(self, _nothing: bytes) -> None:
         self._downstream.finish()

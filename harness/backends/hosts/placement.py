@@ -1,7 +1,14 @@
 """Places nodes on several hosts, with an agent on each.
 
-Nodes and clients communicate over the hosts' own network. Nodes work in a temporary folder on their host.
-Their notes and logs are fetched before the folder is deleted.
+`Hosts` logs in to each host, and uploads and starts the *agent*, the process that supervises the host's nodes
+(`logins.py`, `remote.py`). The agents reserve ports and report them, so that each node can be told the
+addresses of all. Nodes and clients then communicate over the hosts' own network.
+
+Each second the controller renews a *lease* with every agent. The answer shows that the host is alive, and has
+a reading of its clock, by which the times of its notes are converted. A host that stays silent is lost.
+
+Nodes work in a temporary folder on their host. At the end the agent sends their notes and logs in chunks, and
+deletes the folder.
 """
 
 from __future__ import annotations
@@ -65,7 +72,7 @@ class Hosts(Placement):
         self._patience = patience
         self._logins: Logins | None = None
         self._supplier: Supplier | None = None
-        self._met = HostIdentities()
+        self._identities = HostIdentities()
         self._ports: dict[str, tuple[int, int]] = {}
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
         self._closing: set[str] = set()
@@ -73,10 +80,10 @@ class Hosts(Placement):
         self._deploying: set[str] = set()
         self._lease_began: dict[str, int] = {}
         """By host, when its agent last said that it had renewed its lease."""
-        self._renewed = self._last_file = 0
+        self._renewed_at = self._last_chunk_at = 0
         self._last_stall = (0, 0)
         """When the renewals were last held up for too long, and for how long."""
-        self._measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
+        self._on_measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
 
     def place_for(self, node: str) -> tuple[str, str]:
         """Return a node's address, and a new folder on its host: short, for the sake of Unix sockets."""
@@ -105,7 +112,7 @@ class Hosts(Placement):
             selector=cluster.selector,
             clock=cluster.clock,
             patience=self._patience,
-            heard=self._heard,
+            heard=self._handle_message,
             ended=self._record_lost_host,
             wants_sudo=has_project or not NEED_PRIVILEGES.isdisjoint(cluster.needs),
         )
@@ -150,15 +157,15 @@ class Hosts(Placement):
         self._renew(clock())  # one more reading of each clock
         for pipe in self.agents.values():
             pipe.write({"close": {}})
-        self._last_file = clock()
+        self._last_chunk_at = clock()
         self._closing = set(self.agents)
-        while self.agents and clock() < self._last_file + stretched(CLOSE_SECONDS) * SECOND:
+        while self.agents and clock() < self._last_chunk_at + stretched(CLOSE_SECONDS) * SECOND:
             self.cluster.turn(0.1)
-        self.errors += tuple(map(self._crash_of, sorted(self._closing - self.agents.keys())))
+        self.errors += tuple(map(self._describe_crash, sorted(self._closing - self.agents.keys())))
         if self._logins is not None:
             self._logins.close()
 
-    def _crash_of(self, host: str) -> str:
+    def _describe_crash(self, host: str) -> str:
         why = self._remotes[host].last_words().rpartition("\n")[2] or "it gave no reason"
         return f"splitbrain's helper process on {host} ended before it had sent all logs and notes: {why}."
 
@@ -170,57 +177,58 @@ class Hosts(Placement):
 
     def pump(self) -> int:
         now = self.cluster.clock()
-        if now - self._renewed >= RENEW:
+        if now - self._renewed_at >= RENEW:
             self._renew(now)
-        return self._renewed + RENEW
+        return self._renewed_at + RENEW
 
     def _renew(self, now: int) -> None:
         """Renew the leases. Each renewal also reads the host's clock."""
         self._note_stall(now)
-        self._renewed = now
+        self._renewed_at = now
         for pipe in self.agents.values():
             pipe.write({"lease": {"sent": now}})
 
     def _note_stall(self, now: int) -> None:
+        """Remember if the controller itself was held up, so that no host is blamed for its silence."""
         # A host's last answer is older than the last renewal, by up to the time between two of them.
-        if self._renewed and now - self._renewed > stretched(HOST_TIMEOUT_NS) - 2 * RENEW:
-            self._last_stall = (now, now - self._renewed)
+        if self._renewed_at and now - self._renewed_at > stretched(HOST_TIMEOUT_NS) - 2 * RENEW:
+            self._last_stall = (now, now - self._renewed_at)
 
     def measure_hosts(self, measured: Callable[[str, Load, int], None]) -> None:
-        self._measured = measured
+        self._on_measured = measured
         for name, pipe in self.agents.items():
             if self._hosts[name].is_remote:
                 pipe.write({"measure": {"sent": self.cluster.clock()}})
 
-    def _heard(self, host: str, message: dict[str, Any]) -> None:
-        (kind, what), *_ = message.items()
+    def _handle_message(self, host: str, message: dict[str, Any]) -> None:
+        (kind, fields), *_ = message.items()
         match kind:
             case "host":
-                self._admit_agent(host, what["identity"])
+                self._admit_agent(host, fields["identity"])
             case "reserved":
-                self._ports.update(what)
+                self._ports.update(fields)
             case "deploying":
                 self._deploying.add(host)
             case "deployed":
                 self._deploying.discard(host)
                 self._lease_began[host] = self.cluster.clock()
             case "alive":
-                answer = read_answer(**what, received=self.cluster.clock(), wall_now=time.time_ns())
+                answer = read_answer(**fields, received=self.cluster.clock(), wall_now=time.time_ns())
                 self._answers[host].append(answer)
                 self._lease_began[host] = answer.received
             case "measured":
-                self._measured(host, Load(*what["load"]), self.cluster.clock() - what["sent"])
+                self._on_measured(host, Load(*fields["load"]), self.cluster.clock() - fields["sent"])
             case "closed":
                 self._closing.discard(host)
             case "file":
-                self._keep(**what)
+                self._store_chunk(**fields)
             case _:
                 self.cluster.heard(host, message)
 
     def _admit_agent(self, host: str, identity: tuple[str, str]) -> None:
         """Send a new agent its ports, unless its host already has an agent."""
         remote = self._remotes[host]
-        failure = self._met.meet(remote.host, identity)
+        failure = self._identities.meet(remote.host, identity)
         if failure is not None:
             remote.failure = failure
             return
@@ -229,14 +237,14 @@ class Hosts(Placement):
         remote.pipe.write({"lease": {"sent": self.cluster.clock()}})
         remote.pipe.write({"reserve": {"nodes": self.nodes_of(host), "ports": remote.host.ports}})
 
-    def _keep(self, name: str, data: str) -> None:
+    def _store_chunk(self, name: str, data: str) -> None:
         """Store a chunk of a node's file. A host can't write outside that node's folder."""
         node, *parts = name.split("/")
         if node in self.homes and parts and not {"", ".."}.intersection(parts):
             target = self.cluster.directory / name
             target.parent.mkdir(parents=True, exist_ok=True)
             piece = zlib.decompress(base64.b64decode(data))
-            self._last_file = self.cluster.clock()
+            self._last_chunk_at = self.cluster.clock()
             with target.open("ab") as out:
                 if piece.strip(b"\0"):
                     out.write(piece)
@@ -286,9 +294,11 @@ class Hosts(Placement):
     def _clock_of(self, host: str, answers: list[Answer]) -> HostClock:
         offset = whole_run(answers)
         origin = self.cluster.origin
-        some = answers[:: max(1, len(answers) // RECORDED_CLOCK_READINGS)]
+        sample = answers[:: max(1, len(answers) // RECORDED_CLOCK_READINGS)]
+        if sample[-1] is not answers[-1]:
+            sample.append(answers[-1])
         walls = [
             ((answer.received - origin) / SECOND, answer.wall / SECOND, answer.margin / SECOND)
-            for answer in ([*some, answers[-1]] if some[-1] is not answers[-1] else some)
+            for answer in sample
         ]
         return HostClock(host, tuple(self.nodes_of(host)), origin + offset.ahead, offset.margin, tuple(walls))

@@ -1,4 +1,18 @@
-"""The controller's connection to one host: login, upload of the agent, and the agent's status messages."""
+"""The controller's connection to one host: login, upload of the agent, and the agent's status messages.
+
+Nothing has to be installed on a host. One login runs a shell script, and both sides then exchange lines of
+JSON over its standard input and output. The host's messages drive these steps:
+
+    bare, next_piece   the host has no suitable Python, so ours is uploaded in pieces
+    python, again      Python runs, or runs again under sudo. It is sent `agent/bootstrap.py`
+    booted             the bootstrap runs. It is sent the agent's archive, unless it has that already
+    host               the agent runs, and says which machine it is on
+    reserved           it has reserved the nodes' ports, which completes the start
+    unfit              a step has failed
+
+`Remote.step` is the step that is pending. Each has a timeout, and a failure names the step that it ended.
+Other messages are passed on to `Logins`.
+"""
 
 from __future__ import annotations
 
@@ -87,8 +101,8 @@ class HostIdentities:
         One machine may serve as several hosts if each has its own address and folder.
         """
         machine, folder = identity
-        for mark in (host.address, folder):
-            first_name = self._names.setdefault((machine, mark), host.machine)
+        for feature in (host.address, folder):
+            first_name = self._names.setdefault((machine, feature), host.machine)
             if first_name != host.machine:
                 return same_host(first_name)
         return None
@@ -121,12 +135,12 @@ class Remote:
         self._python_pieces: Iterator[bytes] | None = None
         name = host.name.rpartition("/")[2]
         self._logins = logins
-        self._since = logins.clock()
+        self._step_began = logins.clock()
         self._log = logins.folder / f"{name}.log"
         timeout = round(stretched(bootstrap.INPUT_TIMEOUT_SECONDS))
         with self._log.open("ab") as errors:
             read, write = host.transport.run(["/bin/sh", "-c", FIND_PYTHON, LOADER, str(timeout)], errors)
-        self.pipe = JsonPipe(logins.selector, read, write, self._receive, self._end)
+        self.pipe = JsonPipe(logins.selector, read, write, self._receive, self._handle_end)
         self._order = {
             "run": f"{logins.run}-{name}",
             "mode": logins.mode,
@@ -143,9 +157,9 @@ class Remote:
         self._was_asked = True
         self.pipe.write({"supply": order})
         if self.ended:
-            self._end()
+            self._handle_end()
 
-    def _bootstrap(self, **more: object) -> None:
+    def _send_bootstrap(self, **more: object) -> None:
         text = Path(bootstrap.__file__).read_text(encoding="utf-8") + "\nmain()\n"
         self.pipe.send(repr(text).encode() + b"\n")
         self.pipe.write({**self._order, **more})
@@ -178,9 +192,9 @@ class Remote:
         """Answer the login's shell, which may have to be sent a Python, or to start it again under sudo."""
         self._begin_step("python")
         if "python" in message:
-            self._bootstrap(sudo=self._logins.wants_sudo and self.host.is_remote)
+            self._send_bootstrap(sudo=self._logins.wants_sudo and self.host.is_remote)
         elif "again" in message:
-            self._bootstrap(login=message["again"])
+            self._send_bootstrap(login=message["again"])
         elif "next_piece" in message:
             if self._python_pieces is None:
                 pieces = self._logins.python.result().pieces
@@ -190,7 +204,7 @@ class Remote:
         elif message["bare"] == (here := f"{platform.system()} {platform.machine()}"):
             self._awaits_python = True
         else:
-            self._lacks_python(f"it is for {here}, and the host is {message['bare'] or 'unknown'}")
+            self._fail_for_lack_of_python(f"it is for {here}, and the host is {message['bare'] or 'unknown'}")
 
     def _offer_python(self) -> None:
         self._begin_step("python")  # it is not the host that takes long
@@ -199,38 +213,38 @@ class Remote:
             try:
                 python = self._logins.python.result()
             except OSError as error:
-                self._lacks_python(str(error))
+                self._fail_for_lack_of_python(str(error))
             else:
                 script = python.receiver(self.host.folder, round(2 * stretched(self._logins.patience)))
                 self.pipe.send(b"%d\n%b" % (len(script), script))
 
-    def _lacks_python(self, obstacle: str) -> None:
+    def _fail_for_lack_of_python(self, obstacle: str) -> None:
         why = f"it has no Python 3.11, and this machine's can't be uploaded: {obstacle}"
         self.failure = HostFailure("python", why, ADVICE["python"])
 
     def _begin_step(self, step: str) -> None:
         self.step = step
-        self._since = self._logins.clock()
+        self._step_began = self._logins.clock()
 
     def look(self) -> None:
         """Go on once our Python is packed, and fail the host if its current step has timed out."""
         if self._awaits_python:
             self._offer_python()
-        waited = self._logins.clock() - self._since
+        waited = self._logins.clock() - self._step_began
         patience = stretched(self._logins.patience)
         if self.step and self.failure is None and waited > patience * SECOND:
             self.failure = no_response(self.step, patience)
 
-    def _end(self) -> None:
+    def _handle_end(self) -> None:
         self.ended = True
         is_deploying = self._was_asked or (self.step == "python" and self._python_pieces is not None)
-        if self.step and self.failure is None and is_deploying:
+        has_failed_in_a_step = self.step and self.failure is None
+        if has_failed_in_a_step and is_deploying:
             why = ": ".join(filter(None, ("the connection broke", self.last_words().rpartition("\n")[2])))
             self.failure = HostFailure(self.step, why, "Try again.", passing=True)
-        elif self.step and self.failure is None:
-            self.failure = self.host.transport.failure(
-                self._log.read_text(encoding="utf-8", errors="replace")
-            )
+        elif has_failed_in_a_step:
+            errors = self._log.read_text(encoding="utf-8", errors="replace")
+            self.failure = self.host.transport.failure(errors)
         self._logins.ended(self.host.name)
 
     def close(self) -> None:

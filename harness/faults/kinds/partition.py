@@ -7,7 +7,7 @@ itself uses no link, so "sees a majority" counts the node itself.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from itertools import permutations
+from itertools import permutations, product
 from typing import TYPE_CHECKING, Any
 
 from ...backends.base import CLIENTS, ClearLinks, LinkPolicy, SetLinks
@@ -242,8 +242,9 @@ def bridge(order: Sequence[str]) -> frozenset[Link]:
 def one_way(chosen: Iterable[str], direction: str, nodes: Sequence[str]) -> frozenset[Link]:
     """Cut what the others send to the `chosen` nodes ("in"), or what those send to others ("out")."""
     chosen = set(chosen)
-    end = 1 if direction == "in" else 0
-    return frozenset(link for link in all_links(nodes) if link[end] in chosen and link[1 - end] not in chosen)
+    inside = [node for node in nodes if node in chosen]
+    others = [node for node in nodes if node not in chosen]
+    return frozenset(product(others, inside) if direction == "in" else product(inside, others))
 
 
 def outside(cut: Iterable[Link], nodes: Sequence[str]) -> tuple[str, ...]:
@@ -256,7 +257,7 @@ def outside(cut: Iterable[Link], nodes: Sequence[str]) -> tuple[str, ...]:
     unseen = list(nodes)
     while unseen:
         group = [unseen.pop(0)]
-        for member in group:
+        for member in group:  # a breadth-first search: the list grows while it is read
             linked = [node for node in unseen if (member, node) not in cut or (node, member) not in cut]
             unseen = [node for node in unseen if node not in linked]
             group.extend(linked)

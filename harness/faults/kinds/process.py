@@ -1,4 +1,9 @@
-"""Faults of a node's process: kills, pauses and power cuts."""
+"""Faults of a node's process: kills, pauses and power cuts.
+
+Each fault has two methods. `draw` picks a target for a random plan, within the `Room` that the system can
+spare. `begin` resolves that target to nodes when the time has come. It returns the actions that begin and end
+the fault, and how to see that they worked. The nemesis carries them out.
+"""
 
 from __future__ import annotations
 
@@ -130,7 +135,8 @@ def _nodes_to_lose(entry: PlannedFault, view: ClusterView, random: Random) -> tu
         candidates += tuple(random.sample(aim.names, len(aim.names)))
     lost: list[str] = []
     for node in dict.fromkeys(candidates):
-        if len(lost) < wanted and node not in view.dead and view.cluster.can_spare({*view.dead, *lost, node}):
+        is_wanted = len(lost) < wanted and node not in view.dead
+        if is_wanted and view.cluster.can_spare({*view.dead, *lost, node}):
             lost.append(node)
     return tuple(lost)
 
