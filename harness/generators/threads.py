@@ -159,15 +159,17 @@ def reserve(*arguments: int | Liftable) -> Generator:
             generator after them, or there are fewer threads than asked for.
     """
     counts = arguments[:-1:2]
-    if len(arguments) % 2 == 0 or not all(isinstance(count, int) and count > 0 for count in counts):
+    generators = (*arguments[1::2], *arguments[-1:])
+    are_counts_positive = all(isinstance(count, int) and count > 0 for count in counts)
+    has_misplaced_count = any(isinstance(generator, int) for generator in generators)
+    if len(arguments) % 2 == 0 or not are_counts_positive or has_misplaced_count:
         raise GeneratorError(
             "reserve takes pairs of a thread count and a generator, followed by one generator for the "
             "remaining threads."
         )
-    generators = (*arguments[1::2], arguments[-1])
     return Reserve(
         tuple(count for count in counts if isinstance(count, int)),
-        tuple(lift(each) for each in generators if not isinstance(each, int)),
+        tuple(lift(generator) for generator in generators if not isinstance(generator, int)),
         None,
     )
 

@@ -49,6 +49,12 @@ def test_reserve_asks_for_pairs_and_for_enough_threads():
         simulate(gen.reserve(3, say(1), say(2)), concurrency=2)
 
 
+@pytest.mark.parametrize("arguments", [(2, 3, say(1)), (2, say(1), 3), (2,)])
+def test_reserve_refuses_a_count_in_the_place_of_a_generator(arguments):
+    with pytest.raises(GeneratorError, match="pairs"):
+        gen.reserve(*arguments)
+
+
 def test_each_thread_runs_its_own_copy():
     events = invoked(simulate(gen.each_thread([say(1), say(2)]), concurrency=3))
     for thread in range(3):
