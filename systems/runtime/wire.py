@@ -71,7 +71,7 @@ def as_envelope(value: Json) -> Envelope:
 def depth_exceeds(value: Json, limit: int) -> bool:
     """Return whether lists and objects nest deeper than `limit` levels."""
     level = [value]
-    for _ in range(limit + 1):
+    for _ in range(limit):
         inner: list[Json] = []
         for item in level:
             if type(item) is dict:
@@ -81,7 +81,7 @@ def depth_exceeds(value: Json, limit: int) -> bool:
         if not inner:
             return False
         level = inner
-    return True
+    return any(type(item) in (dict, list) for item in level)
 
 
 def client_envelope(line: bytes) -> Envelope:
