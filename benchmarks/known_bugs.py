@@ -4,8 +4,8 @@ Each bug is built into a system of the user's, has a first night, and all its fi
 For a pair, the second bug is added to the first, and that night should fail. A night of the first bug alone,
 with new seeds, should report nothing new.
 
-The marks of the two bugs say how they differ. The second is `alike` if it has the same symptoms and needs the
-same faults. It is `narrower` if it needs those faults and more, so that no run of it can be told apart.
+The known findings of the two bugs say how they differ. The second is `alike` if it has the same symptoms and
+needs the same faults. It is `narrower` if it needs those and more, so that no run of it can be told apart.
 """
 
 import argparse
@@ -64,7 +64,7 @@ class Nights:
         self._runs = runs
 
     def marks(self, system: str, bug: str) -> dict[str, Remark]:
-        """Return the marks that a bug's first night leads to."""
+        """Return the known findings that a bug's first night leads to."""
         saved = self._folder / f"{system}-{bug}"
         if not saved.exists():
             for finding in self._night(system, [bug], seed=0)["findings"]:
@@ -101,7 +101,7 @@ class Nights:
 
 
 def relation(known: dict[str, Remark], added: dict[str, Remark]) -> str:
-    """Say how the second of two bugs differs from the first, by their marks."""
+    """Say how the second of two bugs differs from the first, by their known findings."""
     for finding, mark in added.items():
         if finding not in known or not set(mark.symptoms) <= set(known[finding].symptoms):
             return "different"

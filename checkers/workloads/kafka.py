@@ -5,7 +5,7 @@ operation reported counts as skipped or lost. The anomalies have the names that 
 of their rules differ:
 
 An operation that timed out has *committed* if a poll returned a value that only it sent. Its other sends
-are then owed like acknowledged ones, since a transaction is atomic.
+must then be delivered like acknowledged ones, since a transaction is atomic.
 
     lost-write              No poll returned an acknowledged send, although one returned a later offset.
     unseen                  No poll returned it, although the log was polled again after

@@ -94,7 +94,7 @@ def _untested(
     for write in acknowledged:
         if (key := freeze(write.key)) not in reached:
             lasts = [stream.reached for stream in streams if stream.follows(write.key)]
-            reached[key] = max(lasts, default=changes[-1].revision)  # an unwatched key is owed nothing
+            reached[key] = max(lasts, default=changes[-1].revision)  # an unwatched key needs no event
     if behind := [write for write in acknowledged if write.revision > reached[freeze(write.key)]]:
         untested = f"no watch got past revision {reached[freeze(behind[0].key)]}"
         return (

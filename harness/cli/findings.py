@@ -88,7 +88,7 @@ def _day(_context: click.Context, _parameter: click.Parameter, text: str) -> dat
 def findings(store: Path, *, system: str | None, json_output: bool) -> None:
     """List the findings of a store. Failures with the same symptom are one finding.
 
-    ID is a finding's name, or a unique part of it. Marks such as known and fixed are kept in the store's
+    ID is a finding's name, or a unique part of it. Known and fixed findings are listed in the store's
     findings.toml, which you may edit.
     """
     if click.get_current_context().invoked_subcommand is not None:
@@ -138,8 +138,8 @@ def show(name: str, store: Path, *, json_output: bool) -> None:
 def known(name: str, store: Path, *, until: date, why: str, in_repository: bool = False) -> None:
     """Mark a finding as known until a date. After that date it needs attention again.
 
-    The mark excuses only the same symptom, in runs with the faults that the bug needs. It ends once the
-    finding is gone.
+    A known finding excuses only the same symptom, in runs with the faults that the bug needs. That ends once
+    the finding is gone.
     """
     finding, scope = _finding_and_scope(store, name)
     narrowing = scope._asdict() if scope else {}
@@ -150,13 +150,13 @@ def known(name: str, store: Path, *, until: date, why: str, in_repository: bool 
     if scope:
         emit(scope.sentence)
     elif is_outage_id(finding.id if finding else name):
-        emit("The mark excuses every outage of this system that no run proves.")
+        emit("This known finding excuses every outage of this system that no run proves.")
     else:
         emit("The next search that has its runs finds out which faults the bug needs.")
 
 
 def _finding_and_scope(store: Path, name: str) -> tuple[Finding | None, Scope | None]:
-    """Return a finding, and the scope for a mark on it: the one that it has, or that of its stored runs."""
+    """Return a finding, and its scope as a known one: the one that it has, or that of its stored runs."""
     if not store.is_dir():
         return None, None
     with open_findings(store) as (index, found):
@@ -381,7 +381,7 @@ def _mark(store: Path, name: str, **marks: Any) -> None:
     _show(store, finding.id)
     if is_marked_in_repository(finding.id):
         click.echo(
-            f"This has no effect in your checkout, since the mark in {os.path.relpath(repository_file())} "
+            f"This has no effect in your checkout, since the entry in {os.path.relpath(repository_file())} "
             "comes first. To change that one, repeat the command with --in-repo.",
             err=True,
         )

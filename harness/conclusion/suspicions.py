@@ -63,7 +63,7 @@ class Suspicion:
 
     @property
     def markable(self) -> list[RunResult]:
-        """Those of the `unexplained` that a mark can excuse. A cluster that never came up tests nothing."""
+        """Those of the `unexplained` that can be known findings. A cluster that never came up can't."""
         return [run for run in self.unexplained if Cause.NEVER_CAME_UP not in run.causes]
 
     @property

@@ -128,6 +128,6 @@ class Tally:
         self.known_outages = {system for system in systems if is_known(outage_id(system))}
 
     def is_excused(self, suspicion: Suspicion) -> bool:
-        """Return whether a mark excuses an outage."""
+        """Return whether a known finding excuses an outage."""
         is_marked = suspicion.run.system in self.known_outages
         return is_marked and suspicion.state != "violation" and bool(suspicion.markable)

@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 MAX_FINDINGS, MAX_BRIEF_FINDINGS = 10, 3
 """Findings in the text, with and without `verbose`. The others are counted, and the page has them all."""
 MAX_BRIEF_LIMITS = 3
-OUTSIDE_A_MARK = "It resembles a marked finding, but differs from it as the end of its ID says."
+NEAR_A_KNOWN_FINDING = "It resembles a known finding, but differs from it as the end of its ID says."
 MINUTE, HOUR = 60, 3600
 
 
@@ -279,7 +279,7 @@ def _finding(finding: SummarisedFinding, width: int, *, with_story: bool) -> lis
     return [
         finding.heading,
         f"    {finding.id}  {printable(finding.told)}: {rate_of(finding)}",
-        *(wrap(OUTSIDE_A_MARK, width, "    ") if WITH in finding.id or WITHOUT in finding.id else ()),
+        *(wrap(NEAR_A_KNOWN_FINDING, width, "    ") if WITH in finding.id or WITHOUT in finding.id else ()),
         *(story or wrap(finding.sentence, width, "    ")),
         f"    {printable(finding.command)}",
     ]

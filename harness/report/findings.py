@@ -1,4 +1,4 @@
-"""Findings as text and JSON: frequency, first sighting, marks, and the command that reproduces each."""
+"""Findings as text and JSON: frequency, first sighting, state, and the command that reproduces each."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def heading_of(finding: Finding) -> str:
 
 
 def state_of(finding: Finding) -> str:
-    """Describe the state of a finding, with its marks."""
+    """Describe the state of a finding, such as until when it is known."""
     remark = finding.remark
     night = finding.nights[-1] if finding.nights else None
     why = f" ({remark.why})" if remark.why else ""

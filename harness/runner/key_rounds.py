@@ -54,10 +54,10 @@ class KeyRounds:
         has_been_read = any(attempt.kind in READS and attempt.status == "ok" for attempt in attempts)
         if "operations-completed" in self._facts().system.skipped_gates and not has_been_read:
             return []  # the system says that some kind of operation may never succeed
-        owed = {
+        must_be_readable = {
             repr(attempt.key) for attempt in attempts if attempt.kind not in READS or attempt.status == "ok"
         }
-        keys = (key for name, key in self._recorder.keys.items() if name in owed)
+        keys = (key for name, key in self._recorder.keys.items() if name in must_be_readable)
         return [key for key in keys if self._workload.read_back(key, self._options)]
 
     def run(self, keys: list[Any]) -> int:
@@ -159,7 +159,7 @@ class KeyRounds:
                 lambda: visits.last_progress,
             )
             if facts.is_safety_only and (left := visits.take_given_up()):
-                # Nobody waits for a system that owes no service. But our own clients may have kept each
+                # Nobody waits for a system that need not serve. But our own clients may have kept each
                 # other from being served, so each node is asked once more by a single client.
                 clients = min(nodes, interpreter.concurrency)
                 self._final(visit_keys(left, visits, concurrency=clients, nodes=nodes), None)

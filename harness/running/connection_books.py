@@ -79,7 +79,7 @@ class ConnectionBooks:
         self._connected[db].server = server
 
     def may_write(self, db: Any) -> bool:
-        """Return False for a new connection while its server still owes us an answer.
+        """Return False for a new connection while its server has yet to answer us.
 
         Its write would hang too, and no connection would be left to read.
         """

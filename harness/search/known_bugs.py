@@ -1,4 +1,4 @@
-"""Finds out the scope of a known mark (`findings/scope.py`) from the runs that it was made for.
+"""Finds out the scope of a known finding (`findings/scope.py`) from the runs that have shown it.
 
 A group of faults is needed if each of those runs had it, and none fails without it. Only simulation can show
 the second part. Leaving a fault out also changes the timing, so each run is tried under several seeds. If no
@@ -8,8 +8,8 @@ A night has few runs, so it may be chance that all had one fault. New cases are 
 but kills, pauses or partitions, to see whether another fault does as well. They have the workloads and
 settings of the finding's runs.
 
-No run is used that today's code doesn't repeat exactly, since that code may have a second bug, which the mark
-would then hide. One that shows in a trial is still taken for the first.
+No run is used that today's code doesn't repeat exactly, since that code may have a second bug, which would
+then count as known. One that shows in a trial is still taken for the first.
 
 Of real runs it is known only which faults came before the violation. Until such a finding is shrunk, any one
 of those that its runs have in common will do.
@@ -57,19 +57,20 @@ MAX_CASES, TRIALS = 8, 24
 SUBSTITUTES = ("kill", "pause", "partition")
 """Each is tried by itself in `TRIALS` new cases."""
 LAST_TO_EXCUSE_RUNS = (0, 10, 0)
-"""Up to this release, a mark excused all violations of a run that had no signatures."""
+"""Up to this release, a known finding excused all violations of a run that had no signatures."""
 
 
 def marks_for_search(
     store: Path, also_known: Mapping[str, dt.date] | None = None, *, before: str | None = None
 ) -> Marks:
-    """Return today's marks, after giving a scope to each known one that has none but has stored runs.
+    """Return today's known findings, after giving a scope to each that has none but has stored runs.
 
-    Those are the marks of earlier releases, those that were made without the store, and those of a campaign
-    file, which are `also_known`. Only runs from `before` a time count, since the later ones are to be judged.
+    Those are the ones of earlier releases, those that were made known without the store, and those of a
+    campaign file, which are `also_known`. Only runs from `before` a time count, since the later ones are to
+    be judged.
 
     Raises:
-        UsageError: the marks can't be understood, or the store can't be written.
+        UsageError: the known findings can't be understood, or the store can't be written.
     """
     marks = Marks.of_store(store).with_known(also_known or {})
     if not store.is_dir() or not any(map(marks.is_known, marks.remarks)):
@@ -91,9 +92,9 @@ def marks_for_search(
 def completed_scope(
     finding: str, grouping: Grouping, store: Path, *, is_marked: bool = False
 ) -> Scope | None:
-    """Return the scope of a finding's mark, with what it lacks taken from the finding's stored runs.
+    """Return the scope of a known finding, with what it lacks taken from its stored runs.
 
-    If it `is_marked` already, the mark goes on excusing all that it did in the runs of earlier releases.
+    If it `is_marked` already, the finding goes on excusing all that it did in the runs of earlier releases.
     """
     scope = grouping.marks.scope_of(finding)
     if (scope and scope.consequences is not None) or not (failures := _failures_of(finding, grouping)):

@@ -123,7 +123,7 @@ class Task:
             if scope:
                 for need in scope.needs:
                     if (milder := without_faults(case, need)).faults == case.faults:
-                        continue  # a mark by hand may name a fault that is no group
+                        continue  # a hand-written scope may name a fault that is no group
                     other = self._result(space, milder, patterns)
                     if not all(map(self.marks.is_known, other.findings)):
                         return replace(other, without=(*need, *other.without))

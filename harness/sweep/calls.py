@@ -261,7 +261,7 @@ class LoadCalls(CommandCalls):
 
     def _sample(self) -> None:
         call = TrialCall("load", value=self._options["node"])
-        self.setup.append(call)  # only what has worked in a run is owed at its end
+        self.setup.append(call)  # only what has worked in a run must work at its end
         self._samples["load"].append(call)
 
     @property

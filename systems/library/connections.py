@@ -64,7 +64,7 @@ class _Connection:
     received: int = 0
     unacknowledged: deque[_Unacknowledged] = field(default_factory=deque)
     early: dict[int, Body] = field(default_factory=dict)
-    owes_ack: bool = False
+    must_ack: bool = False
     recovering: bool = False
 
 
@@ -105,7 +105,7 @@ class Connections:
             elif waiting and now - waiting[0].sent >= RESEND_NS:
                 connection.recovering = True
                 self._send_data(peer, connection, waiting[0], now)
-            elif connection.owes_ack or now - connection.spoke >= self._timeout // 4:
+            elif connection.must_ack or now - connection.spoke >= self._timeout // 4:
                 self._send_segment(peer, connection, "ack", now)
 
     def receive(self, peer: str, body: Body, now: int) -> None:
@@ -153,7 +153,7 @@ class Connections:
                     self._send_data(peer, connection, segment, now)
 
     def _deliver(self, peer: str, connection: _Connection, number: int, body: Body) -> None:
-        connection.owes_ack = True
+        connection.must_ack = True
         if number >= connection.received:
             connection.early[number] = body
         while connection.received in connection.early:
@@ -173,7 +173,7 @@ class Connections:
         self, peer: str, connection: _Connection, number: int | str, now: int, body: Body | None = None
     ) -> None:
         connection.spoke = now
-        connection.owes_ack = False
+        connection.must_ack = False
         header = [connection.dialed, connection.accepted, number, connection.received]
         self._node.send(peer, {**(body or {"type": HEADER}), HEADER: header})
 

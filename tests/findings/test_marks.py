@@ -1,4 +1,4 @@
-"""Marks in the repository, and the jobs that known findings don't fail."""
+"""Known findings in the repository, and the jobs that they don't fail."""
 
 import shutil
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""A known mark excuses only runs with its symptom and with the faults that it needs."""
+"""A known finding excuses only runs with its symptom and with the faults that it needs."""
 
 import json
 from pathlib import Path

@@ -1,4 +1,4 @@
-"""Every public history with a known verdict loads, except those that owe a refusal."""
+"""Every public history with a known verdict loads, except those that must be refused."""
 
 from __future__ import annotations
 

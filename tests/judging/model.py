@@ -203,7 +203,7 @@ class Run:
         defect = self.cluster.defect
         has_leader = self.cluster.layout.startswith("leader")
         if has_leader and defect and defect.symptom in SILENT and defect.node == self.apis[self.leader]:
-            self.has_shown = False  # the role is owed by the cluster, which may now fill it well
+            self.has_shown = False  # the cluster must fill the role, and may now do so
         self.leader = (self.leader + 1) % len(self.apis)
         self.elected = self.now + self.cluster.election_time * TICK
 
@@ -212,11 +212,11 @@ class Run:
         if self.defect_from is None or self.now < self.defect_from or defect.node != node:
             return False
         if defect.symptom in symptoms and defect.f in (None, f) and defect.key in (None, key):
-            self.has_shown |= f != "final-read" or self.owes_final_read(node)
+            self.has_shown |= f != "final-read" or self.must_answer_final_read(node)
             return True
         return False
 
-    def owes_final_read(self, node):
+    def must_answer_final_read(self, node):
         """A follower that fails its only read looks like a standby, unless it once led and another reads."""
         if self.is_in_charge(node, "add", None):
             return True
@@ -233,7 +233,7 @@ class Run:
         ):
             return False
         without = self.now - self.held_since
-        self.has_shown |= without >= (RECOVERY + 1) * SECOND  # a second of it is owed, and lasting
+        self.has_shown |= without >= (RECOVERY + 1) * SECOND  # it must serve for a second of it
         return without >= defect.delay * TICK
 
     def fails_this_time(self, node, f):

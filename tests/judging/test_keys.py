@@ -163,13 +163,13 @@ def test_the_lead_may_move_just_before_the_final_read():
     assert answered(usual, refusal)[0][0] is False
 
 
-def test_a_replica_that_has_to_converge_owes_a_final_read_whatever_it_did():
+def test_a_replica_that_has_to_converge_must_answer_a_final_read_whatever_it_did():
     assert answered(must_converge=["n1"], ending=ending(healed=None)) == [
         (False, {"answered": 0, "of": 1, "missing": ["n1"]})
     ]
 
 
-def test_more_answers_than_were_owed_do_no_harm():
+def test_more_answers_than_were_required_do_no_harm():
     assert answered(OTHER_KEY, THROUGH_N1, ending=ending(read_back=10, keys=1))[0][0] is True
     finals = asked("n1 n2", 9, 10, functions="final-read")
     assert answered(finals, must_converge=["n1"], ending=ending(healed=None)) == [

@@ -95,7 +95,7 @@ def test_a_dense_run_needs_only_some_of_its_faults_to_take_effect():
     assert "faults-took-effect" in failed(facts(SERVED, faults=[UNSEEN], has_dense_faults=True))
 
 
-def test_a_run_that_is_only_for_safety_owes_no_service_and_says_so():
+def test_a_run_that_is_only_for_safety_need_not_serve_and_says_so():
     attempts = asked("n1 n2 n3", 0, 5), asked("n1 n2 n3", 5, 60, "info")
     assert any(check.valid is False for check in judge_facts(facts(*attempts)).checks)
     judgement = judge_facts(facts(*attempts, is_safety_only=True))
@@ -103,14 +103,14 @@ def test_a_run_that_is_only_for_safety_owes_no_service_and_says_so():
     assert any("whether the system stays available" in remark for remark in judgement.remarks)
 
 
-@pytest.mark.parametrize(("name", "is_owed"), [("lossy", False), ("kill", True)])
-def test_no_service_is_owed_under_a_fault_that_is_only_implied(name, is_owed):
+@pytest.mark.parametrize(("name", "must_serve"), [("lossy", False), ("kill", True)])
+def test_a_system_need_not_serve_under_a_fault_that_is_only_implied(name, must_serve):
     class Partitioned(Store):
         tolerates = ("partition", "kill")
 
     attempts = asked("n1 n2 n3", 0, 5), asked("n1 n2 n3", 5, 50, "info"), asked("n1 n2 n3", 50, 70)
     story = facts(*attempts, system=Partitioned, faults=[fault(5, 50, name=name)], ending=ending(healed=50))
-    assert ("served-during-faults" in failed(story)) is is_owed
+    assert ("served-during-faults" in failed(story)) is must_serve
 
 
 def test_a_busy_machine_is_named_only_if_a_sanity_check_failed():

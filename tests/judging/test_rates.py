@@ -132,7 +132,7 @@ def without_failover(**more):
     return facts(*attempts, **{"faults": [fault(cleared=10.5)], "ending": ending(healed=10.5)} | more)
 
 
-def test_service_is_owed_under_a_fault_once_the_time_to_recover_is_over():
+def test_a_system_must_serve_under_a_fault_once_the_time_to_recover_is_over():
     (doubt,) = judge_rates(without_failover())
     assert doubt.sentence.startswith(
         "The system was not available, as it claims to be, during kill-5: 60 of 60"

@@ -109,7 +109,7 @@ def test_aborts_convict_only_if_they_are_many_and_of_our_transactions():
 
 
 @pytest.mark.parametrize("f", ["cas", "delete"])
-def test_every_operation_on_a_key_is_owed(f):
+def test_every_operation_on_a_key_must_be_served(f):
     before = asked("n1", 0, 5, functions=f)
     after = asked("n1", 6, 20, "fail", f)
     assert judged(before, after, asked("n1", 0, 20), functions=("read", f)) == "LIVE"
@@ -130,7 +130,7 @@ def test_an_operation_that_never_worked_is_left_to_the_sanity_checks():
     assert judged(asked("n1 n2 n3", 0, 60, "fail")) == ""
 
 
-def test_a_leaders_role_is_owed_by_any_one_node():
+def test_a_leaders_role_may_be_filled_by_any_one_node():
     assert judged(LEADER, asked("n3", 6, 40), asked("n1 n2", 6, 40, "fail")) == ""
     assert judged(LEADER, asked("n1 n2 n3", 6, 40, "fail")) == "LIVE"
 
@@ -144,11 +144,11 @@ def test_an_old_leader_may_serve_for_a_moment_beside_the_new_one():
     assert judged(LEADER, asked("n1", 6, 10), asked("n3", 6, 60), asked("n1 n2", 10, 60, "fail")) == ""
 
 
-def test_a_node_that_got_to_work_late_owes_service_too():
+def test_a_node_that_got_to_work_late_must_serve_too():
     assert judged(LEADER, asked("n1", 6, 60), asked("n2", 6, 15), asked("n2 n3", 15, 60, "fail")) == "LIVE"
 
 
-def test_a_standby_owes_nothing_and_hides_nothing():
+def test_a_standby_need_not_serve_and_hides_nothing():
     before = [*asked("n1 n2", 0, 5), *asked("n3", 0, 40, "fail"), *asked("n1", 6, 40)]
     assert judged(before, asked("n2", 6, 40)) == ""
     (violation,) = judge_service(facts(before, asked("n2", 6, 40, "fail")))
@@ -225,7 +225,7 @@ def test_a_health_check_gets_its_startup_even_if_it_is_the_only_one():
     assert checks(36)[0].summary.startswith("n1 passed no health check after 5.0 s")
 
 
-def test_a_node_that_has_exited_owes_nothing_and_the_rest_only_if_they_are_enough():
+def test_a_node_that_has_exited_need_not_serve_and_the_rest_only_if_they_are_enough():
     one = node("n2", life(-1, 5))
     two = node("n3", life(-1, 5))
     assert judged(dead(), changed=[one]) == ""
@@ -270,7 +270,7 @@ def test_the_adapters_own_errors_convict_nobody_unless_they_are_few():
     assert judged(dead(), asked("n2", 6, 36, "info", is_adapters_mistake=True)) == "LIVE"
 
 
-def test_the_nodes_that_still_run_owe_service_and_none_owes_more_for_those_that_stopped():
+def test_the_nodes_that_still_run_must_serve_and_none_must_serve_more_for_those_that_stopped():
     five = [node("n4"), node("n5", life(-1, 5))]
     before = asked("n1 n2 n3 n4 n5", 0, 5)
     stuck = asked("n4", 6, 40, "fail")

@@ -167,11 +167,11 @@ def test_final_reads_are_worth_it_only_while_the_run_is_unknown_and_somebody_ser
 
 
 def test_the_read_back_waits_for_a_node_until_its_outage_is_proved():
-    def is_owed(end, kind="read"):
+    def must_serve(end, kind="read"):
         story = facts(BEFORE, asked("n1 n3", 6, end), asked("n2", 6, end, "fail", "read"))
         return waiting.must_serve_kind(story, kind, ns(6))
 
-    assert (is_owed(35), is_owed(36), is_owed(35, "write")) == (True, False, False)
+    assert (must_serve(35), must_serve(36), must_serve(35, "write")) == (True, False, False)
     assert not waiting.must_serve_kind(facts(asked("n1", 0, 96), asked("n2", 6, 96, "fail")), "read", ns(6))
 
 
@@ -209,8 +209,10 @@ def test_keys_are_written_back_if_only_writes_are_in_doubt():
 def test_the_bounds_on_waiting_hold_however_late_the_run_asks():
     never_asked_before = asked("n1", 0, 99), asked("n2", 6, 99, "fail")
     assert after(*never_asked_before) == STOP
-    owed = [waiting.must_serve_kind(facts(*never_asked_before), "read", ns(since)) for since in (8, 9, 10)]
-    assert owed == [False, False, True]
+    must_serve_since = [
+        waiting.must_serve_kind(facts(*never_asked_before), "read", ns(since)) for since in (8, 9, 10)
+    ]
+    assert must_serve_since == [False, False, True]
     assert at_first(now=5) == at_first(BEFORE, now=61, **JOBS) == GO_ON
     assert at_first(BEFORE, now=25, jobs={"w1": [10, 20]}, **JOBS) == GO_ON
     assert at_first(asked("n1 n2", 0, 3)) == GO_ON

@@ -48,7 +48,7 @@ def kafka(facts: Facts) -> Iterator[Found]:
     }
     committed = _committed_by(facts, polled, only)
     for operation in facts.of("send", "poll", "txn"):
-        # A transaction commits as a whole: if one of its sends was polled, all of them are owed.
+        # A transaction commits as a whole: if one of its sends was polled, all must be delivered.
         if operation.status == "info" and operation.index in committed:
             offsets = dict(enumerate(facts.offsets.get(operation.index, ())))
             sent += (

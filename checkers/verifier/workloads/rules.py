@@ -121,13 +121,13 @@ def eventual_set(facts: Facts) -> Iterator[Found]:
             if since.get(element, math.inf) > end(read):
                 wrong = list(origin(read, adds.get(element, ())))
                 yield from wrong
-                # An element that was read is owed from then on, even if its add timed out.
+                # An element that was read must be there from then on, even if its add timed out.
                 since.update({} if wrong else {element: end(read)})
     yield from _gaps(facts, since)
 
 
 def _gaps(facts: Facts, since: Mapping[Hashable, float]) -> Iterator[Found]:
-    """Judge the final reads. `since` has the position from which each element is owed."""
+    """Judge the final reads. `since` has the position from which each element must be there."""
     tested = False
     finals = facts.final_reads()
     tried = {

@@ -213,18 +213,18 @@ def _stream(
     opened = watch.opened
     seen: set[Hashable] = set()
     asked = None if opened is None or opened.value is None else shaped(opened, opened.value, int)
-    lowest = owed_from = needed = asked or None
+    lowest = required_from = needed = asked or None
     begins_now = asked == 0
     for poll in watch.polls:
         if poll.status == "info":
-            owed_from = None
+            required_from = None
             begins_now = False  # the answer that was lost may have held any events
         for event in _events(poll):
             before = bisect_left(followed, event.revision, key=_revision)
-            owed = (
+            required = (
                 ()
-                if owed_from is None
-                else followed[bisect_left(followed, owed_from, key=_revision) : before]
+                if required_from is None
+                else followed[bisect_left(followed, required_from, key=_revision) : before]
             )
             if not watch.follows(event.written_key):
                 yield "unexpected-event", poll
@@ -232,11 +232,11 @@ def _stream(
                 yield "duplicate-event", poll
             elif lowest is not None and event.revision < lowest:
                 yield "out-of-order-event", poll
-            elif any(claim[:2] not in seen for claim in owed):
+            elif any(claim[:2] not in seen for claim in required):
                 yield "missed-event", poll
             if begins_now and before and opened:
                 proofs.append((followed[before - 1].revision, opened))
-            lowest = owed_from = event.revision
+            lowest = required_from = event.revision
             needed = event.revision + 1
             begins_now = False
             seen.add(event[:2])

@@ -29,7 +29,7 @@ class FollowUp(NamedTuple):
     seconds: float
     needs_the_machine: bool
     """Whether no other cluster may run meanwhile, because the machine was busy."""
-    is_owed: bool = False
+    is_mandatory: bool = False
     """Whether it is made however late it is, since we cut its run off or have put it off once already."""
 
     def to_json(self) -> dict[str, Any]:
@@ -59,7 +59,7 @@ class FollowUp(NamedTuple):
             PlannedRun(options, plan, stored["number"], stored["has_control"]),
             stored["seconds"],
             stored["needs_the_machine"],
-            is_owed=True,
+            is_mandatory=True,
         )
 
 
@@ -88,8 +88,9 @@ class Agenda:
 
     def due(self, seconds_left: float, *, has_new_cases: bool) -> FollowUp | None:
         """Return the follow-up that should be the next run, if any."""
-        if self.may_pass and (owed := next((waiting for waiting in self._waiting if waiting.is_owed), None)):
-            return owed
+        mandatory = next((waiting for waiting in self._waiting if waiting.is_mandatory), None)
+        if self.may_pass and mandatory:
+            return mandatory
         first = next((waiting for waiting in self._waiting if waiting.seconds <= seconds_left), None)
         if first is None:
             return None

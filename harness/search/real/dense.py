@@ -45,9 +45,9 @@ if TYPE_CHECKING:
     from ..generate.distributions import Draws
     from .space import RealSpace
 
-DEAR = frozenset({"clocks", "disks"})
+EXPENSIVE = frozenset({"clocks", "disks"})
 """These capabilities cost a run a compiler, or a process for each disk: as much as all else together."""
-DEAR_PERIOD = 4
+EXPENSIVE_PERIOD = 4
 """Only one case in so many keeps the faults that need them."""
 CALM_PERIOD, CALM_RATE, CALM_CLIENTS = 4, 30.0, 6
 """One case in so many is calm, with at most this many operations a second and clients."""
@@ -156,7 +156,7 @@ class DenseCases:
         fault = self._faults.get(name)
         if fault is None or fault.minimum_nodes > nodes:
             return False
-        return DEAR.isdisjoint(fault.asks) or seed % DEAR_PERIOD == 1
+        return EXPENSIVE.isdisjoint(fault.asks) or seed % EXPENSIVE_PERIOD == 1
 
     def _environment(self, spec: RunSpec, random: Draws) -> Iterator[PlannedFault]:
         network = spec.environment.network

@@ -7,8 +7,8 @@ If the machine then excuses the outage again, a second follow-up has a *control*
 and load without any fault. If that serves throughout, the machine is no excuse. The first has none, since it
 would double the load on a machine that may only have been busy with our own runs.
 
-A harsh case (`dense.py`) owes no service, so it can never prove an outage. If one comes back there, the
-second follow-up has the same faults with the usual settings and a calm load, under which service is owed.
+In a harsh case (`dense.py`) the system need not serve, so no outage can be proved. If one comes back there,
+the second follow-up has the same faults with the usual settings and a calm load, under which it must serve.
 
 An outage that came back for no such reason is not repeated until a run happens to pass. It stays open.
 """

@@ -78,7 +78,7 @@ class RandomCases:
     def _episodes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
         progress = self._progress
         if not turn:
-            # With the default settings, so that a first finding owes nothing to an unusual one.
+            # With the default settings, so that a first finding depends on no unusual one.
             return self._generator.fresh(seconds, is_plain=True)
         if self._corpus and self._ended >= WARM_UP_RUNS and self._random.random() < MUTATED_SHARE:
             # Weight cases by the rarity of their features. The weight falls as mutants show them too.

@@ -110,8 +110,8 @@ class Capacity:
     def recover(self) -> None:
         """Take note that a run has served on a machine that was not busy.
 
-        One dear case must not slow down the whole search. So two such runs in a row win a cluster back. Each
-        further setback doubles that number, since its outage costs a follow-up.
+        One expensive case must not slow down the whole search. So two such runs in a row win a cluster back.
+        Each further setback doubles that number, since its outage costs a follow-up.
         """
         self._calm_runs += 1
         if self._calm_runs >= 2**self._setbacks:

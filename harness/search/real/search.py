@@ -403,7 +403,9 @@ class RealSearch:
             + added
             + self._overhead.seconds
         )
-        follow_up = FollowUp(case, following, seconds, is_busy, is_owed=Cause.INTERRUPTED in result.causes)
+        follow_up = FollowUp(
+            case, following, seconds, is_busy, is_mandatory=Cause.INTERRUPTED in result.causes
+        )
         self._agenda.add(follow_up)
         if following.is_worth_running:
             result = structs.replace(result, follow_up=follow_up.to_json())

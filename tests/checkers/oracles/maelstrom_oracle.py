@@ -119,7 +119,7 @@ def _delivers(history, enqueues, dequeues, marked, *, at_most_once):
     lost_answers = sum(one.status == "info" and one.f != "enqueue" for one in history) * at_most_once
     for empty in (one for one in dequeues if one.result is None and one in marked):
         is_last = not at_most_once or all(one.invoke < end(empty) for one in taken)
-        owed = Counter(put.value for put in enqueues if end(put) < empty.invoke)
-        if is_last and (owed - Counter(one.result for one in taken)).total() > lost_answers:
+        required = Counter(put.value for put in enqueues if end(put) < empty.invoke)
+        if is_last and (required - Counter(one.result for one in taken)).total() > lost_answers:
             return False
     return True

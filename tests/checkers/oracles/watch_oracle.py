@@ -163,10 +163,10 @@ def _watched(log, reached, watch, call):
     else:
         followed = [event for event in log if key == "?" or _follows(key, event[1])]
         for event in map(tuple, call.result):
-            owed = [
+            required = [
                 one for one in followed if must is not None and must <= one[0] < event[0] and one not in seen
             ]
-            if event not in followed or event in seen or event[0] < may or (owed and key != "?"):
+            if event not in followed or event in seen or event[0] < may or (required and key != "?"):
                 return
             may = must = event[0]
             seen = (*seen, event)

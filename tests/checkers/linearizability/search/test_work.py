@@ -68,7 +68,7 @@ def test_the_optimistic_search_goes_on_after_a_false_suspicion(model, monkeypatc
 
 
 def test_the_greedy_search_forgets_the_timeouts_that_it_has_used():
-    """Otherwise its work grows with the square of the length, and a dearer search has to take over."""
+    """Otherwise its work grows with the square of the length, and a more expensive search takes over."""
     result, _ = proved("cas-register", history_of("cas-register", 30_000, 0.05, clients=20))
     assert (result.valid, result.method) == (True, "greedy")
 
