@@ -62,9 +62,11 @@ KEYS_PER_BATCH = 64
 MAX_REPORTED_KEYS = 10
 """How many invalid keys are reported, each with its witness."""
 FIRST_TURN_SECONDS = 1.0
+"""How long a key may take before the others get their turn."""
 TURN_SECONDS_PER_CALL = 1e-4
+"""Each turn is this much longer for each call, so that a long but easy key needs only one."""
 TURN_GROWTH = 4
-"""How long a key may take before the others get their turn, and by what factor that grows in each round.
+"""The factor by which a key's turn grows in each round.
 
 A key begins anew in its next turn, so the time changes the order of the work, and not a key's outcome.
 """
@@ -369,7 +371,8 @@ def _earliest_first(
 
     def with_first_violation(key: KeyOutcome) -> KeyOutcome:
         assert isinstance(key.outcome, Refutation)
-        if key.algorithm in GENERAL or key.view is not None or key.outcome.is_earliest:
+        is_first_already = key.algorithm in GENERAL or key.outcome.is_earliest
+        if is_first_already or key.view is not None:
             return key
         kinds, state = examined.openings.of(key.calls, examined.columns.kinds)
         earlier = earlier_refutation(key.calls, kinds, model, state, budget, before=shown_at(key))

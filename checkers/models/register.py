@@ -75,7 +75,8 @@ class CasRegister(Register):
 
 def cas_complaint(call: Call) -> str | None:
     """Return a complaint if a cas has no pair, or completed with a different one."""
-    if call.f == "cas" and not (isinstance(call.value, (list, tuple)) and len(call.value) == _PAIR):
+    is_pair = isinstance(call.value, (list, tuple)) and len(call.value) == _PAIR
+    if call.f == "cas" and not is_pair:
         return f"needs [old, new], not {show(call.value)}"
     return changed_complaint(call, ("cas",))
 

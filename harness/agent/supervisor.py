@@ -179,7 +179,8 @@ class Supervisor:
         self.loop.after(node.launch["startup"], lambda: self._kill_if_not_up(node, incarnation, skipped))
 
     def _kill_if_not_up(self, node: NodeProcess, incarnation: Incarnation, skipped: int) -> None:
-        if node.incarnation is not incarnation or incarnation.ready or incarnation.ending:
+        is_still_starting = node.incarnation is incarnation and not (incarnation.ready or incarnation.ending)
+        if not is_still_starting:
             return
         # Its time does not run while it is paused, nor while the controller skips idle time for it.
         if incarnation.stopped or node.devices.skipped != skipped:
@@ -264,7 +265,8 @@ class Supervisor:
         # The node may have exited, or been exiting, before a kill arrived. The kill must not hide that.
         if killed(status) and (program := node.program_pid(incarnation)):
             status = incarnation.crashes.get(program, status)
-        if incarnation.ending and killed(status) and not incarnation.raised:
+        was_killed_by_us = incarnation.ending and killed(status) and not incarnation.raised
+        if was_killed_by_us:
             node.report_end(asked="kill")
             self._actions.died(node, incarnation)
             return

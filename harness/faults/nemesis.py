@@ -330,7 +330,8 @@ class Nemesis:
 
     def _disarm(self, occurrence: Occurrence, now: int) -> None:
         for node in self._watched_nodes(occurrence):
-            if node != occurrence.triggered and (occurrence.on_disk or node not in self._nodes.down):
+            still_has_trigger = occurrence.on_disk or node not in self._nodes.down
+            if node != occurrence.triggered and still_has_trigger:
                 self._submit(Disarm(node, occurrence.entry.id), now)
 
     def _release(self, node: str, now: int, *, on_disk: bool) -> None:
@@ -524,7 +525,8 @@ class Nemesis:
         occurrence.error = occurrence.error or observation.error
         occurrence.pending -= 1
         assert occurrence.injection is not None
-        if observation.error and observation.stage == "begin" and occurrence.injection.stops_at_error:
+        has_failed_to_begin = observation.error and observation.stage == "begin"
+        if has_failed_to_begin and occurrence.injection.stops_at_error:
             self._enter_next_phase(occurrence, observation.stage, now)
         elif later:
             self._act(occurrence, observation.stage, later, now)

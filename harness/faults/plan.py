@@ -250,7 +250,8 @@ def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
             f"{entry.id}: a fault that follows the serving node chooses its nodes by itself; leave out "
             "`target`, `node`, `skip`, and the sides of a partition."
         )
-    if when.effect == MOVED and fault.name == "partition" and not entry.parameters.get("hold"):
+    is_dropping_partition = fault.name == "partition" and not entry.parameters.get("hold")
+    if when.effect == MOVED and is_dropping_partition:
         raise UsageError(f'{entry.id}: a partition that waits for `{MOVED}` needs "hold": true.')
     from_json(
         ChaseConditions if when.effect == SERVED else CompanionConditions, when.where, f"{entry.id}: `where`"
@@ -258,7 +259,8 @@ def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
 
 
 def _check_trigger(name: str, when: Trigger, cluster: Cluster) -> None:
-    if when.node != "any" and when.node not in cluster.nodes and read_aim(when.node, cluster) is None:
+    names_a_node = when.node == "any" or when.node in cluster.nodes
+    if not names_a_node and read_aim(when.node, cluster) is None:
         known = ", ".join(("any", *cluster.leaders, *cluster.sets, *cluster.nodes))
         raise UsageError(f"{name}: the trigger's `node` must be one of {known}, not {when.node!r}.")
     verb, _, kind = when.effect.partition(" ")

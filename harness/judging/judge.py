@@ -195,7 +195,8 @@ def verdict_if_current(directory: RunDirectory) -> Verdict | None:
     """
     with suppress(UsageError, OSError, KeyError, TypeError):  # judging it says what is wrong, if that matters
         record = read_record(directory, as_it_was=True)
-        if record.splitbrain == __version__ and record.outcome is not None and not damage(directory, record):
+        is_finished_by_this_version = record.splitbrain == __version__ and record.outcome is not None
+        if is_finished_by_this_version and not damage(directory, record):
             verdict = Verdict.from_json(directory.read("verdict.json"))
             if Cause.NOT_DECIDED not in (check.cause for check in verdict.checks):
                 return replace(

@@ -1,4 +1,8 @@
-"""The sanity checks of the run itself: it ended in order, its files are whole, and it can be repeated."""
+"""The sanity checks of the run itself: it ended in order, its files are whole, and it can be repeated.
+
+A sanity check is a `Gate`. If one doesn't hold, the run can't be valid. These need only the run's record,
+`run.json`; those that need the history are in `rules/sanity_checks.py`.
+"""
 
 from __future__ import annotations
 

@@ -44,7 +44,8 @@ def stale_reads(history: History) -> Iterator[Operation]:
     writes_by_key: dict[int, list[tuple[float, float]]] = defaultdict(list)
     writes_by_value: dict[tuple[int, Hashable], list[tuple[float, float]]] = defaultdict(list)
     for write in history:
-        if write.f in ("write", "put", "cas") and write.status != "fail" and write.applied:
+        may_have_taken_effect = write.status != "fail" and write.applied
+        if write.f in ("write", "put", "cas") and may_have_taken_effect:
             key = history.key[write.index]
             value = write.value[-1] if write.f == "cas" else write.value
             end = write.complete if write.status == "ok" and write.complete else inf
@@ -53,7 +54,8 @@ def stale_reads(history: History) -> Iterator[Operation]:
     latest_begin = {key: _PrefixMaximum(pairs) for key, pairs in writes_by_key.items()}
     latest_end = {written: _PrefixMaximum(pairs) for written, pairs in writes_by_value.items()}
     for read in history:
-        if read.f not in READS or read.status != "ok" or read.result is None:
+        has_read_a_value = read.f in READS and read.status == "ok" and read.result is not None
+        if not has_read_a_value:
             continue
         key = history.key[read.index]
         sources = latest_end.get((key, freeze(read.result)))

@@ -57,8 +57,10 @@ MIN_FINAL_LIMIT_SECONDS = 600.0
 """Final operations that never end are cut short after this long, or after twice the run's time."""
 LONG_WAIT = 5 * SECOND
 """During a longer wait the history is checked, since a violation in it makes waiting pointless."""
-ASK_INTERVAL, WATCH_INTERVAL = SECOND // 50, SECOND // 2
-"""How often the judge is asked during a wait, and otherwise."""
+ASK_INTERVAL = SECOND // 50
+"""How often the judge is asked during a wait."""
+WATCH_INTERVAL = SECOND // 2
+"""How often the run looks for crashes."""
 REST_FACTOR = 10
 """The controller also sends the requests, so it rests this many times as long as an answer took."""
 
@@ -253,9 +255,8 @@ class Driver:
                 answer = question(self._recent_facts())
                 if answer is Next.STOP:  # confirm it with all facts
                     answer = question(self._facts())
-                ask_at[0] = asked + _time_until_next_question(
-                    facts, waited=asked - began, took=self._now() - asked
-                )
+                took = self._now() - asked
+                ask_at[0] = asked + _time_until_next_question(facts, waited=asked - began, took=took)
             if now > measure_from:  # to measure delays the clients, so an ordinary wait goes without
                 self._measure_machine(now)
             if answer is Next.WAIT:
@@ -454,7 +455,8 @@ class Driver:
             self._record(cut=f"none of them had a new result for {silence // SECOND} s")
 
     def _read_back(self) -> None:
-        if self._is_over() or self._phases.cut_short or not self._recorder.attempts.all.last_served():
+        has_ever_served = self._recorder.attempts.all.last_served() is not None
+        if self._is_over() or self._phases.cut_short or not has_ever_served:
             return
         rounds = KeyRounds(
             self._phases, self._recorder, self._workload, self._options, self._facts, self._send_final

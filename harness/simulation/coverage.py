@@ -138,7 +138,8 @@ def rules_of(node: type[BaseNode]) -> dict[str, str]:
         if base is BaseNode or not issubclass(base, BaseNode):
             continue
         for name, value in vars(base).items():
-            if isfunction(value) and not name.startswith("_") and name not in inherited_names:
+            is_public_method = isfunction(value) and not name.startswith("_")
+            if is_public_method and name not in inherited_names:
                 rules.setdefault(name, f"{base.__module__.rpartition('.')[2]}.{name}")
     return rules
 

@@ -123,7 +123,8 @@ def follow_up(resolved: Resolved, run: JudgedRun) -> RunSpec | None:
     """Return the case that can settle the outage of a run, or None if no other case would tell more."""
     case = run.outcome.case
     judgement = run.assessment.judgement
-    if case.operations is not None or judgement is None or run.number >= MAX_FOLLOW_UPS:
+    can_be_lengthened = case.operations is None and run.number < MAX_FOLLOW_UPS
+    if judgement is None or not can_be_lengthened:
         return None
     system = resolved.system
     longer = case if run.number else _with_calm_start(run.outcome, system)

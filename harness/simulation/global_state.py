@@ -50,7 +50,8 @@ def changing_lines(run: Callable[[], object], places: Sequence[Place]) -> dict[P
 
     def record_changes(file: str, line: int) -> None:
         for place, value in _global_data(modules):
-            if place in fingerprints and place not in lines and _fingerprint(value) != fingerprints[place]:
+            is_watched = place in fingerprints and place not in lines
+            if is_watched and _fingerprint(value) != fingerprints[place]:
                 lines[place] = f"{Path(file).name} line {line}"
 
     def trace_call(frame: FrameType, _event: str, _argument: Any) -> Callable[..., Any] | None:

@@ -1,4 +1,8 @@
-"""Seeded bugs of KV: each removes one rule of the node by overriding one method."""
+"""Seeded bugs of KV: each removes one rule of the node by overriding one method.
+
+The arguments of `seed` are the bug's number, the kinds of violation that it causes, its source, and the
+options of a run that shows it.
+"""
 
 import json
 import re
@@ -79,7 +83,8 @@ def repair(torn: str) -> Mapping[str, Json] | None:
     operation: dict[str, Json] = {"value": None, "from": None, "to": None}
     for member in MEMBER.finditer(torn.partition('"operation":{')[2]):
         text = member["value"]
-        if text.startswith('"') and (len(text) == 1 or not text.endswith('"')):
+        is_open_string = text.startswith('"') and (len(text) == 1 or not text.endswith('"'))
+        if is_open_string:
             text += '"'
         try:
             operation[member["name"]] = json.loads(text)

@@ -1,4 +1,8 @@
-"""Seeded bugs of Multi-Paxos: each removes one rule by overriding one method."""
+"""Seeded bugs of Multi-Paxos: each removes one rule by overriding one method.
+
+The arguments of `seed` are the bug's number, the kinds of violation that it causes, its source, and the
+options of a run that shows it.
+"""
 
 from .. import Json
 from ..system import SeededBugs

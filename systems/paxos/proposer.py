@@ -1,4 +1,9 @@
-"""A Paxos proposer (Lamport 2001, sections 2.2 and 2.4). It is also a learner, to answer its clients."""
+"""A Paxos proposer (Lamport 2001, sections 2.2 and 2.4). It is also a learner, to answer its clients.
+
+For a client's value it sends `prepare` with a new ballot. With promises from a majority it sends `accept`,
+with the newest value that they report, or else with the client's. If no value is chosen in time, it begins
+again with a higher ballot. Each key is a separate instance of Paxos.
+"""
 
 from typing import NamedTuple
 

@@ -166,10 +166,10 @@ class Compaction(Quorums):
     def heard_from(self, follower: str, term: int, round_number: int) -> Progress | None:
         """Record a follower's answer and return its progress, or None if the answer is out of date."""
         leadership = self.leadership
-        progress = (
-            leadership.followers.get(follower) if leadership is not None and term == self.term else None
-        )
-        if leadership is None or progress is None or round_number < progress.first_round:
+        if leadership is None or term != self.term:
+            return None
+        progress = leadership.followers.get(follower)
+        if progress is None or round_number < progress.first_round:
             return None
         progress.heard = self.clock.steady
         if round_number > progress.round:

@@ -47,6 +47,7 @@ if TYPE_CHECKING:
     from .leader_state import Leadership
 
 NONCE_BITS = 48
+"""Enough that two starts never draw the same nonce, and few enough for an exact number in JSON."""
 
 
 @dataclass

@@ -123,11 +123,9 @@ class Membership(Replication):
         """Also check whether the acknowledgement ends a new server's catch-up round."""
         super().on_appended(follower, term, round_, match)
         leadership = self.leadership
-        if (
-            leadership is not None
-            and leadership.newcomer is not None
-            and leadership.newcomer.server == follower
-        ):
+        if leadership is None or leadership.newcomer is None:
+            return
+        if leadership.newcomer.server == follower:
             self.catch_up(leadership, leadership.newcomer)
 
     def catch_up(self, leadership: Leadership, newcomer: Newcomer) -> None:

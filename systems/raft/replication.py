@@ -105,7 +105,9 @@ class Replication(Follower):
         """Handle an acknowledgement, and commit what a majority has acknowledged (5.3)."""
         leadership = self.leadership
         progress = self.heard_from(follower, term, round_)
-        if leadership is not None and progress is not None and self.advance(leadership, progress, match):
+        if leadership is None or progress is None:
+            return
+        if self.advance(leadership, progress, match):
             self.commit(self.leader_commit(leadership))
 
     def on_recognised(self, follower: str, term: int, round_: int, match: int) -> None:

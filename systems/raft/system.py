@@ -1,4 +1,8 @@
-"""Raft as a system under test."""
+"""Raft as a system under test.
+
+The class only declares facts for the harness: the nodes, the workloads, the faults that Raft tolerates, the
+properties to check, and the notes that show a leader or progress. `systems/system.py` explains each field.
+"""
 
 from typing import ClassVar
 

@@ -1,4 +1,8 @@
-"""Seeded bugs of two-phase commit: each removes one rule by overriding one method."""
+"""Seeded bugs of two-phase commit: each removes one rule by overriding one method.
+
+The arguments of `seed` are the bug's number, the kinds of violation that it causes, its source, and the
+options of a run that shows it.
+"""
 
 from ..contract import Body, Json, Received
 from ..system import SeededBugs

@@ -232,7 +232,8 @@ class Remote:
             self._offer_python()
         waited = self._logins.clock() - self._step_began
         patience = stretched(self._logins.patience)
-        if self.step and self.failure is None and waited > patience * SECOND:
+        is_pending = self.step and self.failure is None
+        if is_pending and waited > patience * SECOND:
             self.failure = no_response(self.step, patience)
 
     def _handle_end(self) -> None:

@@ -101,7 +101,8 @@ class Partition(Fault):
             self._check_lists(entry, cluster.nodes)
         else:
             self._check_shape(entry, self.shape or HALVES, cluster)
-        if self.clients and (self.links is not None or self.shape in ("majorities-ring", "one-way")):
+        has_two_sides = self.links is None and self.shape not in ("majorities-ring", "one-way")
+        if self.clients and not has_two_sides:
             raise UsageError(
                 f"{entry.id}: `clients` only works for a partition with two sides; list the links to "
                 f"{CLIENTS!r} instead."
@@ -175,7 +176,8 @@ class Partition(Fault):
             )
         members = [node for group in self.groups or self.links or () for node in group]
         for node in members:
-            if node not in nodes and (node != CLIENTS or self.links is None):
+            is_end_of_client_link = node == CLIENTS and self.links is not None
+            if node not in nodes and not is_end_of_client_link:
                 raise UsageError(f"{entry.id}: there is no node {node!r}; the nodes are {', '.join(nodes)}.")
         for link in self.links or ():
             if link[0] == link[1]:

@@ -98,7 +98,8 @@ class CrashStop(ProcessFault):
         """Draw the leader, a minority or one node. If the role can spare none, any other node will do."""
         if room.spare == 0:
             return Draw(None, {})
-        if room.cluster.leaders and not room.aim and room.turn % 2 == 0:
+        is_leaders_turn = not room.aim and room.turn % 2 == 0
+        if room.cluster.leaders and is_leaders_turn:
             return Draw(room.cluster.leaders[0], {})
         may_take_several = 1 < minority(len(room.nodes)) <= room.spare
         return Draw(room.target("minority" if may_take_several and random.random() < 0.5 else "one"), {})

@@ -1,4 +1,9 @@
-"""Remarks on the errors that clients got. They explain most unknown runs, and may point to a bug."""
+"""Remarks on the errors that clients got. They explain most unknown runs, and may point to a bug.
+
+Each function looks for one pattern in the history: many errors, no success at all, no success after some
+time, or one kind of operation that seldom succeeds. It quotes the commonest error. `hints.py` chooses among
+them.
+"""
 
 from __future__ import annotations
 
@@ -16,8 +21,9 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 MANY_ERRORS = 20
+"""Fewer errors deserve no remark."""
 MANY_SHARE = 0.05
-"""Errors deserve a remark if they are at least so many, and at least this share of all operations."""
+"""Nor does a smaller share of all operations."""
 RARE_ERRORS = 2
 """How many of the rarest errors are quoted."""
 MAX_ERROR_CHARACTERS = 160

@@ -1,4 +1,8 @@
-"""Hints for the author of a system: dropped messages, restarts, and the errors of clients."""
+"""Hints for the author of a system: dropped messages, restarts, and the errors of clients.
+
+Each function looks in the nodes' notes or the history for one common cause of a puzzling verdict, and returns
+sentences on it. `ranking.py` puts them in order.
+"""
 
 from __future__ import annotations
 

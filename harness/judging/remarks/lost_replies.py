@@ -28,12 +28,15 @@ if TYPE_CHECKING:
     from ...faults.plan import Plan, PlannedFault
 
 MOST_WITNESSES = 20
+"""Each costs a pass over the history, so only the first violations are looked at."""
 MOST_NAMED = 2
 MOST_AIMS = 8
 """How many kinds of strike a shrinker tries alone."""
 
-AIMED_STRIKES, AIMED_SECONDS = (1, 3), 2.0
-"""How often a fault that is aimed at one kind of strike may strike, and how long it waits for them."""
+AIMED_STRIKES = (1, 3)
+"""A fault that is aimed at one kind of strike is tried with each of these numbers of strikes."""
+AIMED_SECONDS = 2.0
+"""How long it waits for them."""
 
 
 class Strike(NamedTuple):

@@ -1,4 +1,9 @@
-"""Accounts for what a run has tested, and for what it has left out. A pass claims no more than that."""
+"""Accounts for what a run has tested, and for what it has left out. A pass claims no more than that.
+
+The faults that took effect are compared with those that the system claims to survive, and the roles that they
+hit with those that they could have hit. `exposure` and `leader_changes` count how hard the run was on the
+system. The results are the `coverage` of a verdict.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,8 @@
-"""Remarks on what was deployed: nodes that ran different programs, half an upgrade, and shared hosts."""
+"""Remarks on what was deployed: nodes that ran different programs, half an upgrade, and shared hosts.
+
+Each node reports the digests of the files that it has run. Nodes of one role should agree in them, within
+each `stage` of an upgrade (the old version or the new).
+"""
 
 from __future__ import annotations
 

@@ -126,7 +126,8 @@ def crashes(facts: Facts) -> list[NodeExited]:
 
 def _rule_on_exit(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | None:  # noqa: PLR0911  a case for each exception
     """Return an objection to an exit, or what to remark on it, or None if there is nothing to say."""
-    if life.asked == KILL or (life.asked == STOP and life.obeyed):
+    has_stopped_when_asked = life.asked == STOP and life.obeyed
+    if life.asked == KILL or has_stopped_when_asked:
         return None
     if life.finished:
         return _rule_on_finished_container(facts, node, life)
@@ -252,7 +253,9 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
         return None
     current = node.lives[-1]
     patience = facts.patience_with(node.name)
-    if current.started <= 0 and current.ended is None and node.up_when != "running":
+    is_first_process = current.started <= 0 and current.ended is None
+    has_shown_readiness = node.up_when != "running"
+    if is_first_process and has_shown_readiness:
         return None  # it was ready when the run began, and nothing has happened to it
     exits = [life for life in node.lives if life.restarts and life.end >= quiet.start]
     if exits and _was_recycled(facts, node, exits[-1]):
@@ -266,7 +269,8 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
         short_lives.append(life)
         longest = max(longest, lasted)
     needed = max(at_least, min(OUTLIVE_FACTOR * longest, patience))
-    if current.ended is None and current.up is not None and facts.now - current.up >= needed:
+    has_stayed_up = current.ended is None and current.up is not None and facts.now - current.up >= needed
+    if has_stayed_up:
         return None
     if len(short_lives) >= MIN_EXITS_OF_A_LOOP:
         latest = short_lives[0]
@@ -287,7 +291,8 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
 def _was_recycled(facts: Facts, node: NodeRecord, life: Life) -> bool:
     """Return whether a process worked and then made way for the next, as after a maximum number of jobs."""
     worked = facts.first_work(node.name, life.started)
-    if not life.obeyed or worked is None or worked > life.end:
+    has_worked = worked is not None and worked <= life.end
+    if not (life.obeyed and has_worked):
         return False
     # A health check that passes shows no work done, so there it must be a habit from before the faults.
     is_habit = any(earlier.restarts and earlier.end <= facts.before_faults.end for earlier in node.lives)

@@ -59,8 +59,10 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence
 
 
-PARTS_OF_A_DOUBT, PARTS_OF_A_PROOF = 2, 4
+PARTS_OF_A_DOUBT = 2
 """A rise lasts if it shows in each of so many equal parts of its window. One burst of errors does not."""
+PARTS_OF_A_PROOF = 4
+"""For a violation it has to show in each of so many."""
 
 
 @dataclass(frozen=True)

@@ -158,7 +158,8 @@ def _check_all_took_effect(facts: Facts) -> Gate:
         tested_kinds -= parts.running_rules.untested_commands(facts)
     excused = {}
     for fault in expected:
-        if fault.id in failed and fault.fault in tested_kinds and not fault.lapsed:
+        is_excusable = fault.fault in tested_kinds and not fault.lapsed
+        if fault.id in failed and is_excusable:
             excused[fault.id] = failed[fault.id]
         elif fault.id in failed:
             missing[fault.id] = failed[fault.id]

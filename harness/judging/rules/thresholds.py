@@ -1,4 +1,8 @@
-"""Every threshold by which a run is judged, each with its reason. Times are nanoseconds."""
+"""Every threshold by which a run is judged, each with its reason. Times are nanoseconds.
+
+The *claim* is the time in which a system says that it recovers from a fault. The *patience* is the longer
+time after which a system that still doesn't serve has a violation. The functions at the end compute it.
+"""
 
 from splitbrain.checkers.protocols import background_jobs
 from splitbrain.systems.contract import SECOND
@@ -62,14 +66,18 @@ MIN_SHARE_OF_FIRST_LIFE = 0.5
 
 SIGNIFICANCE_LEVEL = 0.01
 """A kind of operation that is missing from a span is put down to chance only if that is this probable."""
-FAULTS_FOR_A_LATE_RECOVERY, LATE_FACTOR = 100, 2
-"""For each so many faults, one recovery may take so many times the claim, as after a few split votes."""
+FAULTS_FOR_A_LATE_RECOVERY = 100
+"""Among so many faults one recovery may be late, as after a few split votes."""
+LATE_FACTOR = 2
+"""That one may take this many times as long as the system claims."""
 LONG_FAULT = SECOND
 """A fault that lasts this long has to meet every kind of operation. A shorter one may be one message wide."""
 IN_FLIGHT = SECOND // 2
 """An operation that is sent less than this before a fault begins may be lost to it."""
-MIN_HANG, HANG_FACTOR = SECOND // 2, 10
-"""An operation has met a fault if it takes this long, and so many times as long as any without one."""
+MIN_HANG = SECOND // 2
+"""An operation on a running system that takes less time has not been held up by a fault."""
+HANG_FACTOR = 10
+"""It must also take this many times as long as any operation without a fault."""
 STALL_FACTOR = 3
 """While no other operation is served, it is enough to take so many times the typical time, and `MIN_HANG`
 more than it."""

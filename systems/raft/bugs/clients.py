@@ -1,4 +1,8 @@
-"""Seeded Raft bugs in reads and client retries."""
+"""Seeded Raft bugs in reads and client retries.
+
+The arguments of `seed` are the bug's number, the kinds of violation that it causes, its source, and the
+options of a run that shows it.
+"""
 
 from ...system import SeededBugs
 from ..leader_state import Leadership, PendingRead

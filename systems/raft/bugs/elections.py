@@ -1,4 +1,8 @@
-"""Seeded Raft bugs in voting and its persistence."""
+"""Seeded Raft bugs in voting and its persistence.
+
+The arguments of `seed` are the bug's number, the kinds of violation that it causes, its source, and the
+options of a run that shows it.
+"""
 
 from ...system import SeededBugs
 from ..node import RaftNode

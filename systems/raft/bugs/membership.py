@@ -1,4 +1,8 @@
-"""Seeded Raft bugs in membership changes."""
+"""Seeded Raft bugs in membership changes.
+
+The arguments of `seed` are the bug's number, the kinds of violation that it causes, its source, and the
+options of a run that shows it.
+"""
 
 from ...node import Request
 from ...system import SeededBugs

@@ -1,4 +1,8 @@
-"""Seeded Raft bugs in log replication and commitment."""
+"""Seeded Raft bugs in log replication and commitment.
+
+The arguments of `seed` are the bug's number, the kinds of violation that it causes, its source, and the
+options of a run that shows it.
+"""
 
 from ...contract import Json
 from ...system import SeededBugs

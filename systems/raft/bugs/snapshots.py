@@ -1,4 +1,8 @@
-"""Seeded Raft bugs in snapshots and log compaction."""
+"""Seeded Raft bugs in snapshots and log compaction.
+
+The arguments of `seed` are the bug's number, the kinds of violation that it causes, its source, and the
+options of a run that shows it.
+"""
 
 from collections.abc import Mapping
 
