@@ -47,6 +47,8 @@ INTRODUCTION = """You may rely on the names on these pages: a program that uses 
 releases. Other names are internal, and may move. In a terminal, `python -m pydoc splitbrain.servers.Servers`
 prints the same text. The package is typed, so mypy finds a misspelt option."""
 LONGEST_DEFAULT = 70
+PARTS_OF_CLASSES = ("splitbrain.testing.driving.",)
+"""Where the bases are whose methods are listed as those of their public subclass."""
 
 
 def pages() -> dict[str, str]:
@@ -114,8 +116,9 @@ def _definition(value: Any) -> list[str]:
     others = code(name for name, _, meaning in attributes if not meaning)
     methods = [
         (f"`{_call(each)}`", ast.get_docstring(each).partition("\nRaises:")[0])
-        for each in body
-        if isinstance(each, ast.FunctionDef) and ast.get_docstring(each) and _is_for_users(value, each.name)
+        for part in _parts(value)
+        for each in _public_body(part)
+        if isinstance(each, ast.FunctionDef) and ast.get_docstring(each) and _is_for_users(part, each.name)
     ]
     return [
         said,
@@ -124,6 +127,12 @@ def _definition(value: Any) -> list[str]:
         table(("method", "what it does"), methods),
         source,
     ]
+
+
+def _parts(value: type) -> list[type]:
+    """Return a class, after those of its bases that only serve to split it into modules."""
+    bases = reversed(value.__mro__[1:])
+    return [*(base for base in bases if base.__module__.startswith(PARTS_OF_CLASSES)), value]
 
 
 def _public_body(value: type) -> list[ast.stmt]:

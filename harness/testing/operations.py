@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any, Literal, TypeAlias, TypedDict
 
@@ -112,3 +113,11 @@ def members_named(names: Names, sets: Mapping[str, Sequence[str]]) -> tuple[str,
                 f"The cluster has no node or role {name!r}{meant(str(name), sets)}; it has {', '.join(sets)}."
             )
     return tuple(dict.fromkeys(node for name in listed(names) for node in sets[name]))
+
+
+def as_json(value: Any, name: str) -> Any:
+    """Return a copy of a value as a replay file will have it."""
+    try:
+        return json.loads(json.dumps(value, allow_nan=False))
+    except (TypeError, ValueError) as error:
+        raise UsageError(f"The {name} must be JSON, and not {value!r}.") from error

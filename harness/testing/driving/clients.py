@@ -1,0 +1,79 @@
+"""Sends the operations of clients, and the requests of an administrator, to a driven cluster."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from ...errors import UsageError, meant
+from ...plugins import registry
+from ...simulation.administration import Administration
+from ...simulation.driven_run import sample_operations
+from ...support.durations import as_seconds
+from ..operations import Operation, as_json
+from .faults import Faults
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+
+class Clients(Faults):
+    """Operations, which are recorded in the history, and requests, which are not."""
+
+    def invoke(self, f: str, key: Any = None, value: Any = None, *, at: str | None = None) -> Operation:
+        """Begin an operation, and leave it open.
+
+        With `at`, the client asks only that node, and tries again until its timeout if it is refused.
+        Without, it is the system's usual client, which goes from node to node.
+        """
+        __tracebackhide__ = True
+        workload = self._resolved.workload
+        known = (*workload.functions, *workload.other_functions)
+        if f not in known:
+            raise UsageError(
+                f"The workload {workload.name} has no operation {f!r}{meant(str(f), known)}; it has "
+                f"{', '.join(known)}. The cluster's `workload` can be {', '.join(self.system.workloads)}."
+            )
+        node = None if at is None else self._node(at)
+        if node is not None and node not in self.served:
+            raise UsageError(f"{node} takes no operations; clients ask {', '.join(self.served)}.")
+        invocation = self._run.invoke(f, as_json(key, "key"), as_json(value, "value"), node)
+        return Operation(invocation, self._run.lines)
+
+    def wait(self, operation: Operation) -> Operation:
+        """Let time pass until an operation has ended in any way, and return it."""
+        __tracebackhide__ = True
+        within = self._case.operation_timeout + 1
+        self.run_until(lambda: operation.outcome, within=within, what=f"the end of {operation}")
+        return operation
+
+    def call(self, f: str, key: Any = None, value: Any = None, *, at: str | None = None) -> Any:
+        """Send an operation as `invoke` does, wait for its answer, and return the result.
+
+        Raises:
+            NeverHappened: it did not succeed.
+        """
+        __tracebackhide__ = True
+        operation = self.wait(self.invoke(f, key, value, at=at))
+        if operation.outcome != "ok":
+            place = f" at {at}" if at else ""
+            raise self._failure(f"{operation}{place} ended as {operation.outcome}: {operation.error}.")
+        return operation.value
+
+    def administer(
+        self, request: Mapping[str, Any], *, at: str, within: float | str = 1.0
+    ) -> Mapping[str, Any] | None:
+        """Send a node an administrator's request, such as `{"type": "remove_server", "server": "n3"}`.
+
+        Return its answer, or None if none came `within` so many seconds. It is no part of the history.
+        """
+        __tracebackhide__ = True
+        seconds = as_seconds(within, "`within`")
+        asked = self.begin(Administration, self._node(at), seconds=seconds, request=request, within=seconds)
+        self.end(asked)
+        answer: Mapping[str, Any] | None = asked.observations[0].outcome.get("answer")
+        return answer
+
+    def sample_operations(self) -> list[dict[str, Any]]:
+        """Return operations of the workload on one key, each as the arguments of `invoke`."""
+        with registry.lending(self._lent):
+            return sample_operations(self._case, self._resolved)

@@ -1,0 +1,104 @@
+"""What a test can see of a driven cluster. Nothing here changes the run."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.contract import SECOND
+
+from ...errors import UsageError
+from ...faults.occurrence import Phase
+from ..operations import Names, members_named
+from .lifecycle import Lifecycle
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.system import System
+
+    from ...faults.occurrence import Occurrence
+
+
+class Inspection(Lifecycle):
+    """The names of the nodes, their state, and what they have done."""
+
+    @property
+    def nodes(self) -> tuple[str, ...]:
+        """The names of all nodes."""
+        return self._case.names
+
+    @property
+    def system(self) -> type[System]:
+        """The class that describes the system."""
+        return self._resolved.system
+
+    @property
+    def served(self) -> tuple[str, ...]:
+        """The names of the nodes that take operations."""
+        return tuple(self._resolved.served(self._case))
+
+    @property
+    def idle(self) -> tuple[str, ...]:
+        """Those of the `served` nodes that have a client without an open operation."""
+        return tuple(node for node in self.served if self._seen.free_threads(node))
+
+    @property
+    def up(self) -> tuple[str, ...]:
+        """The names of the nodes that are not down."""
+        return tuple(name for name, host in self._seen.world.processes.hosts.items() if host.node is not None)
+
+    @property
+    def now(self) -> float:
+        """The simulated seconds since the nodes started."""
+        return self._seen.world.now() / SECOND
+
+    @property
+    def history(self) -> list[Mapping[str, Any]]:
+        """The lines of the history so far, as in `history.jsonl`."""
+        return list(self._seen.lines)
+
+    def __getitem__(self, name: str) -> Any:
+        """Return a node's own object. A restart makes a new one. If you change it, the run won't replay."""
+        node = self._seen.world.processes.hosts[self._node(name)].node
+        if node is None:
+            raise UsageError(f"{name} is down, so it has no state to look at; `up` lists the other nodes.")
+        return node
+
+    def others(self, *nodes: str) -> list[str]:
+        """Return the names of all nodes but these."""
+        left_out = self._members(nodes)
+        return [node for node in self.nodes if node not in left_out]
+
+    def notes(self, kind: str, node: Names | None = None) -> list[NodeNote]:
+        """Return the notes of a kind in the order of time, from all nodes or some. Each has its `fields`."""
+        notes = self._seen.world.notes
+        names = self.nodes if node is None else self._members(node)
+        found = [note for name in names for note in notes[name] if note.kind == kind]
+        return sorted(found, key=lambda note: note.time)
+
+    def leaders(self, kind: str | None = None) -> tuple[str, ...]:
+        """Return who leads now: one node of each group that has a leader, by the system's `leaders`.
+
+        Of several that claim to lead, it is the one with the highest rank, such as the newest term.
+        """
+        kinds = self._resolved.system.leaders
+        if not kinds:
+            raise UsageError(
+                f"{self._resolved.system.name} declares no `leaders`; look into its nodes instead."
+            )
+        if kind is not None and kind not in kinds:
+            raise UsageError(f"There is no leader of the kind {kind!r}; there is {', '.join(kinds)}.")
+        return self._seen.nemesis.leading()[kind or next(iter(kinds))]
+
+    def _members(self, names: Names) -> tuple[str, ...]:
+        return members_named(names, self._sets)
+
+    def _node(self, name: str) -> str:
+        nodes = self._members([name])
+        if len(nodes) > 1:
+            raise UsageError(f"{name!r} is not one node; choose from {', '.join(nodes)}.")
+        return nodes[0]
+
+    def _faults_on(self) -> list[Occurrence]:
+        return [fault for fault in self._faults if fault.phase is Phase.ON]

@@ -1,0 +1,111 @@
+"""The start of a driven cluster, and its end with a verdict or without."""
+
+from __future__ import annotations
+
+from contextlib import ExitStack
+from typing import TYPE_CHECKING, Self
+
+from ...errors import UsageError
+from ...plugins import registry
+from ...simulation.driven_run import DrivenRun
+from ..driven_failures import judge_driven_run, keep_for_reading
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+    from types import TracebackType
+
+    from ...faults.occurrence import Occurrence
+    from ...spec.resolve import Resolved
+    from ...spec.run_spec import RunSpec
+
+
+class Lifecycle:
+    """A run that starts once and ends once. `lent` has the classes that its case names."""
+
+    def __init__(
+        self,
+        case: RunSpec,
+        resolved: Resolved,
+        lent: Mapping[tuple[str, str], type],
+        directory: Path | str | None,
+    ) -> None:
+        self._case = case
+        self._resolved = resolved
+        self._lent = dict(lent)
+        self._directory = directory
+        self._sets = {**{node: (node,) for node in case.names}, **resolved.cluster(case).sets}
+        self._started: DrivenRun | None = None
+        self._is_over = False
+        self._faults: list[Occurrence] = []
+
+    def __enter__(self) -> Self:
+        return self.start()
+
+    def __exit__(
+        self, kind: type[BaseException] | None, error: BaseException | None, traceback: TracebackType | None
+    ) -> None:
+        __tracebackhide__ = True
+        if error is None:
+            self.check()
+        elif isinstance(error, AssertionError):
+            self.explain(error)
+        else:
+            self.close()
+
+    def start(self) -> Self:
+        """Start the nodes, where a `with` statement does not fit. Call `check` in the end."""
+        if self._started is not None:
+            raise UsageError("The cluster was started before; make a new one.")
+        with registry.lending(self._lent):
+            self._started = DrivenRun(self._case, self._resolved)
+        return self
+
+    def check(self) -> None:
+        """End the run and judge it, unless it is over already.
+
+        Raises:
+            ViolationFound: a property was violated. The text tells the story, and names the run's files.
+            Inconclusive: a check could not be decided.
+        """
+        __tracebackhide__ = True
+        if self._is_over:
+            return
+        with ExitStack() as ending:
+            ending.callback(self.close)
+            ending.enter_context(registry.lending(self._lent))
+            judge_driven_run(self._run, self._directory)
+
+    def explain(self, error: AssertionError) -> None:
+        """End the run after the test has failed by itself, keep it, and name it in a note on the error.
+
+        Raises:
+            ViolationFound: a property was violated, which may well be the cause.
+        """
+        __tracebackhide__ = True
+        if self._is_over:
+            return
+        with ExitStack() as ending:
+            ending.callback(self.close)
+            ending.enter_context(registry.lending(self._lent))
+            keep_for_reading(self._run, error, self._directory)
+
+    def close(self) -> None:
+        """End the run without a verdict."""
+        if self._started is not None and not self._is_over:
+            self._started.world.close()
+        self._is_over = True
+
+    @property
+    def _seen(self) -> DrivenRun:
+        """The run, to look at."""
+        if self._started is None:
+            raise UsageError("The cluster has not started: write `with Cluster(...) as cluster:`.")
+        return self._started
+
+    @property
+    def _run(self) -> DrivenRun:
+        """The run, to go on with."""
+        if self._is_over:
+            raise UsageError("The cluster's run is over; do this inside its `with` block.")
+        return self._seen

@@ -1,0 +1,114 @@
+"""Lets the time of a driven cluster pass. A wait that is in vain says what may be in the way."""
+
+from __future__ import annotations
+
+from collections import Counter
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+from ...errors import UsageError
+from ...replay.replay import MAX_CASE_SECONDS
+from ...support.durations import as_seconds
+from ..failures import NeverHappened
+from .inspection import Inspection
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from ...backends.sim.chosen_messages import Message
+    from ..operations import Names
+
+WAIT_SECONDS = 10.0
+"""The simulated time after which a wait fails, unless it names another."""
+RECENT_MESSAGES = 200
+"""A failed wait names the types among so many of the last messages."""
+
+
+class Waiting(Inspection):
+    """The waits, through which all time passes."""
+
+    def run(self, seconds: float | str) -> None:
+        """Let simulated time pass."""
+        __tracebackhide__ = True
+        self._wait(lambda: False, seconds)
+
+    def run_until(
+        self, condition: Callable[[], object], *, within: float | str = WAIT_SECONDS, what: str = ""
+    ) -> None:
+        """Let time pass until a function returns something true. `what` names that for a failure.
+
+        Raises:
+            NeverHappened: it did not, `within` so many simulated seconds.
+        """
+        __tracebackhide__ = True
+        if not callable(condition):
+            raise UsageError(f"`run_until` takes a function, such as `lambda: ...`, and not {condition!r}.")
+        began = self.now
+        if not self._wait(condition, within):
+            raise self._failure(f"Waited {self.now - began:.6g} s in vain for {what or _source(condition)}.")
+
+    def leader(
+        self,
+        among: Names | None = None,
+        *,
+        other_than: Names = (),
+        kind: str | None = None,
+        within: float | str = WAIT_SECONDS,
+    ) -> str:
+        """Wait until one of some nodes leads, by default any, and return its name.
+
+        Raises:
+            NeverHappened: none did, `within` so many simulated seconds.
+        """
+        __tracebackhide__ = True
+        left_out = self._members(other_than)
+        wanted = [
+            node for node in self._members(self.nodes if among is None else among) if node not in left_out
+        ]
+
+        def found() -> list[str]:
+            return [node for node in self.leaders(kind) if node in wanted]
+
+        self.run_until(found, within=within, what=f"a leader among {', '.join(wanted)}")
+        return found()[0]
+
+    def _wait(self, condition: Callable[[], object], seconds: float | str) -> bool:
+        """Run until a condition holds or the time is up, and return which. A node's crash fails the test."""
+        __tracebackhide__ = True
+        run = self._run
+        limit = self.now + (as_seconds(seconds, "The time to wait") if seconds else 0)
+        if limit + 2 * self._case.plan.recovery >= MAX_CASE_SECONDS:
+            raise UsageError(f"A simulated run may last {MAX_CASE_SECONDS:,} s, with its recovery.")
+        holds = run.run_until(condition, round(limit * SECOND))
+        if run.has_crashed:
+            self.check()
+            raise self._failure("A node crashed, after a fault that its system need not survive.")
+        return holds
+
+    def _failure(self, sentence: str) -> NeverHappened:
+        """Return a failure that also says what may be in the way."""
+        run = self._seen
+        facts = {
+            "leading": [node for nodes in run.nemesis.leading().values() for node in nodes],
+            "down": [node for node in self.nodes if node not in self.up],
+            "faults": [f"{fault.entry.fault} of {' and '.join(fault.nodes)}" for fault in self._faults_on()],
+            "rules": [f"{rule.action} {rule.matches}" for rule in run.messages.rules],
+            "held messages": _counted(run.messages.held),
+            "last messages": _counted(run.messages.sent()[-RECENT_MESSAGES:]),
+        }
+        lines = [f"  {name}: {', '.join(items)}" for name, items in facts.items() if items]
+        return NeverHappened("\n".join([sentence, f"At {self.now:.3f} s of simulated time:", *lines]))
+
+
+def _counted(messages: Iterable[Message]) -> list[str]:
+    return [f"{count} {kind}" for kind, count in Counter(message.type for message in messages).items()]
+
+
+def _source(condition: Callable[[], object]) -> str:
+    """Say where a function is written."""
+    code = getattr(condition, "__code__", None)
+    if code is None:
+        return repr(condition)
+    return f"the condition at {Path(code.co_filename).name}, line {code.co_firstlineno}"
