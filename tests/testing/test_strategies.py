@@ -1,17 +1,22 @@
 """Hypothesis draws a test's own operations and settings with the faults, shrinks them, and remembers them."""
 
+import dataclasses
 import runpy
+from contextlib import suppress
 from pathlib import Path
 
 import pytest
-from hypothesis import HealthCheck, Phase, given, settings
+from hypothesis import HealthCheck, Phase, given, seed, settings
 from hypothesis import strategies as st
 from hypothesis.database import InMemoryExampleDatabase
 from hypothesis.errors import Unsatisfiable
+from msgspec.structs import replace
 
+from splitbrain.backends.sim.environment import EVEN
 from splitbrain.errors import UsageError
+from splitbrain.simulation.edits import incidents
 from splitbrain.systems import TEMPORARILY_UNAVAILABLE, KeyValueMachine, Node, Role, System
-from splitbrain.testing import Case, ViolationFound, cases, replay, simulate_case
+from splitbrain.testing import Case, Inconclusive, ViolationFound, cases, replay, simulate_case
 
 READS = st.just({"f": "read", "key": "x"})
 WRITES = st.fixed_dictionaries({"f": st.just("write"), "key": st.just("x"), "value": st.integers(1, 999)})
@@ -41,18 +46,18 @@ class Limited(System):
     recovery = 0.5
 
 
-def run_test(strategy, tmp_path, **options):
+def run_test(strategy, tmp_path, fixed_seed=None, **options):
     """Run a property test; return the cases that it tried, and its failure if any."""
     tried = []
 
-    @given(strategy)
-    @settings(**{"max_examples": 30, **options})
     def test(case):
         tried.append(case)
         simulate_case(case, directory=tmp_path)
 
+    # `seed` switches the database off, so the settings have to come after it.
+    seeded = test if fixed_seed is None else seed(fixed_seed)(test)
     try:
-        test()
+        given(strategy)(settings(**{"max_examples": 30, **options})(seeded))()
     except ViolationFound as failure:
         return tried, failure
     return tried, None
@@ -69,12 +74,24 @@ def test_a_correct_system_passes_with_the_tests_own_operations_under_faults(tmp_
 def test_settings_operations_and_faults_shrink_together_and_are_remembered(tmp_path):
     limits = st.fixed_dictionaries({"limit": st.integers(300, 2_000)})
     strategy = cases(Limited, operations=READS | WRITES, settings=limits)
-    remembering = {"database": InMemoryExampleDatabase(), "derandomize": False, "max_examples": 500}
+    # A database needs `derandomize` off, so the seed is fixed by itself.
+    remembering = {
+        "database": InMemoryExampleDatabase(),
+        "derandomize": False,
+        "max_examples": 500,
+        "fixed_seed": 0,
+    }
     tried, failure = run_test(strategy, tmp_path, **remembering)
     smallest = tried[-1]
     assert smallest.settings == {"limit": 300}
     assert [(each["f"], each["value"]) for each in smallest.operations] == [("write", 301), ("read", None)]
-    assert len(smallest.faults) == 1
+    assert len(incidents(smallest.spec)) == 1
+    if smallest.spec.environment != EVEN:
+        # Hypothesis changes one thing at a time. It can't even out the network if the read needs its delay.
+        with suppress(Inconclusive):
+            simulate_case(
+                dataclasses.replace(smallest, spec=replace(smallest.spec, environment=EVEN, overrides=()))
+            )
     printed = "".join(failure.__notes__)
     assert "settings={'limit': 300}" in printed
     assert "RunSpec" not in printed
