@@ -63,13 +63,15 @@ class PowerCut:
 
     `tear` asks that the kept prefix end inside a record where there is one to tear. Outcome:
     {"pid": old, "unsynced": bytes, "kept": bytes, "torn": bool}. With `names`, unsynced creations, renames
-    and deletions can be lost too, and "names_lost" lists those that were.
+    and deletions can be lost too, and "names_lost" lists those that were. In the simulator, `keep` can say
+    how many unsynced writes survive, in place of the seed.
     """
 
     node: str
     seed: int
     tear: bool | None = None
     names: bool | None = None
+    keep: int | None = None
 
 
 @dataclass(frozen=True)
@@ -232,6 +234,23 @@ class Request:
 
 
 @dataclass(frozen=True)
+class FireTimer:
+    """Let a simulated node's clock jump to the time of one timer, and fire it. Outcome: {"fired": bool}."""
+
+    node: str
+    timer: str
+
+
+@dataclass(frozen=True)
+class Forge:
+    """Send a message in the name of a simulated node, which knows nothing of it."""
+
+    node: str
+    dest: str
+    body: Mapping[str, Any]
+
+
+@dataclass(frozen=True)
 class Harass:
     """Start a hostile client against a node, or stop it if `bodies` is empty.
 
@@ -310,6 +329,8 @@ Action: TypeAlias = (
     | SpoilDisk
     | FailCall
     | Request
+    | FireTimer
+    | Forge
     | Harass
     | Maintain
     | ChangeMembers

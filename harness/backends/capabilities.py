@@ -32,6 +32,7 @@ WHERE: Mapping[str, tuple[str, ...]] = {
     "disks": BACKENDS,
     "full-disk": (LOCAL, NETNS, SSH),
     "files": (LOCAL, NETNS, SSH),  # a simulated disk has records only
+    "single-steps": (SIM,),  # a test chooses one timer, message or write
 }
 
 

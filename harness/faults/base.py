@@ -235,7 +235,7 @@ def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
     return frozenset().union(*asked)
 
 
-ALWAYS_TOLERATED = ("hostile-clients", "upgrade")
+ALWAYS_TOLERATED = ("administration", "hostile-clients", "upgrade")
 """Faults that every system implicitly promises to survive."""
 
 CONNECTION_FAULTS = ("lost-reply", "connection-reset")
@@ -258,7 +258,7 @@ def not_promised(system: type[System], faults: Collection[str]) -> str:
 
 
 def _implied_by(name: str) -> str | None:
-    if name not in registry.names("faults"):
+    if name not in registry.names("faults") and ("faults", name) not in registry.UNLISTED:
         return None
     fault: type[Fault] = registry.find("faults", name).value
     return fault.implied_by

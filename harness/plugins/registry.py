@@ -97,6 +97,19 @@ LOCKSTEP = "splitbrain.systems.lockstep.executable"
 
 ABBREVIATIONS = {("systems", "2pc"): "two-phase-commit", ("systems", "3pc"): "three-phase-commit"}
 
+UNLISTED = {
+    ("faults", "administration"): "splitbrain.simulation.administration:Administration",
+    ("faults", "dropped-messages"): "splitbrain.faults.interventions:DroppedMessages",
+    ("faults", "duplicated-messages"): "splitbrain.faults.interventions:DuplicatedMessages",
+    ("faults", "early-timeout"): "splitbrain.faults.interventions:EarlyTimeout",
+    ("faults", "exact-power-cut"): "splitbrain.faults.interventions:ExactPowerCut",
+    ("faults", "forgery"): "splitbrain.faults.interventions:Forgery",
+    ("faults", "held-messages"): "splitbrain.faults.interventions:HeldMessages",
+    ("faults", "new-disk"): "splitbrain.faults.interventions:NewDisk",
+    ("faults", "removal"): "splitbrain.faults.interventions:Removal",
+}
+"""The names in the plan of a run that a test has driven. They are found, but offered to nobody."""
+
 
 @dataclass(frozen=True)
 class Plugin:
@@ -167,6 +180,9 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
             loaded, or it lacks something that this kind must have (the sentence names it). Or this
             process holds an older version of it, and can't load it anew.
     """
+    if reference := UNLISTED.get((kind, name)):
+        module, _, attribute = reference.partition(":")
+        return Plugin(name, reference, None, getattr(importlib.import_module(module), attribute))
     plugin = _find(kind, current_name(kind, name), beside, others)
     if not is_ours(plugin.value):
         refuse_if_edited(plugin.value)

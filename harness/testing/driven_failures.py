@@ -41,6 +41,25 @@ def judge_driven_run(run: DrivenRun, directory: Path | str | None) -> None:
     assessment = assess(run.resolved, outcome)
     if assessment.kinds:
         raise _violation(run, outcome, assessment, directory)
+    _require_decision(outcome, assessment)
+
+
+def kinds_of_violations(run: DrivenRun) -> tuple[str, ...]:
+    """Finish a run, and return the kinds of its violations, the leading one first.
+
+    Raises:
+        Inconclusive: it has none, but a check was not decided.
+    """
+    __tracebackhide__ = True
+    outcome = run.finish()
+    assessment = assess(run.resolved, outcome)
+    if not assessment.kinds:
+        _require_decision(outcome, assessment)
+    return assessment.kinds
+
+
+def _require_decision(outcome: SimulatedOutcome, assessment: Assessment) -> None:
+    __tracebackhide__ = True
     if outcome.aborted:
         raise Inconclusive(outcome.aborted)
     has_answers = any(line["type"] == "ok" for line in outcome.lines)

@@ -10,7 +10,7 @@ from ..backends.base import CLIENTS
 from ..errors import UsageError, meant
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Mapping, Sequence
+    from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from ..backends.sim.chosen_messages import Message
 
@@ -59,15 +59,47 @@ class Operation:
         return self._completion
 
 
+class Load:
+    """Clients that each begin another of some operations as soon as their last one has ended."""
+
+    def __init__(
+        self, invoke: Callable[..., Operation], operations: Iterable[Mapping[str, Any]], clients: int
+    ) -> None:
+        self.operations: list[Operation] = []
+        """All that were begun so far."""
+        self._invoke = invoke
+        self._remaining = iter(operations)
+        self._clients = clients
+        self._open: list[Operation] = []
+
+    def has_idle_client(self) -> bool:
+        """Return whether `go_on` has something to do."""
+        self._open = [operation for operation in self._open if operation.outcome is None]
+        return len(self._open) < self._clients
+
+    def go_on(self) -> None:
+        """Give each idle client its next operation."""
+        while self.has_idle_client():
+            arguments = next(self._remaining, None)
+            if arguments is None:
+                self._clients = 0
+                return
+            operation = self._invoke(**arguments)
+            self._open.append(operation)
+            self.operations.append(operation)
+
+
 class MessageKeywords(TypedDict, total=False):
     """Which messages are meant, beside their type. A message has to meet all that is given.
 
     `source` and `dest` each name a node, a role or a group, or several. Answers to clients are meant only
-    with `dest="clients"`. `where` is a function that is given the `Message`.
+    with `dest="clients"`. `among` names nodes that have to be at both ends.
+    `where` is a function that is given the `Message`.
     """
 
     source: Names | None
     dest: Names | None
+    among: Names | None
     where: Callable[[Message], object] | None
 
 

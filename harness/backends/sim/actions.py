@@ -9,6 +9,7 @@ from splitbrain.systems.contract import SECOND
 from ...agent.network.strikes import evidence_of
 from ...errors import HarnessError
 from ..events import ActionDone
+from .json_copy import json_copy
 from .trace import PROBE
 
 if TYPE_CHECKING:
@@ -106,7 +107,7 @@ class Actions:
         self._refuse_starts(host)
         if host.node is None:
             return {"pid": host.pid, "unsynced": 0, "kept": 0, "torn": False}
-        cut = host.disk.cut(action.seed, action.tear)
+        cut = host.disk.cut(action.seed, action.tear, action.keep)
         self._processes.end(host, "power-cut")
         return {"pid": host.pid, "unsynced": cut.unsynced, "kept": cut.kept, "torn": cut.torn}
 
@@ -193,6 +194,15 @@ class Actions:
         spoiled = disk.spoil(action.how, action.seed)
         self._queue.tell("disk", action.node, fields=action.how)
         return {"records": records, "spoiled": spoiled}
+
+    # Single steps that a test chooses.
+
+    def _do_FireTimer(self, action: base.FireTimer, _ticket: int) -> Mapping[str, Any]:  # noqa: N802  as above
+        return {"fired": self._processes.fire_early(self._hosts[action.node], action.timer)}
+
+    def _do_Forge(self, action: base.Forge, _ticket: int) -> Mapping[str, Any]:  # noqa: N802  as above
+        self._network.transmit(action.node, action.dest, json_copy(action.body))
+        return {}
 
     # Hostile clients, and administrators.
 

@@ -40,9 +40,12 @@ class Message:
 
 @dataclass(frozen=True, eq=False)
 class Rule:
-    """What happens to the messages that match. "copy" delivers a message, and holds a duplicate of it."""
+    """What happens to the messages that match.
 
-    action: Literal["hold", "drop", "copy"]
+    "copy" delivers a message, and holds a duplicate of it. "pass" exempts it from the other rules.
+    """
+
+    action: Literal["hold", "drop", "copy", "pass"]
     matches: Callable[[Message], object]
 
 
@@ -85,6 +88,10 @@ class ChosenMessages:
             echo = (message.source, message.dest, json_copy(message.body), message.number)
             self._queue.at(due + at - held.due, held.receive, *echo)
 
+    def lose(self, message: Message) -> None:
+        """Give up a held message. It counts as lost already, as long as it is not delivered."""
+        del self.held[message]
+
     def sent(self) -> list[Message]:
         """Return all messages that nodes have sent so far."""
         assert self._queue.trace is not None
@@ -116,11 +123,11 @@ class ChosenMessages:
         if self.rules and source != dest and network.link(source, dest) not in network.links.cuts:
             message = Message(source, dest, json_copy(body), number)
             rule = next((rule for rule in self.rules if rule.matches(message)), None)
-        if rule is None or rule.action == "copy":
+        if rule is None or rule.action in ("copy", "pass"):
             receive(source, dest, body, number)
         else:
             self._fates[number] = (None, None)
-        if rule is not None and rule.action != "drop":
+        if rule is not None and rule.action in ("hold", "copy"):
             self.held[message] = _Held(receive, self._queue.time, is_copy=rule.action == "copy")
 
     def _follow_original(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:

@@ -71,6 +71,12 @@ class SimulatedClock:
         """Return how much true time passes while the steady clock runs through `delay`."""
         return delay if self.rate == 1.0 else -int(-delay // self.rate)
 
+    def skip(self, span: int) -> None:
+        """Let both readings jump forwards by as much as they advance in `span` of true time."""
+        jump = round(span * self.rate)
+        self._base += jump
+        self.shift += jump
+
     def set(self, time: int, rate: float, offset: int) -> None:
         """Change the rate and offset from `time` on. The steady reading does not jump."""
         self._base = self.steady(time)
@@ -127,11 +133,11 @@ class SimulatedDisk:
             self._apply(write)
         self.pending.clear()
 
-    def cut(self, seed: int, tear: bool | None) -> Cut:  # noqa: FBT001  as the action has it
-        """Apply a power cut; `tear` is as in `splitbrain.backends.base.PowerCut`."""
+    def cut(self, seed: int, tear: bool | None, keep: int | None = None) -> Cut:  # noqa: FBT001  as the action has it
+        """Apply a power cut; `tear` and `keep` are as in `splitbrain.backends.base.PowerCut`."""
         pending, self.pending = self.pending, []
         key = stream(seed, "cut")
-        kept = below(key, 0, len(pending) + 1)
+        kept = below(key, 0, len(pending) + 1) if keep is None else min(keep, len(pending))
         if tear is True and pending:
             tearable = [at for at, write in enumerate(pending) if isinstance(write, Persist)]
             kept = tearable[below(key, 3, len(tearable))] if tearable else kept

@@ -389,6 +389,17 @@ class Processes:
             for name, due in list(host.timers.items()):
                 self._set_timer(host, name, now + max(0, int((due - now) * former / rate)))
 
+    def fire_early(self, host: Host, name: str) -> bool:
+        """Fire a timer now if it is set and the node runs, and return which. Others keep their times."""
+        if name not in host.timers or not host.running:
+            return False
+        now = self._queue.time
+        # A node may check the time, and set the timer again if it has come too soon.
+        host.clock.skip(max(0, host.timers[name] - now))
+        host.timers[name] = now
+        self._fire(host, name, now)
+        return True
+
     def _set_timer(self, host: Host, name: str, due: int) -> None:
         host.timers[name] = due = max(due, self._queue.time)  # never schedule in the past
         self._queue.push(due, self._fire, (host, name, due))

@@ -119,7 +119,9 @@ def _after(node_event: NodeEvent) -> str:
 
 def _disk(fields: Any) -> str:
     if isinstance(fields, str):
-        return {"wipe": "is empty", "bit-rot": "holds a corrupt record"}.get(fields, fields)
+        return {"wipe": "is empty", "replace": "is a new one", "bit-rot": "holds a corrupt record"}.get(
+            fields, fields
+        )
     lies, delay = fields
     told = [
         *(["ignores fsync"] if lies else []),
@@ -138,6 +140,11 @@ def _does(action: Mapping[str, Any], nodes: Sequence[str]) -> str:
     kind = action.get("action")
     if kind == "Request":
         return f"asks {action.get('node')} {as_json(action.get('body'), 80)}"
+    if kind == "FireTimer":
+        return f"lets the timer {action.get('timer')} of {action.get('node')} run out"
+    if kind == "Forge":
+        body = as_json(action.get("body"), 80)
+        return f"sends {action.get('dest')} {body} in the name of {action.get('node')}"
     if kind != "SetLinks":
         rest = {name: value for name, value in action.items() if name != "action"}
         return f"{kind} {as_json(rest, 80)}"

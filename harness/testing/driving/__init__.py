@@ -4,7 +4,7 @@
     inspection.py  names, and looking into nodes
     waiting.py     letting time pass, and saying why a wait was in vain
     messages.py    choosing the messages that arrive
-    faults.py      beginning and ending faults
+    faults.py      beginning and ending faults, early timeouts and forged messages
     clients.py     operations, and the requests of an administrator
 
 This is the test's side: names, waits and failures. `simulation/driven_run.py` carries the steps out.

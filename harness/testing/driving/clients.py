@@ -5,15 +5,18 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ...errors import UsageError, meant
+from ...faults.interventions import Removal
 from ...plugins import registry
 from ...simulation.administration import Administration
 from ...simulation.driven_run import sample_operations
 from ...support.durations import as_seconds
-from ..operations import Operation, as_json
+from ..operations import Load, Operation, as_json
 from .faults import Faults
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping
+
+BUSY_CLIENTS = 4
 
 
 class Clients(Faults):
@@ -59,6 +62,20 @@ class Clients(Faults):
             raise self._failure(f"{operation}{place} ended as {operation.outcome}: {operation.error}.")
         return operation.value
 
+    def keep_busy(self, operations: Iterable[Mapping[str, Any]], *, clients: int = BUSY_CLIENTS) -> Load:
+        """Let some clients send operations whenever time passes, each client one after another.
+
+        An operation is given as the arguments of `invoke`, such as `{"f": "read", "key": "x"}`, and there
+        may be no end to them. Return the load, for `end`. Its `operations` are those that were begun.
+        """
+        __tracebackhide__ = True
+        free = len(self._run.free_threads(None))
+        if not 0 < clients <= free:
+            raise UsageError(f"`clients` must be from 1 to {free}, as many as are idle, and not {clients!r}.")
+        load = Load(self.invoke, operations, clients)
+        self._loads.append(load)
+        return load
+
     def administer(
         self, request: Mapping[str, Any], *, at: str, within: float | str = 1.0
     ) -> Mapping[str, Any] | None:
@@ -68,10 +85,24 @@ class Clients(Faults):
         """
         __tracebackhide__ = True
         seconds = as_seconds(within, "`within`")
-        asked = self.begin(Administration, self._node(at), seconds=seconds, request=request, within=seconds)
+        asked = self.begin(
+            Administration.name, self._node(at), seconds=seconds, request=request, within=seconds
+        )
         self.end(asked)
         answer: Mapping[str, Any] | None = asked.observations[0].outcome.get("answer")
+        self._follow_membership(request, answer)
         return answer
+
+    def _follow_membership(self, request: Mapping[str, Any], answer: Mapping[str, Any] | None) -> None:
+        """Tell the judge while a server may be outside the cluster, where it need not catch up."""
+        server = request.get("server")
+        if not self.system.membership or server not in self.nodes:
+            return
+        answered = None if answer is None else answer.get("type")
+        if request.get("type") == "remove_server" and answered != "error" and server not in self._spans:
+            self._begin_span(server, Removal, (server,))
+        elif answered == "add_server_ok":
+            self._end_spans([server])
 
     def sample_operations(self) -> list[dict[str, Any]]:
         """Return operations of the workload on one key, each as the arguments of `invoke`."""

@@ -2,21 +2,24 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
 from ...backends.sim.chosen_messages import Rule
 from ...errors import UsageError
+from ...faults.interventions import EarlyTimeout, ExactPowerCut, Forgery, NewDisk
+from ...faults.kinds.partition import Partition
 from ...faults.occurrence import Phase
 from ...faults.plan import Trigger
 from ...plugins import registry
 from ...support.durations import as_seconds
 from ...support.typed_json import from_json
-from ..operations import Names, as_json
+from ..operations import Load, Names, as_json
 from ..simulating import named
 from .messages import Messages
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Iterable, Sequence
 
     from ...faults.base import Fault
     from ...faults.occurrence import Occurrence
@@ -60,6 +63,8 @@ class Faults(Messages):
             aim = "triggered"
         elif when is not None:
             trigger = from_json(Trigger, when, "`when`")
+        if trigger is not None and trigger.effect.startswith("send "):
+            self._check_type(trigger.effect.removeprefix("send "))
         lasts = None if seconds is None else as_seconds(seconds, "`seconds`")
         with registry.lending(self._lent):
             begun = self._run.begin_fault(
@@ -73,21 +78,23 @@ class Faults(Messages):
                 raise self._failure(f"The fault {name} did not begin. {begun.error}")
         return begun
 
-    def end(self, *ended: Occurrence | Rule) -> None:
-        """End faults, and wait until they are undone. Or end rules of `hold`, `drop` or `duplicate`.
+    def end(self, *ended: Occurrence | Rule | Load) -> None:
+        """End faults, and wait until they are undone. Or end rules about messages, or `keep_busy`.
 
         Messages that are held stay so until `deliver`.
         """
         __tracebackhide__ = True
         rules = self._run.messages.rules
         rules[:] = [rule for rule in rules if rule not in ended]
-        faults = [fault for fault in ended if not isinstance(fault, Rule)]
+        self._loads = [load for load in self._loads if load not in ended]
+        faults = [fault for fault in ended if not isinstance(fault, Rule | Load)]
         for fault in faults:
             if fault.phase is Phase.ARMED:
                 raise UsageError(
                     f"{fault.entry.id} still waits for its trigger, so it can't end. Wait for it with "
                     "`run_until(lambda: fault.began)`."
                 )
+        self._end_spans(rule for rule in ended if isinstance(rule, Rule))
         self._run.end_faults(faults)
         what = f"the end of {' and '.join(fault.entry.id for fault in faults)}"
 
@@ -111,15 +118,43 @@ class Faults(Messages):
         __tracebackhide__ = True
         return self.begin("partition", nodes)
 
+    def isolate_only(self, *nodes: str) -> Occurrence:
+        """Isolate these nodes in place of all earlier partitions, which end once the new one is on."""
+        __tracebackhide__ = True
+        earlier = self._partitions()
+        begun = self.isolate(*nodes)
+        self.end(*earlier)
+        return begun
+
+    def reconnect(self) -> None:
+        """End all partitions. Other faults and the rules about messages stay."""
+        __tracebackhide__ = True
+        self.end(*self._partitions())
+
     def kill(self, *nodes: str) -> Occurrence:
         """Kill nodes. They keep all that they wrote, and stay down until `restart`."""
         __tracebackhide__ = True
         return self._stop("kill", nodes)
 
-    def power_cut(self, *nodes: str) -> Occurrence:
-        """Cut the power of nodes. They lose a random part of their unsynced writes, and stay down."""
+    def power_cut(self, *nodes: str, keep: int | None = None) -> Occurrence:
+        """Cut the power of nodes, which stay down. Each loses its unsynced writes but for the first few.
+
+        `keep` says how many survive. By default that is random, and the next one may be torn.
+        """
         __tracebackhide__ = True
-        return self._stop("power-cut", nodes)
+        if keep is None:
+            return self._stop("power-cut", nodes)
+        return self._stop(ExactPowerCut.name, nodes, keep=keep)
+
+    def replace_disk(self, *nodes: str) -> None:
+        """Restart nodes with empty disks, as new machines that have the old names.
+
+        The judge excuses nothing for that, so remove them from the cluster first. For a disk that is lost by
+        accident, begin the fault "wiped-disk".
+        """
+        __tracebackhide__ = True
+        self._stop(NewDisk.name, nodes)
+        self.restart(*nodes)
 
     def restart(self, *nodes: str) -> None:
         """Start nodes again, and wait until they are up. One that is running is killed first."""
@@ -135,13 +170,53 @@ class Faults(Messages):
         self.end(*stops)
         self.run_until(lambda: names.issubset(self.up), what=f"the start of {' and '.join(sorted(names))}")
 
-    def _stop(self, fault: str, nodes: Sequence[str]) -> Occurrence:
+    def time_out(self, node: str, timer: str) -> None:
+        """Let one of a node's `timers` run out now. A name without arguments means the next of that name.
+
+        The node's clock jumps to the time of that timer, and its other timers keep their true times. A
+        protocol that relies on clocks, as for a lease, need not survive that.
+
+        Raises:
+            UsageError: the node does not run, or has no such timer.
+        """
+        __tracebackhide__ = True
+        timers = self.timers(node)
+        if not self._run.world.processes.hosts[self._node(node)].running:
+            raise UsageError(f"{node} is down or paused, so none of its timers can run out.")
+        matching = [name for name in timers if timer in (name, name.partition(" ")[0])]
+        if not matching:
+            raise UsageError(
+                f"{node} has not set a timer {timer!r}; it has set {', '.join(timers) or 'none'}."
+            )
+        self.end(self.begin(EarlyTimeout.name, [node], timer=timer if timer in timers else matching[0]))
+
+    def forge(self, body: Mapping[str, Any], *, source: str, dest: str) -> None:
+        """Send a message in the name of a node, which knows nothing of it. It travels like any other.
+
+        The run is judged as usual, so a message that no node would send can make a correct system fail.
+        """
+        __tracebackhide__ = True
+        if not _is_message(body):
+            raise UsageError(f"A message is a dict with a `type`, and not {body!r}.")
+        if self._run.world.has_sockets:
+            raise UsageError("These nodes use sockets, whose messages can't be forged.")
+        self._check_type(body["type"])
+        self.end(self.begin(Forgery.name, self._node(source), dest=self._node(dest), body=dict(body)))
+
+    def _partitions(self) -> list[Occurrence]:
+        return [fault for fault in self._faults_on() if isinstance(fault.fault, Partition)]
+
+    def _stop(self, fault: str, nodes: Sequence[str], **parameters: Any) -> Occurrence:
         __tracebackhide__ = True
         if not nodes:
             raise UsageError(f"Name the nodes for the {fault}.")
-        return self.begin(fault, nodes)
+        return self.begin(fault, nodes, **parameters)
 
     def _stops_of(self, nodes: Iterable[str]) -> list[Occurrence]:
         """Return the faults that keep any of these nodes down or paused."""
         names = set(nodes)
         return [fault for fault in self._faults_on() if fault.fault.stops_nodes and names & set(fault.nodes)]
+
+
+def _is_message(body: object) -> bool:
+    return isinstance(body, Mapping) and isinstance(body.get("type"), str)

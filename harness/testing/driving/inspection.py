@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import json
+from copy import deepcopy
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
 
+from ...backends.sim.host import ROTTEN
 from ...errors import UsageError
 from ...faults.occurrence import Phase
 from ..operations import Names, members_named
@@ -70,12 +73,38 @@ class Inspection(Lifecycle):
         left_out = self._members(nodes)
         return [node for node in self.nodes if node not in left_out]
 
-    def notes(self, kind: str, node: Names | None = None) -> list[NodeNote]:
-        """Return the notes of a kind in the order of time, from all nodes or some. Each has its `fields`."""
+    def notes(self, kind: str | None = None, node: Names | None = None) -> list[NodeNote]:
+        """Return the notes, or those of a kind or of some nodes, in the order of time. Each has `fields`."""
         notes = self._seen.world.notes
         names = self.nodes if node is None else self._members(node)
-        found = [note for name in names for note in notes[name] if note.kind == kind]
+        found = [note for name in names for note in notes[name] if kind in (None, note.kind)]
         return sorted(found, key=lambda note: note.time)
+
+    def timers(self, node: str) -> dict[str, float]:
+        """Return a node's timers, each with the seconds until it runs out, the next one first."""
+        world = self._seen.world
+        timers = world.processes.hosts[self._node(node)].timers
+        return {
+            name: (timers[name] - world.now()) / SECOND for name in sorted(timers, key=timers.__getitem__)
+        }
+
+    def records(self, node: str) -> list[Any]:
+        """Return the records that a node's disk has synced, without those that have rotted."""
+        disk = self._seen.world.processes.hosts[self._node(node)].disk
+        return [json.loads(record) for record in disk.records if record is not ROTTEN]
+
+    def written(self, node: str) -> list[Any]:
+        """Return all records that a node has written so far, even unsynced, lost or replaced ones."""
+        name = self._node(node)
+        trace = self._seen.world.trace
+        assert trace is not None
+        records = []
+        for entry in trace.entries:
+            if entry.node == name and entry.kind == "persist":
+                records.append(entry.fields)
+            elif entry.node == name and entry.kind == "replace":
+                records += entry.fields
+        return deepcopy(records)
 
     def leaders(self, kind: str | None = None) -> tuple[str, ...]:
         """Return who leads now: one node of each group that has a leader, by the system's `leaders`.

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Self
 from ...errors import UsageError
 from ...plugins import registry
 from ...simulation.driven_run import DrivenRun
-from ..driven_failures import judge_driven_run, keep_for_reading
+from ..driven_failures import judge_driven_run, keep_for_reading, kinds_of_violations
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from ...faults.occurrence import Occurrence
     from ...spec.resolve import Resolved
     from ...spec.run_spec import RunSpec
+    from ..operations import Load
 
 
 class Lifecycle:
@@ -38,6 +39,9 @@ class Lifecycle:
         self._started: DrivenRun | None = None
         self._is_over = False
         self._faults: list[Occurrence] = []
+        self._spans: dict[object, Occurrence] = {}
+        """The `Span`s that are on, each by its cause: a rule, or the name of a removed server."""
+        self._loads: list[Load] = []
 
     def __enter__(self) -> Self:
         return self.start()
@@ -75,6 +79,21 @@ class Lifecycle:
             ending.callback(self.close)
             ending.enter_context(registry.lending(self._lent))
             judge_driven_run(self._run, self._directory)
+
+    def violations(self) -> tuple[str, ...]:
+        """End the run, and return the kinds of its violations, such as "LIN", in place of failing.
+
+        This is for a test that expects a bug to show. It keeps no files.
+
+        Raises:
+            Inconclusive: there is no violation, but a check could not be decided.
+        """
+        __tracebackhide__ = True
+        run = self._run
+        with ExitStack() as ending:
+            ending.callback(self.close)
+            ending.enter_context(registry.lending(self._lent))
+            return kinds_of_violations(run)
 
     def explain(self, error: AssertionError) -> None:
         """End the run after the test has failed by itself, keep it, and name it in a note on the error.

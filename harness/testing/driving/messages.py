@@ -2,17 +2,33 @@
 
 from __future__ import annotations
 
-from typing import Literal, Unpack
+from functools import cached_property
+from typing import TYPE_CHECKING, Literal, Unpack
 
 from ...backends.base import CLIENTS
 from ...backends.sim.chosen_messages import Message, Rule
-from ...errors import UsageError
+from ...errors import UsageError, meant
+from ...faults.interventions import DroppedMessages, DuplicatedMessages, HeldMessages, Span
+from ...plugins import registry
+from ..message_types import handled_types
 from ..operations import MessageChoice, MessageKeywords, Names, listed, members_named
 from .waiting import Waiting
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+EXCHANGE_SECONDS = 0.02
+"""Enough for several round trips, each with its syncs."""
+SPANS: dict[str, type[Span]] = {"hold": HeldMessages, "drop": DroppedMessages, "copy": DuplicatedMessages}
 
 
 class Messages(Waiting):
     """Rules about messages, and the messages that they hold."""
+
+    @cached_property
+    def message_types(self) -> tuple[str, ...] | None:
+        """The types of the messages between nodes, or None unless all nodes are made of `on_` handlers."""
+        return handled_types(self.system, self._case.bugs)
 
     def hold(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
         """From now on, keep messages of some types from arriving until `deliver`. Return a rule for `end`.
@@ -41,6 +57,8 @@ class Messages(Waiting):
     def deliver(self, kind: Names | Message | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
         """Let one held message arrive, or all that match, and return them. If none is held yet, wait for one.
 
+        A message is lost if a partition cuts its link at that moment.
+
         Raises:
             NeverHappened: no such message came.
         """
@@ -58,14 +76,56 @@ class Messages(Waiting):
             self._run.deliver(message)
         return messages
 
+    def lose(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
+        """Give up the messages that are held, or some of them, and return them."""
+        messages = self.held(kind, **which)
+        for message in messages:
+            self._run.messages.lose(message)
+        return messages
+
+    def exchange(
+        self,
+        kind: Names | None = None,
+        *,
+        seconds: float | str = EXCHANGE_SECONDS,
+        **which: Unpack[MessageKeywords],
+    ) -> None:
+        """Deliver the held messages that match, and for some seconds let all that match pass every rule.
+
+        After `hold()`, a test can so take a protocol through its phases, as in
+        `exchange(["prepare", "promise"], among=["proposer1", "acceptor1"])`.
+        """
+        __tracebackhide__ = True
+        rule = self._add_rule("pass", kind, which)
+        rules = self._run.messages.rules
+        try:
+            for message in self.held(kind, **which):
+                self._run.deliver(message)
+            self.run(seconds)
+        finally:
+            if rule in rules:  # a crash of a node ends the run, and all rules with it
+                rules.remove(rule)
+
     def _add_rule(
-        self, action: Literal["hold", "drop", "copy"], kind: Names | None, which: MessageKeywords
+        self, action: Literal["hold", "drop", "copy", "pass"], kind: Names | None, which: MessageKeywords
     ) -> Rule:
         if self._run.world.has_sockets:
             raise UsageError("These nodes use sockets, whose messages can't be chosen; use a partition.")
-        rule = Rule(action, self._choice(kind, which))
+        choice = self._choice(kind, which)
+        rule = Rule(action, choice)
         self._run.messages.rules.insert(0, rule)
+        if action in SPANS:
+            receivers = tuple(node for node in choice.destinations if node != CLIENTS)
+            self._begin_span(rule, SPANS[action], receivers or tuple(choice.sources) or self.nodes)
         return rule
+
+    def _begin_span(self, cause: object, span: type[Span], nodes: tuple[str, ...]) -> None:
+        with registry.lending(self._lent):
+            self._spans[cause] = self._run.begin_fault(span.name, nodes, {}, seconds=None, when=None)
+
+    def _end_spans(self, causes: Iterable[object]) -> None:
+        if spans := [self._spans.pop(cause) for cause in causes if cause in self._spans]:
+            self._run.end_faults(spans)
 
     def _choice(self, kind: Names | None, which: MessageKeywords) -> MessageChoice:
         known = MessageKeywords.__annotations__
@@ -73,10 +133,28 @@ class Messages(Waiting):
             raise UsageError(f"Messages are chosen by {', '.join(known)}, and not by {name!r}.")
         source = which.get("source")
         dest = which.get("dest")
-        return MessageChoice(
-            None if kind is None else listed(kind),
-            self.nodes if source is None else self._members(source),
-            self.nodes if dest is None else members_named(dest, {**self._sets, CLIENTS: (CLIENTS,)}),
-            which.get("where"),
-            self.nodes,
+        among = which.get("among")
+        sources = self.nodes if source is None else self._members(source)
+        destinations = (
+            self.nodes if dest is None else members_named(dest, {**self._sets, CLIENTS: (CLIENTS,)})
+        )
+        if among is not None:
+            ends = self._members(among)
+            sources = tuple(node for node in sources if node in ends)
+            destinations = tuple(node for node in destinations if node in ends)
+        types = None if kind is None else listed(kind)
+        if CLIENTS not in destinations:  # no handler tells which answers there are
+            for name in types or ():
+                self._check_type(name)
+        return MessageChoice(types, sources, destinations, which.get("where"), self.nodes)
+
+    def _check_type(self, kind: str) -> None:
+        """Refuse a type of message that no node handles, and none has sent to another."""
+        known = self.message_types
+        if known is None or kind in known or any(message.type == kind for message in self.sent()):
+            return
+        have = f"there are {', '.join(known)}" if known else "they handle none"
+        raise UsageError(
+            f"There is no message of the type {kind!r} between the nodes{meant(str(kind), known)}; {have}. "
+            'To choose answers to clients, add `dest="clients"`.'
         )

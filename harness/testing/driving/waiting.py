@@ -81,10 +81,27 @@ class Waiting(Inspection):
         limit = self.now + (as_seconds(seconds, "The time to wait") if seconds else 0)
         if limit + 2 * self._case.plan.recovery >= MAX_CASE_SECONDS:
             raise UsageError(f"A simulated run may last {MAX_CASE_SECONDS:,} s, with its recovery.")
-        holds = run.run_until(condition, round(limit * SECOND))
+        holds = self._run_with_loads(condition, round(limit * SECOND))
         if run.has_crashed:
             self.check()
             raise self._failure("A node crashed, after a fault that its system need not survive.")
+        return holds
+
+    def _run_with_loads(self, condition: Callable[[], object], limit: int) -> bool:
+        """Run as `_wait` does, and stop on the way whenever a busy client needs its next operation."""
+        run = self._run
+        holds = False
+
+        def has_to_stop() -> bool:
+            nonlocal holds
+            holds = bool(condition())
+            return holds or any(load.has_idle_client() for load in self._loads)
+
+        while run.run_until(has_to_stop, limit):
+            if holds or run.has_crashed or run.world.now() >= limit:
+                break
+            for load in self._loads:
+                load.go_on()
         return holds
 
     def _failure(self, sentence: str) -> NeverHappened:

@@ -1,0 +1,149 @@
+"""The steps of a test that drives a cluster. Each is an entry of the plan, so that its run replays.
+
+No random plan can have them, so the registry finds them by name but does not list them.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any, ClassVar
+
+from ..backends import base
+from ..errors import UsageError
+from ..support.typed_json import Count  # noqa: TC001  the type of a parameter, read when a plan is
+from .base import Draw, Fault, Injection
+from .evidence import Evidence, processes_died, processes_run
+from .targets import resolve
+
+if TYPE_CHECKING:
+    from random import Random
+
+    from .base import Room
+    from .plan import PlannedFault
+    from .targets import ClusterView
+
+
+class Intervention(Fault):
+    """Something that only a test can choose, and as a rule only the simulator can do."""
+
+    asks: ClassVar[tuple[str, ...]] = ("single-steps",)
+
+    def draw(self, random: Random, room: Room) -> Draw:
+        """Refuse, since only a test knows what to do."""
+        del random, room
+        raise UsageError(f"{self.name} can't be drawn; it is a step of a `Cluster`.")
+
+
+@dataclass(frozen=True)
+class EarlyTimeout(Intervention):
+    """A node's `timer` runs out now."""
+
+    name = "early-timeout"
+    summary = "let a node's timer run out before its time"
+    implied_by = "clock-skew"
+    timer: str = ""
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Fire the timer of the target. Nothing has to be undone."""
+        nodes = resolve(entry, view, random, default=1)
+        return Injection(nodes, tuple(base.FireTimer(node, self.timer) for node in nodes), ())
+
+
+@dataclass(frozen=True)
+class Forgery(Intervention):
+    """A message with this `body` goes to `dest` in the name of a node."""
+
+    name = "forgery"
+    summary = "send a message in a node's name"
+    dest: str = ""
+    body: dict[str, Any] = field(default_factory=dict)
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Send the message from the target. Nothing has to be undone."""
+        nodes = resolve(entry, view, random, default=1)
+        return Injection(nodes, tuple(base.Forge(node, self.dest, self.body) for node in nodes), ())
+
+
+def _stopping(nodes: tuple[str, ...], actions: list[base.Action]) -> Injection:
+    restarts = tuple(map(base.Restart, nodes))
+    return Injection(nodes, tuple(actions), restarts, Evidence(processes_died), Evidence(processes_run))
+
+
+@dataclass(frozen=True)
+class ExactPowerCut(Intervention):
+    """Nodes lose power, and `keep` so many of their unsynced writes."""
+
+    name = "exact-power-cut"
+    summary = "kill nodes, and lose all but the first few of their unsynced writes"
+    implied_by = "power-cut"
+    acts_like = ("power-cut", "kill")
+    stops_nodes = True
+    cuts_power = True
+    keep: Count = 0
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Cut the power of the target."""
+        nodes = resolve(entry, view, random, default=1)
+        return _stopping(nodes, [base.PowerCut(node, 0, tear=False, keep=self.keep) for node in nodes])
+
+
+class NewDisk(Intervention):
+    """Nodes come back with empty disks. Unlike a wiped disk, that is no damage, and so excuses nothing."""
+
+    name = "new-disk"
+    summary = "kill nodes, and start them again with empty disks"
+    implied_by = "membership"
+    acts_like = ("kill",)
+    stops_nodes = True
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Kill the target, and replace its disk."""
+        nodes = resolve(entry, view, random, default=1)
+        swaps = [base.SpoilDisk(node, "replace") for node in nodes]
+        return _stopping(nodes, [*map(base.Kill, nodes), *swaps])
+
+
+class Span(Intervention):
+    """A time in which the test does harm by other means than a fault. It has no actions of its own.
+
+    Without it in the plan, the judge would take that time for a calm one, in which members have to catch up,
+    and the verdict would say that there were no faults.
+    """
+
+    asks = ()
+
+    def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
+        """Name the target as hit."""
+        return Injection(resolve(entry, view, random, default=1), (), ())
+
+
+class DroppedMessages(Span):
+    """A rule of `Cluster.drop` is on."""
+
+    name = "dropped-messages"
+    summary = "lose the messages that a test chooses"
+    implied_by = "partition"
+
+
+class HeldMessages(Span):
+    """A rule of `Cluster.hold` is on."""
+
+    name = "held-messages"
+    summary = "hold back the messages that a test chooses"
+    implied_by = "partition"
+
+
+class DuplicatedMessages(Span):
+    """A rule of `Cluster.duplicate` is on."""
+
+    name = "duplicated-messages"
+    summary = "duplicate the messages that a test chooses"
+    implied_by = "duplicate"
+
+
+class Removal(Span):
+    """A server may be outside the cluster, since an administrator has asked for that."""
+
+    name = "removal"
+    summary = "leave a server outside the cluster"
+    implied_by = "membership"
