@@ -1,5 +1,8 @@
 """The logs of the reference systems stay short, and a restart from a compacted one loses nothing."""
 
+import json
+from contextlib import contextmanager
+
 import pytest
 
 from splitbrain.systems import Role
@@ -9,56 +12,62 @@ from splitbrain.systems.multipaxos import MultiPaxos
 from splitbrain.systems.paxos import Paxos
 from splitbrain.systems.raft import RaftSystem
 from splitbrain.systems.two_phase_commit import TwoPhaseCommit
+from splitbrain.testing import Cluster
+from tests.systems.clusters import PATIENT_CLIENTS
 from tests.systems.one_node import OneNode
-from tests.systems.timed_cluster import TimedCluster
-
-ADD = [["add", "a", 1], ["add", "b", 1]]
 
 
 def restart_from_short_logs(net):
     net.run(0.1)
-    assert max(len(host.records) for host in net.hosts.values()) <= 10
-    for name in net.hosts:
-        net.restart(name, power=True)
+    assert max(len(net.records(name)) for name in net.nodes) <= 10
+    net.power_cut(*net.nodes, keep=0)
+    net.restart(*net.nodes)
     net.run(2)
+
+
+def server_of(net):
+    """Return the server that takes operations: the leader, where there is one."""
+    return next(name for name in net.nodes if getattr(net[name], "leads", True))
 
 
 @pytest.mark.parametrize("system", [KvSystem, MultiPaxos])
 def test_a_store_keeps_its_values_and_knows_a_retry(system):
-    net = TimedCluster(system, compact_after=5)
-    net.run(2)
-
-    def ask(kind, **fields):
-        server = next(name for name in net.hosts if getattr(net[name], "leads", True))
-        return net.ask(server, kind, key="k", **fields)
-
-    for number in range(30):
-        ask("append", client=f"client{number}", value="x")
-    restart_from_short_logs(net)
-    assert ask("append", client="client0", value="x") == {"type": "append_ok"}
-    assert ask("read")["value"] == "x" * 30
+    settings = {"compact_after": 5, **PATIENT_CLIENTS}
+    with Cluster(system, workload="kv", settings=settings, operation_timeout=5) as net:
+        net.run(2)
+        # The first answer is lost, so its client asks again when the restart breaks its connection.
+        loss = net.drop(dest="clients")
+        retried = net.invoke("append", "k", "x", at=server_of(net))
+        net.run(0.1)
+        net.end(loss)
+        for _ in range(29):
+            net.call("append", "k", "x", at=server_of(net))
+        assert retried.outcome is None
+        restart_from_short_logs(net)
+        assert retried.outcome == "ok"
+        assert net.call("get", "k", at=server_of(net)) == "x" * 30
 
 
 def test_paxos_keeps_its_decisions_and_uses_no_ballot_again():
-    net = TimedCluster(Paxos, compact_after=5)
-    for number in range(30):
-        net.ask("proposer1", "propose", key=f"k{number}", value="first")
-    restart_from_short_logs(net)
-    assert net.ask("proposer1", "propose", key="k0", value="second")["value"] == "first"
-    assert net.noted("issued")[-1]["ballot"] == [2, "proposer1"]
+    with Cluster(Paxos, settings={"compact_after": 5}) as net:
+        for number in range(30):
+            net.call("propose", f"k{number}", "first", at="proposer1")
+        restart_from_short_logs(net)
+        assert net.call("propose", "k0", "second", at="proposer1") == "first"
+        assert net.notes("issued")[-1].fields["ballot"] == [2, "proposer1"]
 
 
 def test_two_phase_commit_finishes_a_commit_that_only_snapshots_hold():
-    net = TimedCluster(TwoPhaseCommit, compact_after=1)
-    for _ in range(20):
-        net.ask("coordinator", "txn", key="k", value=ADD)
-        net.run(0.01)
-    net.latency = lambda src, dest, body: None if body["type"] == "decision" else 0.001
-    net.ask("coordinator", "txn", key="k", value=ADD)
-    restart_from_short_logs(net)
-    net.latency = lambda *_: 0.001
-    net.run(1)
-    assert net.ask("coordinator", "txn", key="k", value=[["r", "a", None]])["value"] == [["r", "a", 21]]
+    with Cluster(TwoPhaseCommit, workload="list-append", settings={"compact_after": 1}) as net:
+        for number in range(20):
+            net.call("txn", "k", [["append", "a", number], ["append", "b", number]])
+            net.run(0.01)
+        loss = net.drop("decision")
+        net.call("txn", "k", [["append", "a", 20], ["append", "b", 20]])
+        restart_from_short_logs(net)
+        net.end(loss)
+        net.run(1)
+        assert net.call("txn", "k", [["r", "a", None]]) == [["r", "a", list(range(21))]]
 
 
 def test_a_participant_does_not_prepare_a_forgotten_transaction_again():
@@ -92,50 +101,43 @@ def test_a_subclass_with_state_of_its_own_keeps_its_log_and_claims_no_bound():
     ("system", "counts"), [(KvSystem, None), (MultiPaxos, None), (RaftSystem, {"server": 1})]
 )
 def test_the_bytes_written_for_a_write_stay_level_as_the_state_grows(system, counts):
-    net = TimedCluster(system, counts, compact_after=10, snapshot_after=10)
-    net.run(2)
-    name = next(name for name in net.hosts if getattr(net[name], "leads", True))
-    host = net.hosts[name]
-    store = host.store
-    written = []
-
-    def count(up_to):
-        for write in host.pending:
-            if write.id <= up_to:
-                written[-1] += sum(map(len, getattr(write, "records", None) or [write.record]))
-        store(up_to)
-
-    host.store = count
-    for key in range(400):
-        if key % 100 == 0:
-            written.append(0)
-        net.ask(name, "write", client="c", msg_id=key + 1, key=key, value="x" * 500)
+    settings = {"snapshot_after" if system is RaftSystem else "compact_after": 10}
+    with Cluster(system, nodes=counts, workload="kv", settings=settings) as net:
+        net.run(2)
+        name = server_of(net)
+        written = []
+        for hundred in range(4):
+            before = len(net.written(name))
+            for key in range(100):
+                net.call("put", 100 * hundred + key, "x" * 500, at=name)
+            written.append(len(json.dumps(net.written(name)[before:])))
     assert written[-1] < 2 * written[0]
 
 
+@contextmanager
 def far_follower_under_load(**settings):
-    """Return a Multi-Paxos cluster whose distant follower missed the first 30 of 400 writes."""
-    net = TimedCluster(MultiPaxos, compact_after=10, **settings)
-    net.run(2)
-    leader = next(name for name in net.hosts if net[name].leads)
-    far = net.others(leader)[0]
-    net.latency = lambda src, dest, body: 0.05 if far in (src, dest) else 0.001
-    net.isolate(far)
-    for number in range(1, 401):
-        if number == 30:
-            net.isolate()
-        net.send(leader, "write", client="c", msg_id=number, key="k", value=number)
-        net.run(0.01)
-    return net, leader, far
+    """Yield a Multi-Paxos cluster whose distant follower missed the first 30 of 400 writes."""
+    with Cluster(MultiPaxos, workload="register", settings={"compact_after": 10, **settings}) as net:
+        net.run(2)
+        leader = server_of(net)
+        far = net.others(leader)[0]
+        net.begin("slow", far, delay=0.049)
+        net.isolate(far)
+        for number in range(1, 401):
+            if number == 30:
+                net.reconnect()
+            net.invoke("write", "k", number, at=leader)
+            net.run(0.01)
+        yield net, leader, far
 
 
 def test_a_transfer_that_outlasts_many_compactions_ends_and_the_follower_keeps_up():
-    net, leader, far = far_follower_under_load(snapshot_chunk=4)
-    assert net[leader].done - net[far].done < 15
-    assert net.noted("snapshot-arriving")
+    with far_follower_under_load(snapshot_chunk=4) as (net, leader, far):
+        assert net[leader].done - net[far].done < 15
+        assert net.notes("snapshot-arriving")
 
 
 def test_the_log_of_a_follower_stays_short_while_it_waits_for_a_snapshot():
-    net, leader, far = far_follower_under_load(snapshot_chunk=1)
-    assert net[leader].done - net[far].done > 300
-    assert sum(map(len, net.hosts[far].records)) < 5_000
+    with far_follower_under_load(snapshot_chunk=1) as (net, leader, far):
+        assert net[leader].done - net[far].done > 300
+        assert len(json.dumps(net.records(far), separators=(",", ":"))) < 5_000

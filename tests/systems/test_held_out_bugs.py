@@ -9,9 +9,8 @@ from pathlib import Path
 import pytest
 
 import splitbrain
-from tests.systems.all_nodes import AllNodes
-from tests.systems.scripted_cluster import nothing
-from tests.systems.test_new_bugs import elect, write_and_read
+from tests.systems.clusters import MOMENT, HeldCluster
+from tests.systems.test_new_bugs import cut_power, elect, multipaxos, paxos, write_and_read
 from tests.systems.test_new_raft_bugs import sharded, with_entries
 from tests.systems.test_studied_bugs import led_by_n1, write_several
 
@@ -20,13 +19,13 @@ FOLDER = Path(__file__).parents[2] / "benchmarks" / "planted_bugs/held_out"
 
 def raft_step_down_rolls_back(system):
     cluster = led_by_n1(system, 3)
-    cluster.cut_off("n3")
+    cluster.isolate_only("n3")
     cluster.write("n1", 2)
-    cluster.cut_off("n1")
-    cluster.lose = lambda src, dest, body: body["type"] == "append_entries"
+    cluster.isolate_only("n1")
+    silence = cluster.drop("append_entries")
     cluster.elect("n2")
     cluster.run(1)
-    cluster.lose = nothing
+    cluster.end(silence)
     cluster.elect("n3")
     cluster.read("n3")
     return cluster.violations()
@@ -34,14 +33,14 @@ def raft_step_down_rolls_back(system):
 
 def raft_match_kept(system):
     cluster = led_by_n1(system, 5)
-    cluster.cut_off("n1", "n2")
+    cluster.isolate_only("n1", "n2")
     write_several(cluster, "n1")
     cluster.elect("n3")
-    cluster.cut_off("n2")
+    cluster.isolate_only("n2")
     cluster.run(0.3)
-    cluster.cut_off("n2", "n3")
+    cluster.isolate_only("n2", "n3")
     cluster.elect("n1")
-    cluster.cut_off("n1", "n4")
+    cluster.isolate_only("n1", "n4")
     cluster.write("n1", 2)
     cluster.elect("n5")
     cluster.run(0.3)
@@ -51,15 +50,15 @@ def raft_match_kept(system):
 
 def raft_old_snapshot_restored(system):
     cluster = led_by_n1(system, 3, snapshot_after=3)
-    cluster.cut_off("n3")
+    cluster.isolate_only("n3")
     write_several(cluster, "n1")
-    cluster.cut_off()
-    cluster.delay = lambda src, dest, body: body["type"] == "install_snapshot" and not cluster.held()
+    cluster.reconnect()
+    cluster.hold("install_snapshot", where=lambda _: not cluster.held())
     cluster.run(0.5)
     cluster.write("n1", 2)
     cluster.run(0.1)
-    cluster.deliver_delayed()
-    cluster.cut_off("n1")
+    cluster.exchange("install_snapshot", seconds=MOMENT)
+    cluster.isolate_only("n1")
     cluster.elect("n3")
     cluster.read("n3")
     return cluster.violations()
@@ -67,13 +66,13 @@ def raft_old_snapshot_restored(system):
 
 def raft_dropped_tail_returns(system):
     cluster = led_by_n1(system, 3, snapshot_after=3)
-    cluster.cut_off("n1")
+    cluster.isolate_only("n1")
     for _ in range(2):
         write_several(cluster, "n1")
     cluster.elect("n2")
     write_several(cluster, "n2")
-    cluster.cut_off()
-    cluster.lose = with_entries
+    cluster.reconnect()
+    cluster.drop(where=with_entries)
     cluster.run(0.5)
     cluster.restart("n1")
     cluster.run(0.1)
@@ -81,17 +80,17 @@ def raft_dropped_tail_returns(system):
 
 
 def paxos_acceptance_expires(system):
-    cluster = AllNodes(system)
+    cluster = paxos(system)
     cluster.ask("proposer1", "propose", "X")
     cluster.talk()
-    cluster.run(1.1)
+    cluster.talk(seconds=1.1)
     cluster.ask("proposer2", "propose", "Y")
     cluster.talk()
     return cluster.violations()
 
 
 def multipaxos_logs_misaligned(system):
-    cluster = AllNodes(system)
+    cluster = multipaxos(system)
     elect(cluster, "n1", "n2")
     cluster.ask("n1", "write", "X")
     cluster.talk(only=("accept", "accepted"))
@@ -104,7 +103,7 @@ def multipaxos_logs_misaligned(system):
 
 
 def multipaxos_catch_up_keeps_own(system):
-    cluster = AllNodes(system)
+    cluster = multipaxos(system)
     elect(cluster, "n1", "n2")
     cluster.ask("n1", "write", "X")
     cluster.lose()
@@ -116,77 +115,76 @@ def multipaxos_catch_up_keeps_own(system):
 
 
 def read_cells(cluster, *cells):
-    cluster.run(0.3)
+    cluster.talk(seconds=0.3)
     cluster.ask("coordinator", "txn", [["r", cell, None] for cell in cells])
-    cluster.run(0.03)
+    cluster.talk()
     return cluster.violations()
 
 
 def two_phase_commit_id_reused(system):
-    cluster = AllNodes(system)
+    cluster = HeldCluster(system, "list-append")
     cluster.ask("coordinator", "txn", [["append", "c", 1]])
-    cluster.run(0.03, only=("prepare",))
-    cluster.kill("coordinator")
+    cluster.talk(only=("prepare",), seconds=0.03)
+    cluster.restart("coordinator")
     cluster.ask("coordinator", "txn", [["append", "f", 1]])  # a cell of the same participant
     return read_cells(cluster, "c", "f")
 
 
 def two_phase_commit_recovery_aborts_active(system):
-    cluster = AllNodes(system)
+    cluster = HeldCluster(system, "list-append")
     cluster.ask("coordinator", "txn", [["append", "c", 1], ["append", "d", 1]])
-    late = cluster.take("participant2", "prepare")
-    cluster.run(0.15)
-    cluster.arrive(late)
+    late = cluster.set_aside("prepare", dest="participant2")
+    cluster.talk(seconds=0.15)
+    cluster.deliver(late)
     return read_cells(cluster, "c", "d")
 
 
 def primary_backup_copied_before_logged(system):
-    cluster = AllNodes(system)
-    cluster.slow_disks.add("server1")
+    cluster = HeldCluster(system, "register")
+    stall = cluster.begin("slow-disk", "server1", delay=60)
     cluster.ask("server1", "read")
     cluster.talk(only=("copy",))
-    cluster.power_cut("server1")
+    cut_power(cluster, "server1", stall)
     cluster.ask("server1", "write", "Y")
     cluster.talk()
     cluster.ask("server1", "read")
     cluster.talk()
-    cluster.run(2, "view_service", "server2", "server3")
+    cluster.talk("view_service", "server2", "server3", seconds=2)
     cluster.ask("server2", "read")
     cluster.talk("server2", "server3")
     return cluster.violations()
 
 
 def quorum_kv_round_name_reused(system):
-    cluster = AllNodes(system)
+    cluster = HeldCluster(system, retry=60)
     cluster.ask("n5", "write", 1)
     cluster.talk()
     cluster.ask("n1", "read")
-    cluster.deliver(only=("query",))
-    late = [cluster.take("n1", "found") for _ in range(2)]
+    cluster.exchange(("query",))
+    late = [cluster.set_aside("found", dest="n1") for _ in range(2)]
     cluster.lose()
     cluster.ask("n5", "write", 2)
     cluster.talk("n3", "n4", "n5")
-    cluster.kill("n1")
+    cluster.restart("n1")
     cluster.ask("n1", "read")
     for message in late:
-        cluster.arrive(message)
+        cluster.deliver(message)
     cluster.talk()
     return cluster.violations()
 
 
 def sharded_handover_acked_early(system):
     cluster = sharded(system)
-    cluster.lose = lambda src, dest, body: src == "replica2-1" and body.get("entries")
-    cluster.change("map1", "leave", group="replica1")
+    loss = cluster.drop(source="replica2-1", where=with_entries)
+    cluster.change("map1", "leave", MOMENT, group="replica1")
     cluster.run(0.3)
-    cluster.cut_off("replica2-1")
+    cluster.isolate_only("replica2-1")
     cluster.elect("replica2-2")
-    cluster.cut_off()
-    cluster.lose = nothing
+    cluster.reconnect()
+    cluster.end(loss)
     cluster.run(3)
-    for leader in ("replica1-1", "replica2-2"):
-        cluster.read(leader)
-    return cluster.violations() if cluster.values_read() == [1, 1] else {"LIVE"}
+    reads = [cluster.read(leader) for leader in ("replica1-1", "replica2-2")]
+    return cluster.violations() if [read.value for read in reads if read.outcome == "ok"] == [1] else {"LIVE"}
 
 
 each_bug = pytest.mark.parametrize("name", sorted(each.stem for each in FOLDER.glob("*.py")))

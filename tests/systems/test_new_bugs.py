@@ -10,15 +10,36 @@ import pytest
 
 import splitbrain
 from splitbrain.systems import System
-from tests.systems.all_nodes import AllNodes
+from tests.systems.clusters import MOMENT, PATIENT_CLIENTS, HeldCluster
 
 FOLDER = Path(__file__).parents[2] / "benchmarks" / "planted_bugs/new"
 ELECTION = ("prepare", "promise")
 
 
-def paxos_one_ballot(cluster):
+def paxos(system):
+    """Return a cluster whose timers run out only when a schedule says so."""
+    return HeldCluster(system, patience=60, **PATIENT_CLIENTS)
+
+
+def multipaxos(system):
+    """Return a cluster whose timers run out only when a schedule says so."""
+    return HeldCluster(system, "register", heartbeat=60, retry=60, patience=120, **PATIENT_CLIENTS)
+
+
+def cut_power(cluster, name, stall, keep=0):
+    """Restart a node whose disk has stalled, with so many of its unsynced records and a healthy disk."""
+    cluster.power_cut(name, keep=keep)
+    cluster.end(stall)
+    # Otherwise a client would bring the node the request that it has lost.
+    no_retries = cluster.begin("partition", links=[("clients", name)])
+    cluster.restart(name)
+    cluster.end(no_retries)
+
+
+def paxos_one_ballot(system):
+    cluster = paxos(system)
     cluster.ask("proposer1", "propose", "X")
-    cluster.deliver("proposer1", "acceptor1", "acceptor2", only=ELECTION)
+    cluster.exchange(ELECTION, among=["proposer1", "acceptor1", "acceptor2"])
     cluster.talk("proposer1", "acceptor1")
     cluster.ask("proposer2", "propose", "Y")
     cluster.talk("proposer2", "acceptor2", "acceptor3")
@@ -26,12 +47,13 @@ def paxos_one_ballot(cluster):
     cluster.talk("proposer1", "acceptor1")
     cluster.time_out("proposer1", "give_up")
     cluster.talk("proposer1", "acceptor1", "acceptor2")
+    return cluster
 
 
 def elect(cluster, leader, voter):
     cluster.campaign(leader)
     cluster.talk(leader, voter)
-    assert cluster.nodes[leader].node.leads
+    assert cluster[leader].leads
 
 
 def write_and_read(cluster, leader, voter):
@@ -41,23 +63,27 @@ def write_and_read(cluster, leader, voter):
         cluster.talk(leader, voter)
 
 
-def multipaxos_accept_is_no_promise(cluster):
+def multipaxos_accept_is_no_promise(system):
+    cluster = multipaxos(system)
     elect(cluster, "n1", "n2")
-    cluster.slow_disks.add("n1")
+    stall = cluster.begin("slow-disk", "n1", delay=60)
     cluster.ask("n1", "write", "X")
-    late = cluster.take("n3", "accept")
+    late = cluster.set_aside("accept", dest="n3")
     cluster.lose()
-    cluster.power_cut("n1")
+    cut_power(cluster, "n1", stall)
     elect(cluster, "n2", "n1")
     cluster.ask("n2", "write", "Y")
     cluster.talk("n2", "n3", only=("accept", "accepted"))
-    cluster.arrive(late)
+    cluster.deliver(late)
+    cluster.run(MOMENT)
     cluster.lose()
     elect(cluster, "n3", "n1")
     write_and_read(cluster, "n3", "n1")
+    return cluster
 
 
-def multipaxos_old_acceptances(cluster):
+def multipaxos_old_acceptances(system):
+    cluster = multipaxos(system)
     elect(cluster, "n1", "n3")
     cluster.ask("n1", "write", "X")
     cluster.lose()
@@ -67,30 +93,34 @@ def multipaxos_old_acceptances(cluster):
     cluster.time_out("n1", "ask")
     cluster.talk("n1", "n3")  # n1 learns that it was outbid
     cluster.campaign("n1")
-    cluster.slow_disks.add("n1")
+    stall = cluster.begin("slow-disk", "n1", delay=60)
     cluster.talk("n1", "n3")
-    cluster.power_cut("n1")
+    cut_power(cluster, "n1", stall)
     cluster.time_out("n2", "ask")
     cluster.talk("n1", "n2")  # and so does n2
     elect(cluster, "n2", "n1")
     write_and_read(cluster, "n2", "n1")
+    return cluster
 
 
-def multipaxos_copy_acked_early(cluster):
+def multipaxos_copy_acked_early(system):
+    cluster = multipaxos(system)
     elect(cluster, "n1", "n2")
-    cluster.slow_disks.add("n2")
+    stall = cluster.begin("slow-disk", "n2", delay=60)
     cluster.ask("n1", "write", "X")
     cluster.talk("n1", "n2")
     cluster.time_out("n1", "ask")
     cluster.talk("n1", "n2")
-    cluster.power_cut("n2")
+    cut_power(cluster, "n2", stall)
     elect(cluster, "n2", "n3")
     cluster.ask("n2", "read")
     cluster.talk("n2", "n3")
     write_and_read(cluster, "n2", "n3")
+    return cluster
 
 
-def multipaxos_acks_lost_write(cluster):
+def multipaxos_acks_lost_write(system):
+    cluster = multipaxos(system)
     elect(cluster, "n1", "n2")
     cluster.ask("n1", "write", "X")
     cluster.lose()
@@ -102,68 +132,75 @@ def multipaxos_acks_lost_write(cluster):
     cluster.ask("n2", "read")
     cluster.talk()
     write_and_read(cluster, "n2", "n3")
+    return cluster
 
 
-def two_phase_commit_locks_not_restored(cluster):
+def two_phase_commit_locks_not_restored(system):
+    cluster = HeldCluster(system, "list-append")
     cluster.ask("coordinator", "txn", [["append", "c", 1]])  # a cell of participant1
-    cluster.run(0.03, only=("prepare", "vote"))
-    cluster.kill("participant1")
+    cluster.talk(only=("prepare", "vote"))
+    cluster.restart("participant1")
+    cluster.ask("coordinator", "txn", [["r", "c", None]])
+    cluster.talk(only=("prepare", "vote"))
+    cluster.talk(seconds=0.3)
     cluster.ask("coordinator", "txn", [["r", "c", None]])
     cluster.talk()
-    cluster.run(0.3)
-    cluster.ask("coordinator", "txn", [["r", "c", None]])
-    cluster.run(0.03)
+    return cluster
 
 
-def quorum_kv_version_tie(cluster):
+def quorum_kv_version_tie(system):
+    cluster = HeldCluster(system, retry=60)
     cluster.ask("n1", "write", 1)
     cluster.ask("n1", "write", 2)
-    cluster.deliver(only=("query", "found"))
-    cluster.take("n4", "store")
-    cluster.take("n5", "store")
+    cluster.exchange(("query", "found"))
+    cluster.lose("store", dest=["n4", "n5"], where=lambda message: message.body["value"] == 1)
     cluster.talk()
     cluster.ask("n1", "read")
     cluster.talk("n1", "n2", "n3")
     cluster.ask("n5", "read")
     cluster.talk("n3", "n4", "n5")
+    return cluster
 
 
-def primary_backup_stale_ready(cluster):
+def primary_backup_stale_ready(system):
+    cluster = HeldCluster(system, "register")
     cluster.ask("server1", "write", "X")
-    cluster.run(0.09)
-    cluster.tick()
-    late = cluster.take("view_service", "ping")
-    assert (late.src, late.body["paired"]) == ("server1", True)
-    cluster.run(0.3, "view_service", "server1", "server3")
-    while cluster.nodes["view_service"].node.views.newest.number == 1:
-        cluster.run(0.01, "view_service", "server1", "server3", only=("ping",))
-    cluster.arrive(late)
-    cluster.run(2, "view_service", "server2", "server3")
+    cluster.talk(seconds=0.09)
+    late = cluster.set_aside("ping", source="server1")
+    assert late.body["paired"]
+    cluster.talk("view_service", "server1", "server3", seconds=0.25)
+    while cluster["view_service"].views.newest.number == 1:
+        cluster.talk("view_service", "server1", "server3", only="ping", seconds=MOMENT)
+    cluster.deliver(late)
+    cluster.talk("view_service", "server2", "server3", seconds=2)
     for server in ("server2", "server3"):
         cluster.ask(server, "read")
         cluster.talk("server2", "server3")
-    assert not cluster.open
+        assert cluster.sent(source=server, dest="clients")
+    return cluster
 
 
-def eventual_kv_vector_first(cluster):
-    cluster.tick()
-    cluster.ask("n1", "write", "X", session={})
-    cluster.slow_disks.add("n2")
-    while not cluster.nodes["n2"].log:
-        cluster.run(0.01)
-    cluster.power_cut("n2", surviving=1)
+def eventual_kv_vector_first(system):
+    cluster = HeldCluster(system)
+    cluster.ask("n1", "put", "X")
+    stall = cluster.begin("slow-disk", "n2", delay=60)
+    while not cluster.written("n2"):
+        cluster.talk(seconds=MOMENT)
+    cut_power(cluster, "n2", stall, keep=1)
+    cluster.heal()
     cluster.run(4)
     for replica in cluster.nodes:
-        cluster.ask(replica, "read", session={})
+        cluster.ask(replica, "get")
+    return cluster
 
 
 SCHEDULES = {
     paxos_one_ballot: {"AGR", "LIN"},
-    multipaxos_accept_is_no_promise: {"AGR"},
-    multipaxos_old_acceptances: {"AGR"},
-    multipaxos_copy_acked_early: {"AGR", "LIN"},
+    multipaxos_accept_is_no_promise: {"AGR", "SMS"},
+    multipaxos_old_acceptances: {"AGR", "SMS"},
+    multipaxos_copy_acked_early: {"AGR", "LIN", "SMS"},
     multipaxos_acks_lost_write: {"LIN"},
-    two_phase_commit_locks_not_restored: {"SER"},
+    two_phase_commit_locks_not_restored: {"LIN"},
     quorum_kv_version_tie: {"LIN"},
     primary_backup_stale_ready: {"LIN"},
     eventual_kv_vector_first: {"CONV"},
@@ -181,9 +218,7 @@ def buggy_system(schedule):
 
 
 def violations(system, schedule):
-    cluster = AllNodes(system)
-    schedule(cluster)
-    return cluster.violations()
+    return set(schedule(system).violations())
 
 
 @each_bug

@@ -9,14 +9,15 @@ from pathlib import Path
 import pytest
 
 from splitbrain.testing import ViolationFound
-from tests.systems.all_nodes import AllNodes
-from tests.systems.scripted_cluster import ScriptedCluster, nothing
+from tests.systems.clusters import MOMENT, HeldCluster, ScriptedRaft
+from tests.systems.test_new_bugs import multipaxos, paxos
+from tests.systems.test_new_raft_bugs import with_entries
 
 FOLDER = Path(__file__).parents[2] / "benchmarks" / "planted_bugs/studied"
 
 
 def led_by_n1(system, servers, **settings):
-    cluster = ScriptedCluster(system, servers, **settings)
+    cluster = ScriptedRaft(system, servers, **settings)
     cluster.elect("n1")
     cluster.write("n1", 1)
     cluster.read("n1")
@@ -31,49 +32,54 @@ def write_several(cluster, leader):
 
 
 def raft_stale_vote(system):
-    cluster = ScriptedCluster(system, 3)
-    cluster.cut_off("n3")
-    cluster.delay = lambda src, dest, body: body["type"] == "vote"
-    cluster.lose = lambda src, dest, body: (src, body["term"]) == ("n1", 2)
+    cluster = ScriptedRaft(system, 3)
+    cluster.isolate_only("n3")
+    delay = cluster.hold("vote")
+    cluster.drop(source="n1", where=lambda message: message.body["term"] == 2)
     cluster.candidate = "n1"
     cluster.run_until(lambda: cluster["n1"].term == 2)
     cluster.run(0.01)
-    cluster.cut_off("n1")
-    cluster.deliver_delayed()
+    cluster.end(delay)
+    cluster.deliver("vote")
+    cluster.isolate_only("n1")
+    cluster.run(MOMENT)
     cluster.elect("n3")
     return cluster.violations()
 
 
 def raft_prevote_counted(system):
-    cluster = ScriptedCluster(system, 3)
-    cluster.lose = lambda src, dest, body: src == "n1" and body["type"] != "request_prevote"
+    cluster = ScriptedRaft(system, 3)
+    cluster.drop(source="n1", where=lambda message: message.type != "request_prevote")
     cluster.elect("n1")
-    cluster.cut_off("n1")
+    cluster.isolate_only("n1")
     cluster.elect("n3")
     return cluster.violations()
 
 
 def raft_longest_log(system):
     cluster = led_by_n1(system, 3)
-    cluster.cut_off("n1")
+    cluster.isolate_only("n1")
     write_several(cluster, "n1")
     cluster.elect("n2")
     cluster.write("n2", 2)
     cluster.run(1)
-    cluster.cut_off("n2")
+    cluster.isolate_only("n2")
     cluster.elect("n1")
     return cluster.violations()
 
 
 def raft_old_refusal_crashes(system):
     cluster = led_by_n1(system, 3)
-    cluster.delay = lambda src, dest, body: src == "n1"
+    delay = cluster.hold(source="n1")
     cluster.elect("n2")
-    cluster.delay = nothing
-    cluster.cut_off("n2")
+    cluster.end(delay)
+    cluster.isolate_only("n2")
     cluster.elect("n1")
+    cluster.reconnect()
     try:
-        cluster.deliver_delayed()
+        cluster.deliver()
+        cluster.isolate("n2")
+        cluster.run(MOMENT)
     except ViolationFound as failure:
         return set(failure.kinds)
     return cluster.violations()
@@ -89,25 +95,28 @@ def raft_compacted_candidate(system):
 
 def raft_old_heartbeat_confirms(system):
     cluster = led_by_n1(system, 3)
-    cluster.delay = lambda src, dest, body: dest == "n1"
+    cluster.hold(dest="n1")
     cluster.run(0.05)
-    cluster.cut_off("n1")
+    cluster.isolate_only("n1")
     cluster.elect("n2")
     cluster.write("n2", 2)
     cluster.read("n1")
     cluster.run(0.05)
-    cluster.deliver_delayed()
+    cluster.reconnect()
+    cluster.deliver()
+    cluster.isolate("n1")
+    cluster.run(MOMENT)
     return cluster.violations()
 
 
 def remove_two(cluster):
     for server in ("n3", "n4"):
-        cluster.change("n1", "remove_server", server=server)
+        cluster.change("n1", "remove_server", MOMENT, server=server)
     write_several(cluster, "n1")
 
 
 def elect_n5_by_the_removed(cluster):
-    cluster.cut_off("n1", "n2")
+    cluster.isolate_only("n1", "n2")
     cluster.write("n1", 2)
     cluster.elect("n5")
     cluster.read("n5")
@@ -116,9 +125,9 @@ def elect_n5_by_the_removed(cluster):
 
 def raft_snapshot_members_ignored(system):
     cluster = led_by_n1(system, 5, snapshot_after=3)
-    cluster.cut_off("n5")
+    cluster.isolate_only("n5")
     remove_two(cluster)
-    cluster.cut_off()
+    cluster.reconnect()
     cluster.run(0.3)
     return elect_n5_by_the_removed(cluster)
 
@@ -133,10 +142,10 @@ def raft_restart_resets_members(system):
 def elect_n1_by_n3_alone(cluster):
     cluster.elect("n2")
     write_several(cluster, "n2")
-    cluster.cut_off()
+    cluster.reconnect()
     cluster.run(0.3)
-    cluster.cut_off("n1", "n3")
-    cluster.change("n2", "remove_server", server="n3")
+    cluster.isolate_only("n1", "n3")
+    cluster.change("n2", "remove_server", MOMENT, server="n3")
     cluster.write("n2", 2)
     cluster.elect("n1")
     cluster.read("n1")
@@ -145,8 +154,8 @@ def elect_n1_by_n3_alone(cluster):
 
 def raft_purged_members_kept(system):
     cluster = led_by_n1(system, 4, snapshot_after=3)
-    cluster.cut_off("n1")
-    cluster.change("n1", "remove_server", server="n4")
+    cluster.isolate_only("n1")
+    cluster.change("n1", "remove_server", MOMENT, server="n4")
     return elect_n1_by_n3_alone(cluster)
 
 
@@ -154,22 +163,23 @@ def raft_snapshot_members_uncommitted(system):
     cluster = led_by_n1(system, 4, snapshot_after=10)
     for value in range(20, 27):
         cluster.write("n1", value)
-    cluster.delay = lambda src, dest, body: dest == "n1"
+    delay = cluster.hold(dest="n1")
     cluster.write("n1", 27)  # the tenth entry, whose commit makes n1 take a snapshot
-    cluster.lose = lambda src, dest, body: src == "n1" and body.get("entries")
-    cluster.change("n1", "remove_server", server="n4")
-    cluster.deliver_delayed()
+    loss = cluster.drop(source="n1", where=with_entries)
+    cluster.change("n1", "remove_server", MOMENT, server="n4")
+    cluster.end(delay)
+    cluster.deliver()
     cluster.run(0.1)
     cluster.restart("n1")
-    cluster.lose = nothing
+    cluster.end(loss)
     return elect_n1_by_n3_alone(cluster)
 
 
 def paxos_acceptances_add_up(system):
-    cluster = AllNodes(system)
+    cluster = paxos(system)
     for proposer, value, accepting in (("proposer1", "X", "acceptor1"), ("proposer2", "Y", "acceptor2")):
         cluster.ask(proposer, "propose", value)
-        cluster.deliver(proposer, accepting, "acceptor3", only=("prepare", "promise"))
+        cluster.exchange(("prepare", "promise"), among=[proposer, accepting, "acceptor3"])
         cluster.talk(proposer, accepting, "learner")
     cluster.time_out("proposer1", "give_up")
     cluster.talk("proposer1", "acceptor1", "acceptor3")
@@ -177,10 +187,10 @@ def paxos_acceptances_add_up(system):
 
 
 def multipaxos_stale_promise(system):
-    cluster = AllNodes(system)
+    cluster = multipaxos(system)
     cluster.campaign("n1")
-    cluster.arrive(cluster.take("n2", "prepare"))
-    late = cluster.take("n1", "promise")
+    cluster.deliver("prepare", dest="n2")
+    late = cluster.set_aside("promise", dest="n1")
     cluster.lose()
     cluster.campaign("n3")
     cluster.talk("n3", "n2")
@@ -189,18 +199,18 @@ def multipaxos_stale_promise(system):
         cluster.talk("n3", "n2")
     cluster.campaign("n1")
     cluster.lose()
-    cluster.arrive(late)
+    cluster.deliver(late)
     cluster.ask("n1", "write", "X")
     cluster.talk("n1", "n2", only=("accept", "accepted"))
     return cluster.violations()
 
 
 def stored_by_n1_alone(system):
-    cluster = AllNodes(system)
+    cluster = HeldCluster(system, retry=60)
     cluster.ask("n1", "write", 0)
     cluster.talk()
     cluster.ask("n1", "write", 1)
-    cluster.deliver(only=("query", "found"))
+    cluster.exchange(("query", "found"))
     return cluster
 
 
@@ -213,9 +223,10 @@ def read_without_n1_and_n2(cluster):
 
 def quorum_kv_ack_counted_twice(system):
     cluster = stored_by_n1_alone(system)
-    cluster.arrive(cluster.take("n2", "store"))
-    for message in [cluster.take("n1", "stored")] * 2:
-        cluster.arrive(message)
+    cluster.duplicate("stored")
+    cluster.deliver("store", dest="n2")
+    cluster.deliver("stored")  # the copy
+    cluster.run(MOMENT)
     return read_without_n1_and_n2(cluster)
 
 
@@ -228,13 +239,13 @@ def quorum_kv_repairs_one(system):
 
 
 def two_phase_commit_decision_deleted(system):
-    cluster = AllNodes(system)
+    cluster = HeldCluster(system, "list-append")
     cluster.ask("coordinator", "txn", [["append", "c", 1], ["append", "d", 1]])
-    cluster.run(0.03, only=("prepare", "vote"))
-    cluster.run(0.2, "coordinator", "participant1")
-    cluster.run(0.3)
+    cluster.talk(only=("prepare", "vote"), seconds=0.03)
+    cluster.talk("coordinator", "participant1", seconds=0.2)
+    cluster.talk(seconds=0.3)
     cluster.ask("coordinator", "txn", [["r", "c", None], ["r", "d", None]])
-    cluster.run(0.03)
+    cluster.talk()
     return cluster.violations()
 
 

@@ -1,50 +1,14 @@
-"""What directed schedules are made of, and the two trials of each: with its bug and without.
-
-A schedule is a function of a cluster and of these helpers; it drives the cluster to where the rule counts.
-"""
+"""The two trials of a schedule, with its bugs and without. It drives a cluster to where a rule counts."""
 
 from __future__ import annotations
-
-from types import SimpleNamespace
 
 import pytest
 
 from splitbrain.systems.raft.system import RaftSystem
 from splitbrain.systems.system import find_bug
+from tests.systems.clusters import RaftCluster
 
 SEEDS = range(4)
-
-
-def settle(cluster):
-    cluster.run_until(lambda: bool(cluster.leader()), 5)
-    leader = cluster.leader()
-    cluster.run_until(lambda: cluster.node(leader).applied_index >= cluster.node(leader).log.last_index, 5)
-    return leader
-
-
-def write(cluster, leader, client, token):
-    """Append a token through a leader, without waiting for the answer."""
-    cluster.attempted.add(token)
-    cluster.request(leader, client, 1, type="append", key="k", value=f"{token},")
-
-
-def read(cluster, node, client, *, seconds=1.0):
-    """Read through a node and hold the answer against what was acknowledged before."""
-    before = len(cluster.acknowledged)
-    cluster.request(node, client, 1, type="read", key="k")
-    cluster.run_until(lambda: bool(cluster.answers(client, 1)), seconds, expect=False)
-    for answer in cluster.answers(client, 1):
-        if answer.get("code") != 11:
-            cluster.check_read((answer.get("value") or "").split(",")[:-1], before, 0)
-
-
-def others(cluster, *names):
-    return [name for name in cluster.names if name not in names]
-
-
-@pytest.fixture
-def act():
-    return SimpleNamespace(settle=settle, write=write, read=read, others=others)
 
 
 def settings_of(bugs):
@@ -59,27 +23,29 @@ def settings():
 
 
 @pytest.fixture
-def convict(make_cluster, broken, act):
+def convict():
     """Run a schedule with its bugs in the nodes: under every seed a promise breaks that they may break."""
 
     def run(bugs, size, schedule):
         accepted = {word for bug in bugs for word in find_bug(RaftSystem, bug).verdicts}
         for seed in SEEDS:
-            with pytest.raises(broken) as raised:
-                schedule(make_cluster(*bugs, size=size, seed=seed, **settings_of(bugs)), act)
-            assert raised.value.word in accepted
+            cluster = RaftCluster(size, bugs=bugs, seed=seed, **settings_of(bugs)).start()
+            schedule(cluster)
+            kinds = cluster.violations()
+            assert kinds, seed
+            assert kinds[0] in accepted
 
     return run
 
 
 @pytest.fixture
-def acquit(make_cluster, act):
+def acquit():
     """Run the same schedule without the bugs: nothing breaks."""
 
     def run(bugs, size, schedule):
         for seed in SEEDS:
-            cluster = make_cluster(size=size, seed=seed, **settings_of(bugs))
-            schedule(cluster, act)
-            cluster.check_logs()
+            with RaftCluster(size, seed=seed, **settings_of(bugs)) as cluster:
+                schedule(cluster)
+                assert cluster.logs_match()
 
     return run

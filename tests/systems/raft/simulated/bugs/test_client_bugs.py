@@ -5,47 +5,42 @@ from __future__ import annotations
 import pytest
 
 
-def read_at_a_deposed_leader(cluster, act):
+def read_at_a_deposed_leader(cluster):
     """The old leader doesn't hear of the new one, and a client reads there."""
-    old = act.settle(cluster)
+    old = cluster.settled_leader()
     cluster.isolate(old)
-    new = act.others(cluster, old)[0]
-    cluster.elect(new)
-    act.write(cluster, new, "c", "t")
-    cluster.run_until(lambda: bool(cluster.answers("c", 1)), 1)
-    cluster.acknowledged.append("t")
-    assert cluster.node(old).role == "leader"
-    act.read(cluster, old, "r")
+    new = cluster.others(old)[0]
+    cluster.elect_at_once(new)
+    cluster.call("append", "k", "t", at=new)
+    assert cluster[old].role == "leader"
+    cluster.wait(cluster.invoke("get", "k", at=old))
 
 
-def read_by_a_slow_clock(cluster, act):
+def read_by_a_slow_clock(cluster):
     """The old leader's clock is slow, so a successor is elected and writes while its lease seems to last."""
-    old, new, _ = cluster.names
-    cluster.rates = dict.fromkeys(cluster.names, 1.0) | {old: 0.4}
-    cluster.elect(old)
+    old, new, third = cluster.nodes
+    cluster.drop("request_prevote", source=third)
+    cluster.begin("clock-skew", old, drift=-0.6)
+    cluster.elect_at_once(old)
     cluster.run(0.3)
     cluster.isolate(old)
     cluster.run(0.45)
-    cluster.time_out(new)
-    cluster.run_until(lambda: cluster.leader() == new, 0.05)
-    act.write(cluster, new, "c", "t")
-    cluster.run_until(lambda: bool(cluster.answers("c", 1)), 0.05)
-    cluster.acknowledged.append("t")
-    assert cluster.node(old).role == "leader"
-    act.read(cluster, old, "r", seconds=0.1)
+    cluster.stand(new)
+    cluster.leader(new, within=0.05)
+    cluster.call("append", "k", "t", at=new)
+    assert cluster[old].role == "leader"
+    cluster.wait(cluster.invoke("get", "k", at=old))
 
 
-def retry_after_commit(cluster, act):
+def retry_after_commit(cluster):
     """The leader dies after the commit and before the answer; the client asks the next leader."""
-    leader = act.settle(cluster)
-    cluster.trap("committed", cluster.kill, lambda name, _: name == leader)
-    act.write(cluster, leader, "c", "t")
-    cluster.run_until(lambda: cluster.node(leader) is None, 1)
-    assert not cluster.answers("c", 1)
-    new = act.settle(cluster)
-    act.write(cluster, new, "c", "t")
-    cluster.run_until(lambda: bool(cluster.answers("c", 1)), 1)
-    act.read(cluster, new, "r")
+    leader = cluster.settled_leader()
+    cluster.begin("kill", leader, when="note committed")
+    append = cluster.invoke("append", "k", "t")
+    cluster.run_until(lambda: leader not in cluster.up, within=1)
+    assert not cluster.sent("append_ok", dest="clients")
+    assert cluster.wait(append).outcome == "ok"
+    cluster.call("get", "k")
 
 
 SCHEDULES = {

@@ -4,52 +4,48 @@ from __future__ import annotations
 
 import pytest
 
-from splitbrain.systems.contract import Received
+from tests.systems.clusters import RaftCluster
 from tests.systems.raft import raft_messages as messages
 
 
-def vote_twice(cluster, act):
+def vote_twice(cluster):
     """Two candidates of one term; the voters of the first restart before the second can ask them."""
-    first, second, *voters = cluster.names
+    first, second, *voters = cluster.nodes
     cluster.isolate(second)
     for candidate in (first, second):
-        cluster.time_out(candidate)
-    cluster.run_until(lambda: cluster.leader() == first, 0.2)
-    for voter in voters:
-        cluster.kill(voter)
-        cluster.restart(voter)
-    cluster.heal()
-    cluster.isolate(first)
+        cluster.stand(candidate)
+    cluster.leader(first, within=0.2)
+    cluster.kill(*voters)
+    cluster.isolate_only(first)
+    cluster.restart(*voters)
     cluster.run(0.3)
 
 
-def cut_power_between_two_writes(cluster, act):
+def cut_power_between_two_writes(cluster):
     """A voter loses power right after its vote left; back again, another candidate of that term asks it."""
-    *candidates, voter = cluster.names
-    cluster.trap("voted", cluster.power_cut, lambda name, _: name == voter)
+    *candidates, voter = cluster.nodes
+    cluster.drop("vote", where=lambda message: not message.body["granted"])
     for candidate in candidates:
-        cluster.time_out(candidate)
-        consent = messages.prevote(0, 1, granted=True)
-        cluster.step(candidate, Received(voter, consent))
-    cluster.run_until(lambda: bool(cluster.leader()), 0.2)
-    assert cluster.node(voter) is None
-    cluster.isolate(cluster.leader())
+        cluster.stand(candidate)
+        cluster.forge(messages.prevote(0, 1, granted=True), source=voter, dest=candidate)
+    cluster.run_until(lambda: cluster.notes("voted", voter), within=0.2)
+    cluster.power_cut(voter, keep=0)
+    cluster.isolate(cluster.leader(within=0.2))
     cluster.restart(voter)
     cluster.run(0.2)
 
 
-def elect_a_laggard(cluster, act):
+def elect_a_laggard(cluster):
     """A follower misses entries while it is cut off, and asks for votes when the leader is."""
-    leader = act.settle(cluster)
-    laggard = act.others(cluster, leader)[0]
+    leader = cluster.settled_leader()
+    laggard = cluster.others(leader)[0]
     cluster.isolate(laggard)
-    act.write(cluster, leader, "c", "t")
+    cluster.append(leader, "t")
     cluster.run(2)
-    assert cluster.node(leader).commit_index > cluster.node(laggard).log.last_index
-    cluster.heal()
-    cluster.isolate(leader)
+    assert cluster[leader].commit_index > cluster[laggard].log.last_index
+    cluster.isolate_only(leader)
     cluster.forget_leaders()
-    cluster.time_out(laggard)
+    cluster.stand(laggard)
     cluster.run(3)
 
 
@@ -71,17 +67,15 @@ def test_the_promise_holds_in_that_schedule_without_the_bug(acquit, name):
 
 
 @pytest.mark.parametrize("bug", ["", "prevote-refreshes-leader"])
-def test_a_server_that_asks_and_never_hears_silences_all_others_if_their_consent_puts_them_off(
-    make_cluster, act, bug
-):
+def test_a_server_that_asks_and_never_hears_silences_all_others_if_their_consent_puts_them_off(bug):
     for seed in range(4):
-        cluster = make_cluster(*filter(None, [bug]), seed=seed)
-        leader = act.settle(cluster)
-        deaf = act.others(cluster, leader)[0]
-        cluster.run(0.05)
-        cluster.kill(leader)
-        cluster.cuts = {(name, deaf) for name in cluster.names}
-        cluster.forget_leaders()
-        cluster.time_out(deaf)
-        cluster.run(5)
-        assert bool(cluster.leader()) == (not bug)
+        with RaftCluster(bugs=[bug] if bug else [], seed=seed) as cluster:
+            leader = cluster.settled_leader()
+            deaf = cluster.others(leader)[0]
+            cluster.run(0.05)
+            cluster.kill(leader)
+            cluster.begin("partition", deaf, shape="one-way", direction="in")
+            cluster.forget_leaders()
+            cluster.stand(deaf)
+            cluster.run(5)
+            assert bool(cluster.leaders()) == (not bug)

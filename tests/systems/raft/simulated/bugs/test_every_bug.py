@@ -11,18 +11,19 @@ import splitbrain.systems.raft as package
 from splitbrain.systems.raft.node import RaftNode
 from splitbrain.systems.raft.system import RaftSystem
 from splitbrain.systems.system import find_bug, node_classes
+from tests.systems.clusters import RaftCluster
 
 BUGS = [bug.name for bug in RaftSystem.bugs]
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
-def test_a_seeded_bug_survives_a_run_without_faults(make_cluster, settings, bug):
-    cluster = make_cluster(bug, seed=3, **settings([bug]))
-    cluster.add_clients(5)
-    cluster.run(1.5)
-    cluster.check_logs()
-    assert len(cluster.acknowledged) > 75
+def test_a_seeded_bug_survives_a_run_without_faults(settings, bug):
+    with RaftCluster(bugs=[bug], seed=3, **settings([bug])) as cluster:
+        cluster.add_clients(5)
+        cluster.run(1.5)
+        assert cluster.logs_match()
+        assert cluster.acknowledged() > 75
 
 
 @pytest.mark.parametrize("bug", RaftSystem.bugs, ids=BUGS)

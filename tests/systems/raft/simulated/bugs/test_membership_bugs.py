@@ -4,25 +4,21 @@ from __future__ import annotations
 
 import pytest
 
+from tests.systems.clusters import MOMENT
 
-def change_twice_from_one_configuration(cluster, act):
+
+def change_twice_from_one_configuration(cluster):
     """Ongaro's example: two leaders each remove a server from {1, 2, 3, 4}, so {1, 2} and {3, 4} decide."""
-    s1 = act.settle(cluster)
-    s2, s3, s4 = act.others(cluster, s1)
+    s1 = cluster.settled_leader()
+    s2, s3, s4 = cluster.others(s1)
     cluster.run(0.05)
     cluster.isolate(s1)
-    cluster.request(s1, "admin1", 1, type="remove_server", server=s4)
-    cluster.run(0.01)
-
-    def part(_name):
-        cluster.heal()
-        cluster.isolate(s1, s2)
-
-    cluster.trap("elected", part, lambda name, _: name == s3)
-    cluster.elect(s3)
-    cluster.request(s3, "admin2", 1, type="remove_server", server=s1)
+    cluster.change(s1, "remove_server", MOMENT, server=s4)
+    cluster.elect_at_once(s3)
+    cluster.isolate_only(s1, s2)
+    cluster.change(s3, "remove_server", MOMENT, server=s1)
     cluster.run(3)
-    assert len(cluster.node(s1).configuration.members) == 3
+    assert len(cluster[s1].configuration.members) == 3
 
 
 SCHEDULES = {

@@ -4,117 +4,117 @@ from __future__ import annotations
 
 import pytest
 
-from splitbrain.systems.contract import Received
+from splitbrain.systems import Role
+from splitbrain.systems.raft import RaftSystem
+from splitbrain.systems.system import node_classes
+from splitbrain.testing import NeverHappened
+from tests.systems.clusters import MOMENT, RaftCluster
 
 
-def lose_acknowledged(cluster, act):
+def lose_acknowledged(cluster):
     """Followers lose power right after they acknowledged, and the leader is gone when they are back."""
-    leader = act.settle(cluster)
-    for follower in act.others(cluster, leader):
-        cluster.trap("acknowledged", cluster.power_cut, lambda name, _, follower=follower: name == follower)
-    act.write(cluster, leader, "c", "t")
+    leader = cluster.settled_leader()
+    followers = cluster.others(leader)
+    cluster.run(0.05)
+    before = len(cluster.notes("acknowledged"))
+    cluster.append(leader, "t")
+    cluster.run_until(lambda: len(cluster.notes("acknowledged")) == before + len(followers), within=0.1)
+    cluster.power_cut(*followers, keep=0)
     cluster.run(0.1)
     cluster.kill(leader)
-    for follower in act.others(cluster, leader):
-        if cluster.node(follower) is None:
-            cluster.restart(follower)
+    cluster.restart(*followers)
     cluster.run(5)
 
 
-def figure_8(cluster, act):
+def figure_8(cluster):
     """S1 leads and dies, S5 leads and dies, S1 counts its old entry to a majority, S5 comes back."""
-    s1 = act.settle(cluster)
-    s2, s3, s4, s5 = act.others(cluster, s1)
+    s1 = cluster.leader()
+    cluster.run(MOMENT)
+    s2, s3, s4, s5 = cluster.others(s1)
     cluster.isolate(s1)
-    act.write(cluster, s1, "c1", "old")
+    cluster.append(s1, "old")
     cluster.run(0.01)
     cluster.kill(s2)
-    cluster.trap("elected", cluster.isolate, lambda name, _: name == s5)
-    cluster.elect(s5)
-    act.write(cluster, s5, "c5", "new")
-    cluster.run(1.5)
-    cluster.heal()
+    cluster.elect_at_once(s5)
     cluster.isolate(s5)
-    cluster.trap("committed", cluster.kill, lambda _, fields: fields["role"] == "leader")
-    cluster.run_until(lambda: cluster.node(s1) is None, 20)
-    cluster.heal()
+    cluster.append(s5, "new")
+    cluster.run(1.5)
+    cluster.isolate_only(s5)
+    cluster.begin("kill", "triggered", when={"effect": "note committed", "where": {"role": "leader"}})
+    cluster.run_until(lambda: s1 not in cluster.up, within=20, what="a commit of S1")
+    cluster.reconnect()
     cluster.run(5)
-    assert {s3, s4} <= set(cluster.up())
+    assert {s3, s4} <= set(cluster.up)
 
 
-def deliver_late_entries(cluster, act):
+def deliver_late_entries(cluster):
     """A deposed leader's entries arrive after those of its successor, which then dies."""
-    old = act.settle(cluster)
+    old = cluster.settled_leader()
     cluster.run(0.05)
-    new, third = act.others(cluster, old)
-    cluster.isolate(old)
-    act.write(cluster, old, "c1", "late")
+    new, third = cluster.others(old)
+    cut = cluster.hold(source=old), cluster.drop(dest=old)
+    cluster.append(old, "late")
     cluster.run(0.01)
-    late = [body for source, dest, body in cluster.sent if (source, dest) == (old, third)][-1]
-    assert late["entries"]
-    cluster.elect(new)
-    act.write(cluster, new, "c2", "t")
-    cluster.run_until(lambda: bool(cluster.answers("c2", 1)), 1)
-    cluster.step(third, Received(old, late))
+    (late,) = cluster.held(dest=third, where=lambda message: message.body.get("entries"))
+    cluster.elect_at_once(new)
+    cluster.call("append", "k", "t", at=new)
+    cluster.deliver(late)
     cluster.run(0.01)
     cluster.kill(new)
-    cluster.heal()
+    cluster.end(*cut)
     cluster.run(3)
 
 
-def repeat_entries(cluster, act):
+def repeat_entries(cluster):
     """A message arrives again, after one that continued it; then the leader is lost."""
-    leader = act.settle(cluster)
+    leader = cluster.settled_leader()
     cluster.run(0.05)
-    near, far = act.others(cluster, leader)
+    near, far = cluster.others(leader)
     cluster.isolate(far)
-    act.write(cluster, leader, "c1", "t1")
+    cluster.duplicate(dest=near, where=lambda message: message.body.get("entries"))
+    cluster.append(leader, "t1")
     cluster.run(0.01)
-    early = [body for source, dest, body in cluster.sent if (source, dest) == (leader, near)][-1]
-    assert early["entries"]
-    act.write(cluster, leader, "c2", "t2")
-    cluster.run_until(lambda: bool(cluster.answers("c2", 1)), 1)
-    cluster.step(near, Received(leader, early))
+    (early,) = cluster.held()
+    cluster.call("append", "k", "t2", at=leader)
+    cluster.deliver(early)
     cluster.run(0.005)
     cluster.kill(leader)
-    cluster.heal()
+    cluster.reconnect()
     cluster.run(3)
 
 
-def replace_the_first_of_three(cluster, act):
+def replace_the_first_of_three(cluster):
     """Two servers hold three entries where the next leader has one; the first of the two takes that one."""
-    old = act.settle(cluster)
+    old = cluster.settled_leader()
     cluster.run(0.05)
-    mate, new, *_ = act.others(cluster, old)
+    mate, new, *_ = cluster.others(old)
     cluster.isolate(old, mate)
     for number in range(3):
-        act.write(cluster, old, f"c{number}", f"old{number}")
+        cluster.append(old, f"old{number}")
     cluster.run(0.02)
-    assert cluster.node(mate).log.last_index == cluster.node(old).log.last_index
+    assert cluster[mate].log.last_index == cluster[old].log.last_index
     cluster.isolate(mate)
-    cluster.elect(new)
+    cluster.elect_at_once(new)
     cluster.run(0.02)
-    cluster.cuts = {link for link in cluster.cuts if mate in link}
+    cluster.isolate_only(mate)
     cluster.run(0.3)
-    assert cluster.node(old).term == cluster.node(new).term
-    cluster.check_logs()
+    assert cluster[old].term == cluster[new].term
 
 
-def hear_a_heartbeat_behind_a_conflict(cluster, act):
+def hear_a_heartbeat_behind_a_conflict(cluster):
     """A deposed leader is told how far its successor committed before it is sent those entries."""
-    old = act.settle(cluster)
+    old = cluster.settled_leader()
     cluster.run(0.05)
-    new = act.others(cluster, old)[0]
+    new = cluster.others(old)[0]
     cluster.isolate(old)
     for number in range(3):
-        act.write(cluster, old, f"c{number}", f"old{number}")
+        cluster.append(old, f"old{number}")
     cluster.run(0.01)
-    cluster.elect(new)
-    act.write(cluster, new, "d", "new")
-    cluster.run_until(lambda: bool(cluster.answers("d", 1)), 1)
-    cluster.heal()
+    cluster.elect_at_once(new)
+    cluster.call("append", "k", "new", at=new)
+    cluster.reconnect()
     cluster.run(0.5)
-    assert cluster.node(old).commit_index == cluster.node(new).commit_index
+    assert cluster[old].commit_index == cluster[new].commit_index
 
 
 SCHEDULES = {
@@ -138,14 +138,20 @@ def test_the_promise_holds_in_that_schedule_without_the_bug(acquit, name):
 
 
 @pytest.mark.parametrize("bug", ["commit-old-term", "no-leader-noop"])
-def test_one_half_of_figure_8_alone_does_no_harm_in_it(make_cluster, act, bug):
+def test_one_half_of_figure_8_alone_does_no_harm_in_it(bug):
     """With the no-op old entries carry the new term; without it the current-term rule holds them back."""
+
+    class OneHalf(RaftSystem):
+        # Given as a bug, one half would bring the other along.
+        roles = {"server": Role(node_classes(RaftSystem, [bug])["server"], 5)}
+        bugs = ()
+
     for seed in range(4):
-        cluster = make_cluster(bug, seed=seed)
-        if bug == "no-leader-noop":
-            # Nothing is ever committed in the last term, so nothing stops its leader: no more to see.
-            with pytest.raises(AssertionError, match="did not come about"):
-                figure_8(cluster, act)
-        else:
-            figure_8(cluster, act)
-        cluster.check_logs()
+        with RaftCluster(system=OneHalf, seed=seed) as cluster:
+            if bug == "no-leader-noop":
+                # Nothing is ever committed in the last term, so nothing stops its leader: no more to see.
+                with pytest.raises(NeverHappened, match="a commit of S1"):
+                    figure_8(cluster)
+            else:
+                figure_8(cluster)
+            assert cluster.logs_match()

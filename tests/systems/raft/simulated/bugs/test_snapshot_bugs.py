@@ -4,96 +4,84 @@ from __future__ import annotations
 
 import pytest
 
-from splitbrain.systems.contract import Received
 
-
-def repeat_entries_behind_a_snapshot(cluster, act):
+def repeat_entries_behind_a_snapshot(cluster):
     """A message arrives again when a snapshot covers the entry before it; then the leader is lost."""
-    leader = act.settle(cluster)
-    near, far = act.others(cluster, leader)
+    leader = cluster.settled_leader()
+    near, far = cluster.others(leader)
     cluster.run(0.05)
     cluster.isolate(far)
-    early = None
-    log = cluster.node(near).log
+    cluster.duplicate(dest=near, where=lambda message: message.body.get("entries"))
+    log = cluster[near].log
     for number in range(20):
-        act.write(cluster, leader, f"c{number}", f"t{number}")
-        cluster.run_until(lambda number=number: bool(cluster.answers(f"c{number}", 1)), 1)
-        sent = [body for source, dest, body in cluster.sent if (source, dest) == (leader, near)]
-        early = early or [body for body in sent if body.get("entries")][-1]
-        if early["previous"] < log.base_index < log.last_index:
+        cluster.call("append", "k", f"t{number}", at=leader)
+        early = cluster.held()[0]
+        if early.body["previous"] < log.base_index < log.last_index:
             break
-    assert early["previous"] < log.base_index < log.last_index
-    cluster.step(near, Received(leader, early))
+    assert early.body["previous"] < log.base_index < log.last_index
+    cluster.deliver(early)
     cluster.run(0.005)
     cluster.kill(leader)
-    cluster.heal()
+    cluster.reconnect()
     cluster.run(3)
 
 
-def repeat_a_snapshot(cluster, act):
+def repeat_a_snapshot(cluster):
     """A follower gets a snapshot, acknowledges what follows, and gets it again; then the leader is lost."""
-    leader = act.settle(cluster)
-    near, far = act.others(cluster, leader)
+    leader = cluster.settled_leader()
+    near, far = cluster.others(leader)
     cluster.isolate(near)
     for number in range(8):
-        act.write(cluster, leader, f"c{number}", f"t{number}")
-        cluster.run_until(lambda number=number: bool(cluster.answers(f"c{number}", 1)), 1)
-    assert cluster.node(leader).log.base_index > cluster.node(near).log.last_index
-    cluster.heal()
-    cluster.run_until(lambda: cluster.node(near).log.base_index > 0, 1)
+        cluster.call("append", "k", f"t{number}", at=leader)
+    assert cluster[leader].log.base_index > cluster[near].log.last_index
+    cluster.reconnect()
+    cluster.duplicate("install_snapshot")
+    cluster.run_until(lambda: cluster[near].log.base_index > 0, within=1)
     cluster.isolate(far)
-    act.write(cluster, leader, "d", "last")
-    cluster.run_until(lambda: bool(cluster.answers("d", 1)), 1)
-    snapshots = [
-        body
-        for source, dest, body in cluster.sent
-        if (source, dest, body["type"]) == (leader, near, "install_snapshot")
-    ]
-    cluster.step(near, Received(leader, snapshots[-1]))
+    cluster.call("append", "k", "last", at=leader)
+    cluster.deliver(cluster.held(dest=near)[-1])
     cluster.run(0.005)
     cluster.kill(leader)
-    cluster.heal()
+    cluster.reconnect()
     cluster.run(3)
 
 
-def cut_power_while_a_snapshot_is_written(cluster, act):
+def cut_power_while_a_snapshot_is_written(cluster):
     """A follower loses power when the first write of a snapshot is durable; then the leader is lost."""
-    leader = act.settle(cluster)
-    near, far = act.others(cluster, leader)
+    leader = cluster.settled_leader()
+    near, far = cluster.others(leader)
     cluster.run(0.05)
     cluster.isolate(far)
 
-    def half_written():
-        return cluster.machines[near].disk[-1]["type"] == "truncate"
+    def unsynced_up_to_a_truncation():
+        unsynced = [record["type"] for record in cluster.written(near)[len(cluster.records(near)) :]]
+        return unsynced.index("truncate") + 1 if "truncate" in unsynced else 0
 
     for number in range(20):
-        act.write(cluster, leader, f"c{number}", f"t{number}")
-        cluster.run_until(
-            lambda number=number: half_written() or bool(cluster.answers(f"c{number}", 1)), 1, expect=False
-        )
-        if half_written():
+        append = cluster.append(leader, f"t{number}")
+        cluster.run_until(lambda append=append: unsynced_up_to_a_truncation() or append.outcome)
+        if unsynced_up_to_a_truncation():
             break
-    cluster.power_cut(near)
+    cluster.power_cut(near, keep=unsynced_up_to_a_truncation())
     cluster.restart(near)
     cluster.kill(leader)
-    cluster.heal()
+    cluster.reconnect()
     cluster.run(3)
 
 
-def retry_after_a_snapshot(cluster, act):
+def retry_after_a_snapshot(cluster):
     """All servers restart from snapshots that hold an operation, and its client sends it again."""
-    leader = act.settle(cluster)
-    act.write(cluster, leader, "c", "t")
-    cluster.run(0.5)
-    for name in cluster.names:
-        assert cluster.node(name).log.base_index >= 2
-        cluster.kill(name)
-    for name in cluster.names:
-        cluster.restart(name)
-    leader = act.settle(cluster)
-    act.write(cluster, leader, "c", "t")
-    cluster.run(0.5)
-    act.read(cluster, leader, "r")
+    cluster.settled_leader()
+    loss = cluster.drop("append_ok", dest="clients")
+    append = cluster.invoke("append", "k", "t")
+    cluster.run(0.1)
+    for name in cluster.nodes:
+        assert cluster[name].log.base_index >= 2
+    cluster.restart(*cluster.nodes)
+    cluster.end(loss)
+    assert append.outcome is None
+    assert cluster.wait(append).outcome == "ok"
+    cluster.call("get", "k")
 
 
 SCHEDULES = {
