@@ -57,14 +57,33 @@ def test_a_disk_that_dies_makes_the_run_unknown(fuse, started, tmp_path, wait_un
     assert "the disk that splitbrain gives n1 failed" in verdict["reason"]
 
 
+def command_of(pid):
+    return Path(f"/proc/{pid}/cmdline").read_text().removesuffix("\0").split("\0")
+
+
+def agents():
+    """The oldest comes first. The others may be its forks."""
+    return sorted(pid for pid in descendants(os.getpid()) if "serve" in command_of(pid))
+
+
 def test_an_agent_that_crashes_while_it_sends_the_logs_is_reported(namespaces, toys):
     with toys("Toy") as driven:
         placement = driven.cluster.placement
-        notes = Path(f"/proc/{driven.cluster.events[0].pid}/fd/2").readlink().with_name("notes.jsonl")
+        folder = Path(command_of(agents()[0])[-1])
+        notes = next(folder.glob("**/node.log")).with_name("notes.jsonl")
         notes.unlink(missing_ok=True)
         notes.mkdir()
     (error,) = placement.errors
     assert "ended before it had sent all logs and notes: IsADirectoryError" in error
+
+
+def test_an_agent_that_hangs_before_it_has_sent_the_logs_is_reported(namespaces, toys, monkeypatch):
+    monkeypatch.setattr("splitbrain.backends.hosts.placement.CLOSE_SECONDS", 1.0)
+    with toys("Toy") as driven:
+        placement = driven.cluster.placement
+        os.kill(agents()[0], signal.SIGSTOP)
+    (error,) = placement.errors
+    assert "stopped answering before it had sent all logs and notes" in error
 
 
 def test_a_thousand_clients_connect_at_once_under_the_usual_limit(tmp_path):

@@ -162,6 +162,10 @@ class Hosts(Placement):
         while self.agents and clock() < self._last_chunk_at + stretched(CLOSE_SECONDS) * SECOND:
             self.cluster.turn(0.1)
         self.errors += tuple(map(self._describe_crash, sorted(self._closing - self.agents.keys())))
+        self.errors += tuple(
+            f"splitbrain's helper process on {host} stopped answering before it had sent all logs and notes."
+            for host in sorted(self._closing & self.agents.keys())
+        )
         if self._logins is not None:
             self._logins.close()
 
