@@ -6,6 +6,7 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from ..judging.gather import only_reads
+from ..runner.interpreter import NEMESIS
 from ..store.run_journals import RunResult
 
 if TYPE_CHECKING:
@@ -25,6 +26,7 @@ def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessm
         verdict = "invalid"
     elif doubts:
         verdict = "unknown"
+    of_clients = (line for line in outcome.lines if line["process"] != NEMESIS)
     return RunResult(
         system=resolved.system.name,
         started="",
@@ -34,7 +36,7 @@ def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessm
         causes=tuple(sorted(doubts)) if verdict == "unknown" else (),
         broken=broken,
         kinds=tuple(broken),
-        outcomes=Counter(line["type"] for line in outcome.lines if line["type"] != "invoke" and "f" in line),
+        outcomes=Counter(line["type"] for line in of_clients if line["type"] != "invoke"),
         functions=functions_of(resolved, outcome),
     )
 

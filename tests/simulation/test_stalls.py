@@ -11,6 +11,7 @@ from splitbrain.replay.simulated_run import keep_case
 from splitbrain.report.verdict import render_verdict
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.run_result import result_of
 from splitbrain.simulation.simulate import simulate
 
 STALLING = Path(__file__).with_name("stalling.py")
@@ -34,6 +35,14 @@ def test_a_run_waits_for_a_single_stuck_node_and_names_it():
     run = prepared("OneStuck")
     (violation,) = assess(run.resolved, simulate(run.spec, run.resolved)).violations
     assert violation.summary.startswith("n3 did not recover, unlike other nodes: no write")
+
+
+def test_the_faults_of_a_run_are_not_counted_among_its_operations():
+    run = prepare(RunOptions("kv", "sim", faults=("kill",), time_limit=6, rate=30, seed=1))
+    outcome = simulate(run.spec, run.resolved)
+    result = result_of(run.resolved, outcome, assess(run.resolved, outcome), seed=1)
+    assert outcome.faults
+    assert result.outcomes.total() == sum(line["type"] == "invoke" for line in outcome.lines)
 
 
 @pytest.mark.parametrize("step", ["measure_sensitivity", "exposure", "remarks_on_events"])
