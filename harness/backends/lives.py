@@ -105,6 +105,16 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
         return self.up_when == "attached"
 
     @property
+    def shows_readiness(self) -> bool:
+        """Whether more than its running process tells that it is up, such as a port or a health check."""
+        return self.up_when != "running"
+
+    @property
+    def is_one_off_job(self) -> bool:
+        """Whether other nodes wait for it to finish."""
+        return self.up_when == "finished"
+
+    @property
     def writes_own_files(self) -> bool:
         """Whether it uses its disk without our runtime, so that only its exit tells of a failed call."""
         return self.protocol != STEPS_PROTOCOL

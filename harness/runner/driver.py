@@ -30,8 +30,9 @@ from ..faults.actions import restart_allowance
 from ..faults.kinds.process import Kill
 from ..generators import Liftable, time_limit
 from ..judging.rules import waiting
-from ..judging.rules.exits import stay_up_time
-from ..judging.rules.service import holders_of_a_role, must_serve
+from ..judging.rules.roles import holders_of_a_role
+from ..judging.rules.service import must_serve
+from ..judging.rules.staying_up import stay_up_time
 from ..judging.rules.thresholds import SETTLE, WAIT_FACTOR
 from ..judging.rules.waiting import Next
 from ..spec.ending import Ending

@@ -161,7 +161,7 @@ class Phases:
     ) -> None:
         """Go on until `ended(now)`, or until an interrupt where the phase may be cut short.
 
-        `by` are the instants, in order, at which time alone may end it.
+        `by` are the instants, in order, at which time alone may end it. `ended` may change them.
         """
         backend = self.backend
         interpreter = self.interpreter
@@ -172,7 +172,8 @@ class Phases:
             skipped = interpreter.skipped
             if ended(now):
                 return
-            has_skipped = interpreter.skipped != skipped  # `ended` may, and will go on with it at once
+            # `ended` may have skipped idle time. It is then asked again without a wait.
+            has_skipped = interpreter.skipped != skipped
             if has_skipped:
                 now = backend.now()
             if now >= self.next_progress:

@@ -2,9 +2,14 @@
 
 A test calls `invoke`, `begin_fault`, `end_faults` and `deliver`, and lets time pass with `run_until`. The run
 uses the cluster, the clients, the nemesis and the loop of any other simulated run. Each call is planned for
-the next `TICK`, just as a case (the `RunSpec` of a simulated run) would have planned it, and the loop then
-runs until that time. So the calls add up to a case (`DrivenRun.case`) that gives the same run again, and
-which all commands can read.
+the next `TICK`, just as a case (the `RunSpec` of a simulated run) would have planned it. A call at time t:
+
+    t             the order is added to the case, and handed to the clients, the nemesis or the network
+    t + TICK      it takes effect, with all that follows from it in that instant
+    t + 2 TICK    the call returns at the latest, so that the next order gets a later time
+
+So the calls add up to a case (`DrivenRun.case`) that gives the same run again, and which all commands can
+read. For that, whatever changes the run must be written into the case, with the time of its effect.
 """
 
 from __future__ import annotations
@@ -210,7 +215,8 @@ class DrivenRun:
         end = now + TICK
         for fault in faults:
             if fault.phase is Phase.ON and fault.due is not None:
-                lasts = fault.lasts - (fault.due - end)
+                cut_short_by = fault.due - end  # it was planned to end at `due`
+                lasts = fault.lasts - cut_short_by
                 self._faults[fault.entry.id] = replace(fault.entry, lasts=lasts / SECOND)
                 self.nemesis.deliver(EndFault(fault.entry.id, end), now)
         self._tick()
@@ -221,16 +227,18 @@ class DrivenRun:
         self._tick()
 
     def finish(self) -> SimulatedOutcome:
-        """Let the open operations end under the faults that are on. Then end the run as any listed one."""
+        """Let the open operations end under the faults that are on. Then end the run as its case would."""
         interpreter = self._phases.interpreter
         self.run_until(lambda: interpreter.is_idle, self.world.now() + interpreter.timeout + TICK)
         self._tick()
-        self.messages.rules.clear()
+        self.messages.rules.clear()  # the test is over, so no further message is held or dropped
         self._duration = self.world.now() / SECOND
         case = self.case()
+        # The plan's time is up and the nemesis has its faults, so the usual driver only heals and ends.
         with refusals_as_usage_errors(), watching_steps():
             self._session.drive(replace(case, plan=replace(case.plan, faults=())))
-        outcome = self._session.outcome(is_untouched=True)
+        outcome = self._session.outcome(is_untouched=True)  # the case has all that was done to the cluster
+        # The driver has taken its late start for the start of the run. Faults could begin from 0 on.
         return dataclasses.replace(outcome, case=case, ending=replace(outcome.ending, warm=0))
 
     def case(self) -> RunSpec:

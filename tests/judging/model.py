@@ -18,10 +18,10 @@ from splitbrain.generators import Completion
 from splitbrain.judging.outage_context import outage_context
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.attempts import WRITES, Attempt, Attempts
-from splitbrain.judging.rules.exits import stay_up_time
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.keys import divides_keys
+from splitbrain.judging.rules.staying_up import stay_up_time
 from splitbrain.judging.rules.waiting import Next
 from splitbrain.runner.fault_records import FaultRecords
 from splitbrain.runner.read_back import Round, Visitor

@@ -4,7 +4,8 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.backends.lives import KILL, STOP, ChildCrash
-from splitbrain.judging.rules.exits import crashes, judge_exits, judge_staying_up, stay_up_time
+from splitbrain.judging.rules.exits import crashes, judge_exits
+from splitbrain.judging.rules.staying_up import judge_staying_up, stay_up_time
 from tests.judging.stories import (
     ROT,
     WIPE,

@@ -12,12 +12,21 @@ A cas whose comparison failed is ok too. The claim is that of the whole system, 
 `service.py` and `rates.py` look at each node.
 
 Only what was sent counts against a system. A kind of operation that nobody tried in a stretch is a gap
-(`gaps.py`). One that was tried in vain while others were served fails a check in two cases:
+(`gaps.py`). If nothing at all was ok although clients asked, the check fails. A kind that was tried in vain
+while others were served fails it in two cases:
 
-- It succeeded in no stretch like this one either, although its share of the run lets one expect that.
+- Its share of the run lets one expect a success: if half of all operations are writes, then 30 that were ok
+  and no write among them are no chance. And it was not ok in a comparable stretch either, which is one under
+  the same kind of fault for `during_faults`, and any later one for `after_faults`.
 - It failed more often than chance explains, both beside the other kinds in this stretch and beside its own
   attempts in others. The level of that test is divided by the number of such tests (Bonferroni), so a correct
   system is as likely to pass with a thousand faults as with ten.
+
+`during_faults` also fails if a kind was served only at the start of a stretch, while the system had not yet
+noticed the fault.
+
+The system has `Facts.recovery` to get used to a fault. After one it also has the time that `--skip-idle`
+grants, and the sum is `_time_to_recover`.
 """
 
 from __future__ import annotations
@@ -101,7 +110,7 @@ class Availability:
                 absent[fault.id] |= without_any(self._successes[stretch])
                 in_vain = self._functions_tried_in_vain(stretch, ok_under_kind[fault.fault])
                 if unserved := in_vain or self._functions_served_only_at_first(stretch):
-                    missing[fault.id] = unserved
+                    missing[fault.id] = [*dict.fromkeys([*missing.get(fault.id, ()), *unserved])]
         counts = {"asked": testable_stretches, "claimed": claimed_faults, "of": ended_faults}
         return with_gaps(gate_with("served-during-faults", counts, missing), absent)
 
@@ -218,20 +227,21 @@ class Availability:
         """Return whether nothing was ok in a span, although clients asked or waited for an answer."""
         if self._any_ok(span):
             return False
-        # What was sent at the last moment had no time to succeed.
-        in_time = max(span.end - IN_FLIGHT, (span.start + span.end) // 2)
-        return any(
-            track.within(*span) or track.open_during(in_time, in_time) for track in self._functions.values()
-        )
+        # What was sent at the last moment had no time to succeed. So an operation must have failed in the
+        # span, or have been waiting shortly before its end.
+        shortly_before = max(span.end - IN_FLIGHT, (span.start + span.end) // 2)
+        tracks = self._functions.values()
+        has_failed = any(track.within(*span) for track in tracks)
+        return has_failed or any(track.open_during(shortly_before, shortly_before) for track in tracks)
 
     def _functions_tried_in_vain(self, stretch: Stretch, ok_elsewhere: Collection[str]) -> list[str]:
-        """Return the functions that were tried in vain in a stretch. Some were ok in stretches like it."""
+        """Return the functions that fail a stretch. Those of `ok_elsewhere` were ok in a comparable one."""
         counts = self._successes[stretch]
         if not any(counts.values()):
             return list(counts) if self._was_silent(Span(stretch.start, stretch.end)) else []
-        expected = set(unseen(self._functions, counts)).difference(ok_elsewhere)
+        missing_beyond_chance = set(unseen(self._functions, counts)).difference(ok_elsewhere)
         in_vain = [f for f, count in counts.items() if not count and self._tries(f, stretch)]
-        return [f for f in in_vain if f in expected or self._was_singled_out(f, stretch)]
+        return [f for f in in_vain if f in missing_beyond_chance or self._was_singled_out(f, stretch)]
 
     def _tries(self, f: str, stretch: Stretch) -> list[Attempt]:
         """Return the attempts that ended within a stretch, or had the time to."""
@@ -274,11 +284,13 @@ class Availability:
                 continue
             # An operation that hangs may still succeed when the fault ends, so it counts whatever its result.
             later = [attempt for attempt in attempts if attempt.invoked > served[-1].invoked]
-            if has_lasted(later, self._facts.recovery // 2) and self._is_no_chance(f, stretch, served[-1]):
+            # The shortest stretch lasts `recovery`, and the first successes may take up half of that.
+            was_asked_long_enough = has_lasted(later, self._facts.recovery // 2)
+            if was_asked_long_enough and self._has_stopped_for_good(f, stretch, served[-1]):
                 given_up.append(f)
         return given_up
 
-    def _is_no_chance(self, f: str, stretch: Stretch, last: Attempt) -> bool:
+    def _has_stopped_for_good(self, f: str, stretch: Stretch, last: Attempt) -> bool:
         """Return whether no function was ok after the last success of one, or that one alone failed."""
         if not self._any_ok(Span(last.ended, stretch.end)):
             return True

@@ -20,7 +20,8 @@ from typing import TYPE_CHECKING
 
 from .attempts import FOREVER, NEVER_REFUSED, Attempt
 from .facts import Facts, Span, once_for_facts
-from .service import able_to_serve, serving_at_once
+from .roles import serving_at_once
+from .service import able_to_serve
 from .thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:

@@ -20,7 +20,7 @@ from ...verdict import Cause, Gate
 from .availability import remarks_on_late_recoveries, remarks_on_slower_recoveries
 from .default_claims import remarks_on_default_claims
 from .excuses import NOT_SKIPPED, excuse_for_silence
-from .exits import judge_exits, judge_staying_up, stay_up_time
+from .exits import judge_exits
 from .gaps import remarks_on_gaps
 from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
@@ -29,6 +29,7 @@ from .rates import judge_rates, remarks_on_excused_failures
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
 from .stalls import judge_cut_off, judge_stalls
+from .staying_up import judge_staying_up, stay_up_time
 from .workers import judge_workers
 
 if TYPE_CHECKING:

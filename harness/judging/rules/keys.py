@@ -25,7 +25,8 @@ from ...verdict import Cause, Gate
 from .attempts import FOREVER, READS, WRITES, Attempt, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .service import has_lasted, holders_of_a_role, most_at_once, must_serve
+from .roles import holders_of_a_role, most_at_once
+from .service import has_lasted, must_serve
 from .thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:

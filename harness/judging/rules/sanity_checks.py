@@ -31,7 +31,7 @@ from .attempts import FOREVER, READS, WRITES, Attempt, Track, not_tried, unseen
 from .availability import Availability, gate_with
 from .gaps import WHOLE_RUN, with_gaps, without_any
 from .hits import effective_faults, misses, only_killed
-from .service import calm_spans
+from .roles import calm_spans
 from .thresholds import LONG_FAULT
 
 if TYPE_CHECKING:

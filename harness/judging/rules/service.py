@@ -1,11 +1,17 @@
 """Finds the nodes that served a kind of operation before the faults, and no longer do after them.
 
 Each node is judged by itself, but the leadership may move. So the rule counts: as many nodes must serve a
-kind of operation as have served it at the same time without a fault (`serving_at_once`). Where all of them
-did, each must serve. Where only a leader did, any one will do, and a standby that never served need not.
+kind of operation as have served it at the same time (`roles.py`). With three nodes:
 
-At the end of each span without faults, `outages` sorts the nodes into those that serve and those that refuse,
-and compares their numbers with that count. `objection_to` words the result, and looks for an excuse.
+    before the faults                after them                       result
+    all serve                        n3 refuses                       an outage of n3
+    n1 serves, n2 and n3 stand by    n2 serves, n1 and n3 refuse      none: the role has moved
+    n1 serves, n2 and n3 stand by    all refuse                       an outage of the system
+    n1 and n2 serve, n3 isn't asked  n3 refuses                       a doubt: n3 may be a standby
+
+At the end of each span without faults, `outages` sorts the nodes into those that serve and those that refuse.
+It then asks whether that is an outage, whether it is proved, and which nodes are to blame. `objection_to`
+words the result, and looks for an excuse.
 
 A history can't refute "eventually", and a silent node may be a slow one. So an outage is a violation only
 when clients have asked, without a fault, for longer than `Facts.patience`. Until then it is an open doubt.
@@ -14,7 +20,6 @@ when clients have asked, without a fault, for longer than `Facts.patience`. Unti
 from __future__ import annotations
 
 from dataclasses import dataclass
-from itertools import groupby
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import Violation
@@ -25,17 +30,15 @@ from ...verdict import Cause
 from .attempts import FOREVER, NEVER_REFUSED, READS, Attempt, Track, commonest_errors, errors_as_evidence
 from .default_claims import with_default_named
 from .excuses import excuse_for_errors, excuse_for_silence
-from .facts import HEALTH, Facts, Span, once_for_facts
+from .facts import HEALTH, Facts, Span
 from .objections import Doubt, Excuse, Objection, seconds, unless
+from .roles import all_have_served_at_once, serving_at_once, standbys_of
 from .thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from ...spec.ending import Ending
-
-NODES_IN_A_HANDOVER = 2
-"""During a fault and just after it, an old leader may serve beside the new one."""
 
 
 @dataclass(frozen=True)
@@ -51,7 +54,8 @@ class Outage:
 
 def judge_service(facts: Facts) -> list[Objection]:
     """Return the first outage that was proved, or else that at the end of the run."""
-    if not facts.ending.insisted:  # the run did not wait for service, so nobody has waited for a commit
+    # Only if clients went on asking until they got a commit do aborts alone show an outage.
+    if not facts.ending.insisted:
         return _judge_service(facts, facts.ending)
     for view in facts.with_and_without_aborts:
         if objections := _judge_service(view, facts.ending):
@@ -69,7 +73,8 @@ def _judge_service(facts: Facts, ending: Ending) -> list[Objection]:
     if ending.healed is None or facts.after_faults is None:
         return []
     found = outages(facts, facts.after_faults, ending.healed)
-    if not ending.insisted:  # then a node may just not have had its time
+    # A plan that ends at a fixed time may end while a node is still allowed to be recovering.
+    if not ending.insisted:
         found = [
             outage
             for outage in found
@@ -127,27 +132,52 @@ def _find_outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hic
     serving, refusing = _split_nodes(facts, tracks, quiet, since, allows_hiccups=allows_hiccups)
     if not refusing:
         return None
-    stopped = len(facts.tracks[kind]) - len(tracks)
-    needed = max(1, serving_at_once(facts, kind) - stopped)
-    standbys = _standbys(facts, kind)
-    if len(serving) >= needed and len(refusing) <= len(standbys):
+    standbys = standbys_of(facts, kind)
+    # Roles may have moved, so only the number of standbys has to be as before, and not their names.
+    are_refusing_as_standbys = len(refusing) <= len(standbys)
+    if are_refusing_as_standbys and len(serving) >= _nodes_needed(facts, kind, tracks):
         return None
 
-    def patience(node: str) -> int:
-        if facts.has_load_command:
-            return facts.patience_with(node)
-        # A health check has the time that Docker would give it, even if it is the project's only one.
-        return facts.patience_with(node) if serving or kind == HEALTH else facts.patience
+    counts_from = quiet.start + facts.skip_idle
+    overdue = [
+        node
+        for node, refusals in refusing.items()
+        if has_lasted(refusals, _patience(facts, kind, node, others_serve=bool(serving)), counts_from)
+    ]
+    # While some nodes serve, those that stood by before are not to blame.
+    blamed = [node for node in refusing if node not in standbys] if serving else []
+    if not blamed:
+        blamed = able_to_serve(tracks, refusing, quiet.end)
+    return Outage(
+        kind,
+        {node: refusing[node] for node in blamed},
+        is_total=not serving,
+        is_proved=_is_proved(facts, kind, tracks, overdue),
+    )
 
-    horizon = quiet.start + facts.skip_idle
-    overdue = [node for node, refusals in refusing.items() if has_lasted(refusals, patience(node), horizon)]
-    if overdue and not standbys and _all_have_served_at_once(facts, kind):
-        needed = len(tracks)
-    # Of a node that was never asked before the faults, nobody knows whether it is a standby.
-    is_proved = len(tracks) - len(overdue) < needed
-    blamed = {node: refusals for node, refusals in refusing.items() if node not in standbys and serving}
-    blamed = blamed or {node: refusing[node] for node in able_to_serve(tracks, refusing, quiet.end)}
-    return Outage(kind, blamed, is_total=not serving, is_proved=is_proved)
+
+def _nodes_needed(facts: Facts, kind: str, running: Collection[str]) -> int:
+    """Return how many nodes must serve: as many as did at once, less those that have stopped for good."""
+    stopped = len(facts.tracks[kind]) - len(running)
+    return max(1, serving_at_once(facts, kind) - stopped)
+
+
+def _patience(facts: Facts, kind: str, node: str, *, others_serve: bool) -> int:
+    """Return how long a node may refuse.
+
+    The claim to recover covers only the system as a whole, so a single node gets as long as at its start.
+    So does a container: Docker would wait that long for its health check, and a load may need each one.
+    """
+    if others_serve or kind == HEALTH or facts.has_load_command:
+        return facts.patience_with(node)
+    return facts.patience
+
+
+def _is_proved(facts: Facts, kind: str, running: Collection[str], overdue: Collection[str]) -> bool:
+    """Return whether too few nodes would serve even if each one did whose time is not yet up."""
+    if len(running) - len(overdue) < _nodes_needed(facts, kind, running):
+        return True
+    return bool(overdue) and not standbys_of(facts, kind) and all_have_served_at_once(facts, kind)
 
 
 def able_to_serve(tracks: Mapping[str, Track], nodes: Collection[str], until: int) -> list[str]:
@@ -162,84 +192,7 @@ def has_lasted(refusals: Sequence[Attempt], duration: int, since: int = 0) -> bo
     return len(refusals) >= MIN_REFUSALS and refusals[-1].ended - refusals[0].invoked >= duration
 
 
-def calm_spans(facts: Facts) -> Iterator[Span]:
-    """Yield the spans without a fault, but not their start: an old leader may serve beside the new one."""
-    yield facts.before_faults
-    recovery = facts.recovery
-    yield from (Span(start + recovery, end) for start, end in facts.quiet[1:] if start + recovery <= end)
-
-
-@once_for_facts
-def serving_at_once(facts: Facts, kind: str) -> int:
-    """Return how many nodes were seen to serve a kind of operation at the same time, without a fault."""
-    return most_at_once(facts.tracks[kind].values(), calm_spans(facts))
-
-
-def _all_have_served_at_once(facts: Facts, kind: str) -> bool:
-    """Return whether all nodes ever served a kind of operation together, and no handover explains that.
-
-    A slow workload may not ask each node between two faults. So this also counts service during faults.
-    """
-    tracks = facts.tracks[kind].values()
-    return len(tracks) > NODES_IN_A_HANDOVER and most_at_once(tracks, [Span(0, facts.now)]) == len(tracks)
-
-
-def most_at_once(tracks: Iterable[Track], spans: Iterable[Span]) -> int:
-    """Return how many nodes were seen to serve at the same time, within one of some spans."""
-    tracks = list(tracks)
-    most = 0
-    for span in spans:
-        if most == len(tracks):
-            break
-        asked = [attempts for track in tracks if (attempts := track.within(*span))]
-        if span.start == 0 and all(attempt.served for attempts in asked for attempt in attempts):
-            most = len(asked)  # nobody refused, so there is no role that could have moved
-            continue
-        streaks = [streak for attempts in asked for streak in _streaks(attempts)]
-        # Go through the starts and ends of all streaks in order, and count those that are open.
-        changes = sorted([*((start, 1) for start, _ in streaks), *((end, -1) for _, end in streaks)])
-        serving = 0
-        for _, change in changes:
-            serving += change
-            most = max(most, serving)
-    return most
-
-
-def _streaks(attempts: Sequence[Attempt]) -> Iterator[Span]:
-    """Yield the spans throughout which a node served: it did just before them, and just after."""
-    for served, group in groupby(_without_conflicts(attempts), lambda attempt: attempt.served):
-        streak = list(group)
-        if served and streak[0].ended < streak[-1].invoked:
-            yield Span(streak[0].ended, streak[-1].invoked)
-
-
-def _without_conflicts(attempts: Sequence[Attempt]) -> Sequence[Attempt]:
-    """Leave out the aborts of a node that also commits: they don't show that it lacks a role."""
-    if not any(attempt.served for attempt in attempts):
-        return attempts
-    return [attempt for attempt in attempts if not attempt.is_abort]
-
-
-def holders_of_a_role(facts: Facts) -> int | None:
-    """Return how many nodes serve at a time, if the others stand by."""
-    if not facts.tracks or not all(_standbys(facts, kind) for kind in facts.tracks):
-        return None
-    return max(1, *(serving_at_once(facts, kind) for kind in facts.tracks))
-
-
-def _standbys(facts: Facts, kind: str) -> set[str]:
-    """Return the nodes that were refusing a kind of operation when the faults began."""
-    before = {
-        node: _without_conflicts(track.within(*facts.before_faults))
-        for node, track in facts.tracks[kind].items()
-    }
-    refusing = {node for node, attempts in before.items() if attempts and not attempts[-1].served}
-    if not refusing:
-        return set()
-    return refusing | {node for node, attempts in before.items() if not attempts}
-
-
-# From outages to a sentence.
+# From outages to an objection.
 
 
 def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objection:
@@ -253,8 +206,10 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
     began = min(attempt.invoked for attempt in refusals)
     stopped = _last_success([facts.tracks[kind][node] for kind in kinds for node in nodes], quiet.end)
     last_of_any_kind = _last_success([facts.attempts.by_node[node] for node in nodes], quiet.end)
+    # The nodes are silent if they have served no other kind of operation since, either.
     is_silent = last_of_any_kind <= max(began, stopped)
 
+    # If only reads were refused, nobody may have tried a write. Then "no operation" would say too much.
     was_asked_for_all = facts.has_load_command or not set(kinds) <= READS or facts.tracks.keys() <= READS
     what = "operation" if is_silent and was_asked_for_all else listed(kinds, "or")
     headline = f"{_write_headline(facts, worst, what)} after {seconds(stopped)}."
@@ -277,6 +232,7 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
     }
     single_nodes = () if worst.is_total else nodes
     excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, stopped, single_nodes, refusals)
+    # A node that answers other requests may be right to refuse a lock, say, for ever.
     may_refuse_rightly = not (is_silent or facts.has_load_command or worst.kind in NEVER_REFUSED)
     if excuse is None and may_refuse_rightly:
         excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")

@@ -20,12 +20,12 @@ from splitbrain.checkers.values import listed
 from ...faults.claims import WEATHER
 from ...verdict import Cause
 from .attempts import READS, WRITES, Attempt, Track
-from .exits import judge_staying_up
 from .facts import Facts, Span
 from .keys import CHANGES, FINAL_READS, judge_keys
 from .objections import Doubt, seconds
 from .rates import judge_rates
 from .service import able_to_serve, has_lasted, must_serve, outages
+from .staying_up import judge_staying_up
 from .thresholds import MIN_REFUSALS, SETTLE
 from .timeline import spans_to_serve
 from .workers import idle_workers

@@ -34,11 +34,13 @@ from splitbrain.checkers.result import Violation
 from ...backends.lives import STEPS_PROTOCOL
 from ...verdict import Cause
 from .attempts import FOREVER, READS
-from .exits import judge_exits, judge_staying_up
+from .exits import judge_exits
 from .keys import judge_keys
 from .objections import Doubt, Objection
 from .rates import rise_since_last_fault
-from .service import judge_service, most_at_once, must_serve, objection_to, outages, running_tracks
+from .roles import most_at_once
+from .service import judge_service, must_serve, objection_to, outages, running_tracks
+from .staying_up import judge_staying_up
 from .thresholds import ATTEMPTS_FOR_A_TURN, SETTLE, WAIT_FACTOR
 from .workers import idle_workers
 

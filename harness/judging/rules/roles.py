@@ -1,0 +1,98 @@
+"""Tells from a history how many nodes serve a kind of operation at a time, and which ones only stand by.
+
+Nothing declares that. In some systems every node serves, and in others only a leader, whose role may move.
+A *streak* is a span in which a node served and never refused, so streaks that overlap show nodes that served
+at the same time.
+"""
+
+from __future__ import annotations
+
+from itertools import groupby
+from typing import TYPE_CHECKING
+
+from .facts import Facts, Span, once_for_facts
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+    from .attempts import Attempt, Track
+
+NODES_IN_A_HANDOVER = 2
+"""During a fault and just after it, an old leader may serve beside the new one."""
+
+
+def calm_spans(facts: Facts) -> Iterator[Span]:
+    """Yield the spans without a fault, but not their start: an old leader may serve beside the new one."""
+    yield facts.before_faults
+    recovery = facts.recovery
+    yield from (Span(start + recovery, end) for start, end in facts.quiet[1:] if start + recovery <= end)
+
+
+@once_for_facts
+def serving_at_once(facts: Facts, kind: str) -> int:
+    """Return how many nodes were seen to serve a kind of operation at the same time, without a fault."""
+    return most_at_once(facts.tracks[kind].values(), calm_spans(facts))
+
+
+def all_have_served_at_once(facts: Facts, kind: str) -> bool:
+    """Return whether all nodes ever served a kind of operation together, and no handover explains that.
+
+    A slow workload may not ask each node between two faults. So this also counts service during faults.
+    """
+    tracks = facts.tracks[kind].values()
+    return len(tracks) > NODES_IN_A_HANDOVER and most_at_once(tracks, [Span(0, facts.now)]) == len(tracks)
+
+
+def most_at_once(tracks: Iterable[Track], spans: Iterable[Span]) -> int:
+    """Return how many nodes were seen to serve at the same time, within one of some spans."""
+    tracks = list(tracks)
+    most = 0
+    for span in spans:
+        if most == len(tracks):
+            break
+        asked = [attempts for track in tracks if (attempts := track.within(*span))]
+        if span.start == 0 and all(attempt.served for attempts in asked for attempt in attempts):
+            most = len(asked)  # nobody refused, so there is no role that could have moved
+            continue
+        streaks = [streak for attempts in asked for streak in _streaks(attempts)]
+        # Go through the starts and ends of all streaks in order, and count those that are open.
+        changes = sorted([*((start, 1) for start, _ in streaks), *((end, -1) for _, end in streaks)])
+        serving = 0
+        for _, change in changes:
+            serving += change
+            most = max(most, serving)
+    return most
+
+
+def _streaks(attempts: Sequence[Attempt]) -> Iterator[Span]:
+    """Yield the spans throughout which a node served: it did just before them, and just after."""
+    for served, group in groupby(_without_conflicts(attempts), lambda attempt: attempt.served):
+        streak = list(group)
+        if served and streak[0].ended < streak[-1].invoked:
+            yield Span(streak[0].ended, streak[-1].invoked)
+
+
+def _without_conflicts(attempts: Sequence[Attempt]) -> Sequence[Attempt]:
+    """Leave out the aborts of a node that also commits: they don't show that it lacks a role."""
+    if not any(attempt.served for attempt in attempts):
+        return attempts
+    return [attempt for attempt in attempts if not attempt.is_abort]
+
+
+def holders_of_a_role(facts: Facts) -> int | None:
+    """Return how many nodes serve at a time, if the others stand by."""
+    if not facts.tracks or not all(standbys_of(facts, kind) for kind in facts.tracks):
+        return None
+    return max(1, *(serving_at_once(facts, kind) for kind in facts.tracks))
+
+
+def standbys_of(facts: Facts, kind: str) -> set[str]:
+    """Return the nodes that were refusing a kind of operation when the faults began."""
+    before = {
+        node: _without_conflicts(track.within(*facts.before_faults))
+        for node, track in facts.tracks[kind].items()
+    }
+    refusing = {node for node, attempts in before.items() if attempts and not attempts[-1].served}
+    if not refusing:
+        return set()
+    return refusing | {node for node, attempts in before.items() if not attempts}

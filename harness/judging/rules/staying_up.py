@@ -1,0 +1,120 @@
+"""Judges whether each server that its restart policy starts again stays up after the last fault.
+
+A *life* is one process of a node, and a *short* one ended before `Facts.patience_with` its node was over. The
+current life has to last for some time: longer than the short ones before it did, or it may be one more of
+them. Until then there is an open doubt. If short lives have followed each other for the whole patience, the
+server is in a crash loop.
+
+Some servers are recycled: they exit with status 0 after a number of requests or seconds. That is no crash
+loop for a worker of jobs, or for a server that already exited before the faults. Any other server must last
+half as long as before the faults, or get half as many requests.
+"""
+
+from __future__ import annotations
+
+from itertools import takewhile
+from typing import TYPE_CHECKING
+
+from ...verdict import Cause
+from .excuses import excuse_for_crash_loop, excuse_for_exit, starvation
+from .exits import crash, never_came_up, never_worked
+from .facts import Facts, Span
+from .objections import Doubt, Excuse, Objection, seconds, unless
+from .thresholds import MAX_STAY_UP, MIN_EXITS_OF_A_LOOP, MIN_SHARE_OF_FIRST_LIFE, OUTLIVE_FACTOR, SETTLE
+
+if TYPE_CHECKING:
+    from ...backends.lives import Life, NodeRecord
+
+
+def stay_up_time(facts: Facts) -> int:
+    """Return how long each node has to have been up at the end of a run."""
+    return min(max(facts.recovery, SETTLE), MAX_STAY_UP)
+
+
+def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
+    """Return an objection to each server that has not been up for long enough since the last fault."""
+    if facts.after_faults is None:
+        return []
+    found = (
+        _judge_node_staying_up(facts, node, facts.after_faults, at_least) for node in facts.nodes.values()
+    )
+    return [objection for objection in found if objection is not None]
+
+
+def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Objection | None:
+    """Return None if the current process has lasted, a violation for a crash loop, and else an open doubt."""
+    has_stopped_for_good = node.name in facts.gone() or node.has_finished
+    if not node.is_server or not node.lives or has_stopped_for_good:
+        return None
+    current = node.lives[-1]
+    patience = facts.patience_with(node.name)
+    is_first_process = current.started <= 0 and current.ended is None
+    if is_first_process and node.shows_readiness:
+        return None  # it was ready when the run began, and nothing has happened to it
+    exits = [life for life in node.lives if life.restarts and life.end >= quiet.start]
+    if exits and _was_recycled(facts, node, exits[-1]):
+        return None
+
+    def lasted(life: Life) -> int:
+        return life.end - max(life.started, quiet.start)
+
+    short_lives = [*takewhile(lambda life: lasted(life) < patience, reversed(exits))]  # the latest first
+    longest = max(map(lasted, short_lives), default=0)
+    needed = max(at_least, min(OUTLIVE_FACTOR * longest, patience))
+    has_stayed_up = current.ended is None and current.up is not None and facts.now - current.up >= needed
+    if has_stayed_up:
+        return None
+    if len(short_lives) >= MIN_EXITS_OF_A_LOOP:
+        latest = short_lives[0]
+        looped_for = latest.end - max(short_lives[-1].started, quiet.start)
+        if looped_for >= patience and _has_had_its_time(facts, latest, patience):
+            how = f"exited {len(short_lives)} times in {seconds(looped_for)}"
+            return _crash_loop(facts, node, latest, how)
+    sentence = (
+        f"The run ended before {node.name} had stayed up for {seconds(needed)}, so it may still be crashing."
+    )
+    return Doubt(Cause.DID_NOT_SERVE, sentence, is_open=True)
+
+
+def _has_had_its_time(facts: Facts, latest: Life, patience: int) -> bool:
+    """Return whether a server was still exiting when the time of `--skip-idle` and its patience were over.
+
+    With that option the user grants a long time, in which a stale lock may expire. It is not granted before
+    the nodes have first got to work.
+    """
+    is_warming_up = facts.ending.warm is None
+    return is_warming_up or latest.end - facts.horizon >= patience
+
+
+def _was_recycled(facts: Facts, node: NodeRecord, life: Life) -> bool:
+    """Return whether a process worked and then made way for the next, as after a maximum number of jobs."""
+    worked = facts.first_work(node.name, life.started)
+    has_worked = worked is not None and worked <= life.end
+    has_exited_cleanly = life.obeyed
+    if not (has_exited_cleanly and has_worked):
+        return False
+    # A health check that passes shows no work done, so there it must be a habit from before the faults.
+    is_habit = any(earlier.restarts and earlier.end <= facts.before_faults.end for earlier in node.lives)
+    if node.name in facts.jobs or is_habit:
+        return True
+    return node.up_when == "listening" and _got_as_far_as_at_first(facts, node, life)
+
+
+def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, life: Life) -> bool:
+    """Return whether a limit on its age or its requests may have ended a process, but not the first one."""
+    first = Span(node.lives[0].started, min(node.lives[0].end, facts.before_faults.end))
+    if life.end - life.started >= MIN_SHARE_OF_FIRST_LIFE * (first.end - first.start):
+        return True
+    requests_during = facts.attempts.by_node[node.name].invoked_during
+    requests = len(requests_during(life.up or life.started, life.end))
+    return requests >= MIN_SHARE_OF_FIRST_LIFE * len(requests_during(*first))
+
+
+def _crash_loop(facts: Facts, node: NodeRecord, last: Life, exits: str) -> Objection:
+    if never_worked(facts, node, last) and not starvation(facts):
+        return never_came_up(node, last, f"it {exits}")
+    violation = crash(node.name, last.status, last.log, last.end, f"is in a crash loop: it {exits}")
+    excuse = excuse_for_crash_loop(facts, node.name, last.started)
+    if harm := excuse_for_exit(facts, node, last):
+        excuse = Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}")
+    return unless(excuse, violation)
