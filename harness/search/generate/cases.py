@@ -50,7 +50,7 @@ PILOTS = 12
 """Runs from which the vocabulary is learnt: up to a few seconds of work."""
 
 PILOT_RATE, PILOT_CLIENTS = 12.0, 4
-"""The most operations a second, and clients, of a pilot run. More show no further kind of effect."""
+"""The most operations a second, and clients, of a pilot run. More seldom show a further kind of effect."""
 
 LASTING_PILOT_PROBABILITY = 0.12
 """How often the faults of a pilot run stay on for as long as a system may need to make progress."""
