@@ -6,6 +6,9 @@ with new seeds, should report nothing new.
 
 The known findings of the two bugs say how they differ. The second is `alike` if it has the same symptoms and
 needs the same faults. It is `narrower` if it needs those and more, so that no run of it can be told apart.
+
+A short night may never meet the second bug. That one has *shown* in a failing run if the run's case has the
+same kind of violation with the second bug alone. No finding or mark is asked about that.
 """
 
 import argparse
@@ -22,9 +25,17 @@ from random import Random
 from tempfile import TemporaryDirectory
 from typing import Any, NamedTuple
 
+from msgspec.structs import replace
+
+from splitbrain.campaign.journal import read_runs
 from splitbrain.findings.marks import Remark, read_remarks
 from splitbrain.findings.scope import groups_of
 from splitbrain.plugins import registry
+from splitbrain.replay.file import read_replay
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
+from splitbrain.store.recognise import REPLAY
 from splitbrain.systems.system import node_classes
 
 SYSTEMS = ("kv", "paxos", "primary-backup", "quorum-kv", "two-phase-commit")
@@ -51,12 +62,14 @@ class Pair(NamedTuple):
     added: str
     relation: str
     exit_code: int
+    shown: int
+    """In how many runs of that night the second bug showed."""
     is_new_alone: bool
     """Whether a night of the known bug alone reported a new finding."""
 
 
 class Nights:
-    """Runs campaigns in a folder. The store of each bug's first night is set aside."""
+    """Runs campaigns in a folder. The store of each night is set aside there."""
 
     def __init__(self, folder: Path, runs: int) -> None:
         self._folder = folder
@@ -72,12 +85,13 @@ class Nights:
             self._store.rename(saved)
         return read_remarks(saved)
 
-    def after_marks(self, system: str, bugs: Sequence[str], seed: int) -> int:
-        """Return the exit code of a night in which the first of some bugs is known."""
+    def after_marks(self, system: str, bugs: Sequence[str], seed: int) -> tuple[int, list[Path]]:
+        """Run a night in which the first of some bugs is known. Return its exit code and its failing runs."""
         shutil.copytree(self._folder / f"{system}-{bugs[0]}", self._store, symlinks=True)
-        code = self._night(system, bugs, seed)["exit_code"]
-        shutil.rmtree(self._store)
-        return code
+        summary = self._night(system, bugs, seed)
+        failing = [run.where for run in read_runs(self._folder / summary["folder"]) if run.kinds]
+        saved = self._store.rename(self._folder / f"{system}-{'+'.join(bugs)}-seed-{seed}")
+        return summary["exit_code"], [saved / where for where in failing if where]
 
     def _night(self, system: str, bugs: Sequence[str], seed: int) -> dict[str, Any]:
         correct = registry.find("systems", system).value
@@ -113,6 +127,14 @@ def relation(known: dict[str, Remark], added: dict[str, Remark]) -> str:
     )
 
 
+def shows(run: Path, system: str, bug: str) -> bool:
+    """Return whether one bug is enough for a violation of a stored run."""
+    replayed = read_replay(run / REPLAY)
+    case = replace(replayed.case, system=system, bugs=(bug,))
+    resolved = resolve(case)
+    return not {*assess(resolved, simulate(case, resolved)).kinds}.isdisjoint(replayed.expect.kinds)
+
+
 def draw_bugs(nights: Nights, systems: Sequence[str], random: Random) -> Iterator[tuple[str, list[str], str]]:
     """Yield a system, two of its bugs and their relation, if they can be combined and show in a night."""
     classes = {name: registry.find("systems", name).value for name in systems}
@@ -134,9 +156,10 @@ def pairs(nights: Nights, systems: Sequence[str], seed: int) -> Iterator[Pair]:
     """Yield what becomes of pairs, in a drawn order."""
     random = Random(seed)
     for system, (known, added), related in draw_bugs(nights, systems, random):
-        together = nights.after_marks(system, [known, added], seed=0)  # the seeds that show the second
-        alone = nights.after_marks(system, [known], seed=random.randrange(1, 10**6) * 1000)
-        yield Pair(system, known, added, related, together, alone == 1)
+        together, failing = nights.after_marks(system, [known, added], seed=0)  # as in the first nights
+        shown = sum(shows(run, system, added) for run in failing)
+        alone, _ = nights.after_marks(system, [known], seed=random.randrange(1, 10**6) * 1000)
+        yield Pair(system, known, added, related, together, shown, alone == 1)
 
 
 def main() -> None:
@@ -145,17 +168,21 @@ def main() -> None:
     parser.add_argument("--pairs", type=int, default=30)
     parser.add_argument("--runs", type=int, default=60, help="of each night")
     parser.add_argument("--seed", type=int, default=0)
+    parser.add_argument("--keep", type=Path, metavar="FOLDER", help="leave the stores in this new folder")
     options = parser.parse_args()
     made = []
-    with TemporaryDirectory() as folder:
-        for pair in islice(
-            pairs(Nights(Path(folder), options.runs), options.systems, options.seed), options.pairs
-        ):
+    with TemporaryDirectory() as scratch:
+        folder = (options.keep or Path(scratch) / "nights").resolve()
+        folder.mkdir()
+        nights = Nights(folder, options.runs)
+        for pair in islice(pairs(nights, options.systems, options.seed), options.pairs):
             print(*pair, flush=True)
             made.append(pair)
-    for kind, count in Counter(pair.relation for pair in made).items():
-        failed = sum(pair.exit_code == 1 for pair in made if pair.relation == kind)
-        print(f"{kind}: {failed} of {count} nights failed")
+    for (kind, has_shown), count in sorted(Counter((pair.relation, pair.shown > 0) for pair in made).items()):
+        failed = sum(
+            pair.exit_code == 1 for pair in made if (pair.relation, pair.shown > 0) == (kind, has_shown)
+        )
+        print(f"{kind}, {'shown' if has_shown else 'not shown'}: {failed} of {count} nights failed")
     print(f"the known bug alone: {sum(pair.is_new_alone for pair in made)} of {len(made)} nights failed")
 
 
