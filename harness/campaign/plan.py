@@ -32,6 +32,7 @@ import datetime as dt
 from typing import TYPE_CHECKING, Annotated, Any
 
 from msgspec import Meta, Struct, defstruct, field
+from msgspec.structs import replace
 
 from ..backends.capabilities import SIM, is_simulated
 from ..backends.hosts.inventory import NamedHost
@@ -214,6 +215,8 @@ class Test(Struct, frozen=True, kw_only=True):
 
     def check(self) -> None:
         """Raise `UsageError` if the test names something that does not exist or does not fit the rest."""
-        prepare(self.options(seed=0))
+        # A simulated search draws its faults, so its seeded bugs need no fault plan.
+        draws_faults = self.shares_machine and bool(self.bugs) and self.faults is None
+        prepare((replace(self, faults=()) if draws_faults else self).options(seed=0))
         if self.shares_machine:
             open_space(self.system, self.bugs, self.limits)

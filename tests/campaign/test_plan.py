@@ -55,6 +55,16 @@ def test_a_plan_without_a_canary_gets_one_for_each_backend(tmp_path):
     assert all(each.bugs for each in tests if each.canary)
 
 
+def test_only_a_real_canary_needs_a_fault_plan(tmp_path):
+    bug = '    bugs = (Bug("slip", "1", "a slip", "", ("LIN",), {"store": Store}),)\n'
+    (tmp_path / "mine.py").write_text(STORE.replace("import ", "import Bug, ") + bug)
+    text = HEAD + 'system = "kv"\n[[canary]]\nsystem = "./mine.py:MyStore"\nbug = "slip"\n'
+    _, tests = plan_of(tmp_path, text)
+    assert [each.bugs for each in tests if each.canary] == [("slip",)]
+    with pytest.raises(UsageError, match="comes with no fault plan"):
+        plan_of(tmp_path, text + 'on = "local"')
+
+
 def test_a_file_that_a_plan_names_is_looked_for_beside_it(tmp_path, monkeypatch):
     (tmp_path / "mine.py").write_text(STORE)
     monkeypatch.chdir("/")
