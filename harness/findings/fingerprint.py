@@ -133,7 +133,9 @@ def _describe_violation(
         violations = [violation]  # the others are findings of their own
     if violation["kind"] != "LIN":
         return found
-    has_unwritten = any(_reads_an_unwritten_value(other.get("evidence", {})) for other in violations)
+    # The operations in the evidence of an outage got no answer at all.
+    answered = (other for other in violations if other["kind"] not in OUTAGES)
+    has_unwritten = any(_reads_an_unwritten_value(other.get("evidence", {})) for other in answered)
     return replace(found, symptom=UNWRITTEN_VALUE if has_unwritten else WRONG_ORDER)
 
 

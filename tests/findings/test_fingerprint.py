@@ -133,3 +133,8 @@ def test_a_wrong_answer_follows_from_no_crash_and_an_outage_from_no_wrong_answer
     outage = {"kind": "LIVE"}
     assert kinds(STALE_READ, outage, crash(1, ["serve"])) == ["CRASH", "LIN"]
     assert kinds(STALE_READ, outage, TWO_LEADERS) == ["ES", "LIVE"]
+
+
+def test_a_read_that_waits_in_an_outage_has_read_no_unwritten_value():
+    outage = {"kind": "LIVE", "evidence": {"operations": [{"position": 7, "f": "read", "status": "info"}]}}
+    assert fingerprint("db", [STALE_READ, outage]).symptom == "wrong-order"
