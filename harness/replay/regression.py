@@ -29,12 +29,12 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 
 from msgspec import structs
 
-from ..compat.verdicts import OLD_CHECKS
 from ..conclusion.summary import conclude_runs
 from ..conclusion.tally import Tally
 from ..faults.plan import Plan
 from ..judging.outage_context import CHECKS_OF_SERVICE
 from ..judging.rules.objections import Doubt
+from ..judging.second_runs import SAME_OUTAGE
 from ..simulation.check_case import Assessment, assess
 from ..simulation.run_result import functions_of
 from ..simulation.simulate import SimulatedOutcome, simulate
@@ -204,8 +204,10 @@ def _holds(replayed: Replay, assessment: Assessment) -> bool:
     passed = {check.checker for check in assessment.checks if check.valid is True}
     if replayed.expect.checks:
         # The checks of service are listed only if they object.
-        silent = {*CHECKS_OF_SERVICE} - {check.checker for check in assessment.checks}
-        silent |= {old for old, new in OLD_CHECKS.items() if new in silent}
+        listed = {check.checker for check in assessment.checks}
+        silent = {*CHECKS_OF_SERVICE} - listed
+        # That of liveness needs a long wait, and a run that is served again ends without one.
+        silent |= {check for check, other in SAME_OUTAGE.items() if other in silent} - listed
         return (passed | silent).issuperset(replayed.expect.checks)
     return assessment.valid is True or (
         replayed.case.operations == () and len(passed) >= len(assessment.checks) - 1

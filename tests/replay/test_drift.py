@@ -1,18 +1,22 @@
 """A replay file doesn't pass because the code drifted away from the recorded schedule."""
 
 import json
+from itertools import islice
 from pathlib import Path
 
 import pytest
 from msgspec.structs import replace
 
 from splitbrain.main import main
+from splitbrain.plugins import registry
+from splitbrain.replay import regression
 from splitbrain.replay.file import read_replay, write_replay
 from splitbrain.replay.regression import retest
-from splitbrain.replay.replay import repeat
+from splitbrain.replay.replay import record, repeat
 from splitbrain.report.verdict import render_verdict
 from splitbrain.systems import Node
 from splitbrain.testing import Inconclusive, ViolationFound, replay
+from tests.campaign.tin import failing_cases, write_tin
 
 REPLAYS = Path(__file__).parents[1] / "replays"
 PATIENT = 100
@@ -91,3 +95,18 @@ def test_a_crash_that_no_longer_strikes_is_no_pass(tmp_path, monkeypatch):
     write_replay(tmp_path / "drifted.json", replace(replayed, case=case))
     found = retest(read_replay(tmp_path / "drifted.json"), seconds=PATIENT)
     assert (found.result, found.reached, found.missing[0]) == ("not reached", 0, "crash point 1")
+
+
+@pytest.mark.slow
+def test_a_hang_is_gone_although_the_fixed_run_is_too_short_for_its_check(tmp_path, monkeypatch):
+    for name in ("EARLY_STOP_RUNS", "EARLY_STOP_SEEDS", "MIN_PASSING_RUNS", "MIN_PASSING_SEEDS"):
+        monkeypatch.setattr(regression, name, 5)
+    replays = [*map(record, islice(failing_cases(write_tin(tmp_path, "hangs"), "LIVE"), 8))]
+    registry.find("systems", write_tin(tmp_path))
+    hang = next(
+        replayed
+        for replayed in replays
+        if replayed.expect.checks == ("liveness",)
+        and all(check.checker != "liveness" for check in repeat(replayed).assessment.checks)
+    )
+    assert retest(hang).result == "gone"
