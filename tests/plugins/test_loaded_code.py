@@ -8,9 +8,12 @@ import pytest
 
 from splitbrain.campaign.code import code_digest
 from splitbrain.campaign.execute import keep_record, open_campaign
-from splitbrain.errors import UsageError
+from splitbrain.campaign.runs import Runs
+from splitbrain.errors import HarnessError, UsageError
 from splitbrain.plugins import registry
 from splitbrain.plugins.loaded_code import one_version
+from splitbrain.search.generate.cases import survey, surveyed
+from splitbrain.search.generate.space import Limits
 from splitbrain.testing import simulate
 
 PACKAGE = """
@@ -98,3 +101,23 @@ def test_a_campaign_is_resumed_only_with_the_code_that_it_began_with(tmp_path, l
     keep_record(open_campaign(plan, tmp_path / "store", now))
     write_pot(tmp_path, logs)
     assert open_campaign(plan, tmp_path / "store", now).goes_on is goes_on
+
+
+def test_a_worker_that_loads_other_code_than_its_campaign_refuses(tmp_path):
+    plan = tmp_path / "night.toml"
+    plan.write_text(f'runs = 9\n[[tests]]\nsystem = "{write_pot(tmp_path, 1)}"\n')
+    opened = open_campaign(plan, tmp_path / "store", dt.datetime.now(dt.UTC))
+    runs = Runs(opened.tests, 0, opened.record.revisions, tmp_path, code=opened.record.code)
+    write_pot(tmp_path, 0)
+    with one_version(), pytest.raises(HarnessError, match="edited during the campaign"):
+        runs.prepare()
+
+
+def test_the_tests_of_a_system_share_its_pilot_runs_until_it_is_loaded_anew(tmp_path):
+    system = write_pot(tmp_path, 1)
+    limits = Limits(faults=("kill",))
+    first = surveyed(system, (), limits).vocabulary
+    assert first is surveyed(system, (), Limits()).vocabulary
+    assert first == survey(system, (), limits).vocabulary
+    registry.find("systems", write_pot(tmp_path, 0))
+    assert surveyed(system, (), limits).vocabulary != first

@@ -88,7 +88,11 @@ def draw_case(system: str, bugs: tuple[str, ...], seed: Seed, *, limits: Limits 
 @lru_cache(maxsize=32)
 def surveyed(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     """Return the result of `survey`, cached for the process."""
-    return survey(system, bugs, limits)
+    space = open_space(system, bugs, limits)
+    if space.has_python_programs or (bugs, limits) == ((), Limits()):
+        return survey(system, bugs, limits)
+    # Its pilot runs have neither bugs nor limits, so all tests of the system share them.
+    return space.with_vocabulary(surveyed(system, (), Limits()).vocabulary)
 
 
 forget_on_reload(surveyed.cache_clear)
