@@ -19,7 +19,7 @@ import subprocess
 import sys
 from collections import Counter
 from collections.abc import Iterator, Sequence
-from itertools import islice, permutations
+from itertools import count, islice, permutations
 from pathlib import Path
 from random import Random
 from tempfile import TemporaryDirectory
@@ -75,6 +75,7 @@ class Nights:
         self._folder = folder
         self._store = folder / "store"
         self._runs = runs
+        self._numbers = count(1)
 
     def marks(self, system: str, bug: str) -> dict[str, Remark]:
         """Return the known findings that a bug's first night leads to."""
@@ -90,7 +91,7 @@ class Nights:
         shutil.copytree(self._folder / f"{system}-{bugs[0]}", self._store, symlinks=True)
         summary = self._night(system, bugs, seed)
         failing = [run.where for run in read_runs(self._folder / summary["folder"]) if run.kinds]
-        saved = self._store.rename(self._folder / f"{system}-{'+'.join(bugs)}-seed-{seed}")
+        saved = self._store.rename(self._folder / f"{next(self._numbers)}-{system}-{'+'.join(bugs)}")
         return summary["exit_code"], [saved / where for where in failing if where]
 
     def _night(self, system: str, bugs: Sequence[str], seed: int) -> dict[str, Any]:
@@ -178,11 +179,11 @@ def main() -> None:
         for pair in islice(pairs(nights, options.systems, options.seed), options.pairs):
             print(*pair, flush=True)
             made.append(pair)
-    for (kind, has_shown), count in sorted(Counter((pair.relation, pair.shown > 0) for pair in made).items()):
+    for (kind, has_shown), total in sorted(Counter((pair.relation, pair.shown > 0) for pair in made).items()):
         failed = sum(
             pair.exit_code == 1 for pair in made if (pair.relation, pair.shown > 0) == (kind, has_shown)
         )
-        print(f"{kind}, {'shown' if has_shown else 'not shown'}: {failed} of {count} nights failed")
+        print(f"{kind}, {'shown' if has_shown else 'not shown'}: {failed} of {total} nights failed")
     print(f"the known bug alone: {sum(pair.is_new_alone for pair in made)} of {len(made)} nights failed")
 
 

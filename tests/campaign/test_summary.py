@@ -4,6 +4,7 @@ import datetime as dt
 import json
 import shutil
 from pathlib import Path
+from time import monotonic
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -11,13 +12,13 @@ from msgspec.structs import replace
 
 from splitbrain.campaign.execute import open_campaign
 from splitbrain.campaign.journal import CampaignJournal, fold_journal
+from splitbrain.campaign.results import finish
+from splitbrain.campaign.schedule import Schedule
 from splitbrain.campaign.summary import summarise
-from splitbrain.campaign.totals import Totals
 from splitbrain.findings.catalog import findings_of_store
 from splitbrain.findings.fingerprint import SIGNATURE, fingerprint, fingerprints
 from splitbrain.findings.marks import change_remark
 from splitbrain.findings.nights import NIGHTS, Night, read_nights, record_nights
-from splitbrain.findings.outages import record_outages
 from splitbrain.main import main
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page
@@ -117,6 +118,12 @@ def test_junit_keeps_its_names_from_night_to_night_and_has_the_reason_in_its_tex
         part.get("name") for part in (red, *red.iter("testcase"))
     ]
     assert next(red.iter("error")).text == "died"
+
+
+def test_junit_gives_two_alike_tests_names_of_their_own(conclude):
+    report = ET.fromstring(render_campaign_junit(conclude(plan='[[tests]]\nsystem = "raft"\n')))
+    names = [(case.get("classname"), case.get("name")) for case in report.iter("testcase")]
+    assert len(names) == len(set(names))
 
 
 def test_a_known_wrong_answer_excuses_no_outage_of_the_same_run(conclude):
@@ -389,8 +396,8 @@ def test_outages_are_counted_over_the_night_and_are_a_finding_that_can_be_marked
                 )
                 run = replace(run, verdict="valid", is_follow_up=True)
             journal.append(run)
-    summary = summarise(opened, NOW.date())
-    record_outages(store, Totals.of_journal(opened).recurring_outages, opened.folder.name)
+    schedule = Schedule(opened.tests, opened.plan, 1, 1, monotonic)
+    summary = finish(opened, schedule, new_baseline=False, shrink=print, tell=print)
     (finding,) = findings_of_store(store)
     assert (summary["exit_code"], finding.runs, finding.id in summary["reason"]) == (2, 2, True)
     assert main(["findings", "known", "outage", "--until=2999-01-01", "--store", str(store)]) == 0

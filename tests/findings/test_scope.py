@@ -1,6 +1,7 @@
 """A known finding excuses only runs with its symptom and with the faults that it needs."""
 
 import json
+from datetime import UTC, date, datetime
 from pathlib import Path
 from random import Random
 
@@ -10,13 +11,20 @@ from msgspec.structs import replace
 from benchmarks.known_bugs import Nights, draw_bugs
 from splitbrain.findings.catalog import findings_of_store
 from splitbrain.findings.known import Marks
-from splitbrain.findings.marks import Remark, read_remarks
+from splitbrain.findings.marks import Remark, change_remark, read_remarks
+from splitbrain.findings.nights import Night, record_nights
 from splitbrain.findings.scope import Failure
 from splitbrain.main import main
-from splitbrain.search.task import worst_of
+from splitbrain.replay.simulated_run import keep_case
+from splitbrain.search.generate.cases import surveyed
+from splitbrain.search.generate.space import Limits
+from splitbrain.search.known_bugs import marks_for_search
+from splitbrain.search.task import summarise, worst_of
 from splitbrain.store.run_journals import RunResult
 from splitbrain.support.finding_ids import symptom_digest
-from tests.store.test_findings import TODAY, Store
+from tests.campaign.tin import failing_cases, write_tin
+from tests.simulation import flawed
+from tests.store.test_findings import STALE, TODAY, Store
 
 SIMULATED, REAL = "db-lin-3f9a2c", "db-lin-3f9a2c-81be"
 QUICK_SYSTEMS = ("kv", "paxos", "quorum-kv")
@@ -42,6 +50,25 @@ class Forgetful(System):
 """
 CORRUPTS = 'operation = {**operation, "value": 987_654_321}'
 DROPS = "machine = machine if self.writes % 2 else KeyValueMachine()"
+DROWSY = """
+from tin import Store, Tin
+from splitbrain.systems import KeyValueMachine, Role
+
+
+class DrowsyStore(Store):
+    def started(self):
+        super().started()
+        self.when_awake(self.now)
+
+    def when_awake(self, since):
+        if self.now - since > 0.2:
+            self.machine = KeyValueMachine()
+        self.timer("awake", self.now, delay=0.1)
+
+
+class Drowsy(Tin):
+    summary, roles = "a store that loses its data at a restart or a pause", {"store": Role(DrowsyStore)}
+"""
 
 
 @pytest.mark.parametrize(
@@ -139,7 +166,7 @@ def test_a_night_fails_when_a_different_bug_is_added_to_a_known_one(tmp_path, se
     for seed in seeds:
         drawn = draw_bugs(nights, QUICK_SYSTEMS, Random(seed))
         system, bugs = next((system, bugs) for system, bugs, relation in drawn if relation == "different")
-        assert nights.after_marks(system, bugs, seed=0) == 1, (system, bugs)
+        assert nights.after_marks(system, bugs, seed=0)[0] == 1, (system, bugs)
 
 
 def test_the_marks_on_two_ids_that_are_one_today_excuse_what_either_did(tmp_path):
@@ -159,6 +186,60 @@ def test_among_the_cases_of_a_seed_a_new_finding_outranks_a_known_one():
     )
     assert worst_of(known, [valid, new], marks) is new
     assert worst_of(valid, [known, valid], marks) is known
+    both = replace(known, findings=known.findings + new.findings)
+    assert worst_of(known, [both], marks) is both
+
+
+def test_a_simulated_run_keeps_each_violation_and_its_doubts(tmp_path):
+    system = write_tin(tmp_path, "forgets", "hangs")
+    promises = (f"{flawed.__file__}:Raising",)
+    case = next(failing_cases(system, "LIN", "LIVE", promises=promises))
+    run, _ = summarise(surveyed(system, (), Limits(promises=promises)), case, {})
+    assert [finding.split("-")[1] for finding in run.findings] == ["lin", "live"]
+    assert "a mistake in the property" in run.doubt
+
+
+@pytest.mark.parametrize("series", [[], ["--runs=2"]])
+def test_a_run_that_is_excused_keeps_its_doubt(tmp_path, monkeypatch, capfd, series):
+    monkeypatch.chdir(tmp_path)
+    words = [write_tin(tmp_path, "raises"), "--on=sim", "--faults=kill", "--seed=1", "--time-limit=5"]
+    assert main(["run", *words, "--promise", f"{flawed.__file__}:Raising", *series]) == 1
+    for finding in findings_of_store(Path("store")):
+        change_remark(Path("store"), finding.id, known_until=date.max, needs=(), consequences=())
+    assert main(["findings", "excuse", "1", "--since=1h"]) == 2
+    assert "would be UNKNOWN without its violation" in capfd.readouterr().out
+
+
+def test_a_fault_is_not_needed_if_another_does_as_well(tmp_path):
+    store = tmp_path / "store"
+    write_tin(tmp_path, "forgets")
+    (tmp_path / "drowsy.py").write_text(DROWSY)
+    cases = failing_cases(f"{tmp_path}/drowsy.py:Drowsy", "LIN", faults=("pause",))
+    keep_case(next(cases), store, datetime.now(UTC))
+    (finding,) = findings_of_store(store)
+    change_remark(store, finding.id, known_until=date.max)
+    assert marks_for_search(store).scope_of(finding.id).needs == (("kill", "pause"),)
+
+
+@pytest.mark.parametrize(("release", "states"), [("0.10.0", ["known"]), ("0.11.0", ["new", "known"])])
+def test_a_mark_of_an_earlier_release_goes_on_excusing_all_that_its_runs_had(tmp_path, release, states):
+    store = Store(tmp_path)
+    store.run("raft/run-01", STALE, {"kind": "LIVE", "summary": "silent", "evidence": {}})
+    record = tmp_path / "raft/run-01/run.json"
+    record.write_text(json.dumps(json.loads(record.read_text()) | {"splitbrain": release}))
+    (stale,) = (finding.id for finding in store.findings() if finding.kind == "LIN")
+    change_remark(tmp_path, stale, known_until=date.max)
+    marks_for_search(tmp_path)
+    assert [finding.state for finding in store.findings()] == states
+
+
+def test_a_finding_that_is_marked_while_it_is_gone_is_not_known_to_a_search(tmp_path):
+    store = Store(tmp_path)
+    store.run("raft/run-01", STALE)
+    (finding,) = store.findings()
+    record_nights(tmp_path, [Night(finding=finding.id, started="2026-12-02T00:00:00+00:00", change="gone")])
+    assert main(["findings", "known", finding.id, "--until=2999-01-01", f"--store={tmp_path}"]) == 0
+    assert not Marks.of_store(tmp_path).is_known(finding.id)
 
 
 @pytest.mark.slow

@@ -1,20 +1,28 @@
 """Whether a failure of real servers is gone, and what its run keeps."""
 
+import dataclasses
 import json
 import shutil
+import subprocess
 import sys
+from datetime import UTC, datetime
 
 import pytest
+from msgspec.structs import replace
 
+from splitbrain.agent.servers.executed import Executed
 from splitbrain.agent.servers.imported import imported_files
 from splitbrain.backends.events import DiskPoint
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
-from splitbrain.plugins import allowed_code
+from splitbrain.plugins import allowed_code, registry
 from splitbrain.replay.moved_calls import Aims
 from splitbrain.replay.real_failure import Rate, passes_needed, repeat_failure
+from splitbrain.replay.simulated_run import keep_case
+from splitbrain.spec.record import stored_record, write_record
 from splitbrain.store.directory import RunDirectory
-from splitbrain.verdict import Verdict
+from splitbrain.verdict import Gate, Verdict
+from tests.campaign.tin import failing_cases, write_tin
 from tests.servers.test_runs import plan, splitbrain
 
 SERVER = """\
@@ -128,6 +136,18 @@ def test_the_modules_that_a_script_imports_are_seen_and_no_others(tmp_path, file
     assert set(found) == {tmp_path / name for name in files}
 
 
+@pytest.mark.parametrize("words", [["main.py"], ["-m", "main"]])
+def test_the_modules_of_a_running_script_are_part_of_its_code(tmp_path, words):
+    (tmp_path / "main.py").write_text("import table\nprint(flush=True)\ninput()")
+    (tmp_path / "table.py").touch()
+    pipe = subprocess.PIPE
+    with subprocess.Popen([sys.executable, *words], cwd=tmp_path, stdin=pipe, stdout=pipe) as script:
+        script.stdout.readline()
+        files = Executed(tmp_path / "node", []).files_of([script.pid], sys.executable)
+        script.communicate(b"\n")
+    assert str(tmp_path / "table.py") in files
+
+
 def calls(*effects):
     return [DiskPoint(effect, "", seen=9, serving=9) for effect in effects]
 
@@ -147,3 +167,43 @@ def test_a_replay_aims_at_the_calls_to_which_a_bug_may_have_moved(now, has_fired
     aims.look(now, has_fired=has_fired)
     assert {aims.plan_for(aim).faults[0].when.effect for aim in aims.passes} == aimed_at
     assert aims.are_covered is not bool(aimed_at)
+
+
+@pytest.fixture
+def stored(tmp_path):
+    """A failed run and its verdict. A simulated one will do, since only its record is read."""
+    case = next(failing_cases(write_tin(tmp_path, "forgets"), "LIN"))
+    return keep_case(case, tmp_path / "store", datetime.now(UTC))
+
+
+@pytest.mark.parametrize(("bugs", "is_told"), [(["forgets"], True), ([], False)])
+def test_a_replay_says_before_its_runs_that_it_sees_no_change(stored, tmp_path, bugs, is_told):
+    said = []
+
+    def run_again():
+        said.append("a run")
+        return stored
+
+    system = registry.find("systems", write_tin(tmp_path, *bugs)).value
+    repeat_failure(stored[1], run_again, said.append, system=system)
+    assert any("`ship`" in sentence for sentence in said[: said.index("a run")]) is is_told
+
+
+@pytest.mark.parametrize(("bug_is_at", "result"), [("write 9", "reproduced"), (None, "gone")])
+def test_a_bug_is_not_gone_before_each_new_call_was_struck(stored, tmp_path, bug_is_at, result):
+    violated, failed = stored
+    kill = PlannedFault("crash", "kill", 0.1, when=Trigger("write state"))
+    record = stored_record(failed)
+    record = replace(record, revision="broken", spec=replace(record.spec, plan=Plan(1, 2.0, faults=(kill,))))
+    write_record(failed, record)
+    # The fix has put more calls in the place of the recorded one than it takes passes.
+    fixed = RunDirectory(shutil.copytree(failed.path, tmp_path / "fixed"))
+    outcome = replace(record.outcome, crash_points=tuple(calls(*(f"write {n}" for n in range(10)))))
+    write_record(fixed, replace(record, revision="fixed", outcome=outcome))
+    passed = dataclasses.replace(violated, valid=True, checks=(), gates=())
+    missed = dataclasses.replace(passed, gates=[Gate("triggers-fired", held=False)])
+
+    def run_plan(aimed):
+        return (violated if aimed.faults[0].when.effect == bug_is_at else passed), fixed
+
+    assert repeat_failure(failed, lambda: (missed, fixed), print, run_plan=run_plan).result == result
