@@ -94,6 +94,32 @@ def test_another_version_of_a_package_under_test_is_refused(machines, runs, tmp_
     assert "package engine differs" in refusal
 
 
+def test_a_script_is_refused_if_it_would_import_the_hosts_other_copy_of_the_projects_package(
+    machines, runs, tmp_path, monkeypatch
+):
+    package = tmp_path / "src/engine/__init__.py"
+    installed = tmp_path.with_name(f"{tmp_path.name}-site") / "engine/__init__.py"
+    for file, version in ((installed, 1), (package, 2)):
+        file.parent.mkdir(parents=True)
+        file.write_text(f"VERSION = {version}")
+    machines.copy(installed)
+    script = tmp_path / "node.py"
+    imports = f"import sys\nsys.path.append('{installed.parents[1]}')\nimport engine\n"
+    script.write_text(imports + (TESTS / "maelstrom/all_workloads.py").read_text())
+    (tmp_path / "mine.py").write_text(
+        "import sys\nfrom splitbrain.systems import Program\n"
+        f"class Mine(Program):\n    command = (sys.executable, '{script}', 'lin-kv')\n"
+    )
+    words = ("mine.py:Mine", "--nodes=1", *BRIEFLY, machines.options("guest")[0])
+    monkeypatch.setenv("PYTHONPATH", str(installed.parents[1]))
+    assert "package engine differs" in runs.refusal(*words)
+
+    shutil.copy(package, installed)
+    machines.copy(installed)
+    verdict = runs.verdict(*words)
+    assert verdict.get("operations"), verdict["reason"]
+
+
 def test_a_server_imports_the_projects_package_and_not_the_hosts_installed_one(machines, runs, tmp_path):
     package = tmp_path / "src/engine/__init__.py"
     installed = tmp_path.with_name(f"{tmp_path.name}-site") / "engine/__init__.py"
