@@ -3,13 +3,15 @@
 A state machine lives through a week of a small simulated system, by way of the real commands. Each bug has a
 kind of violation of its own, so the journal tells which bugs showed without asking about any finding.
 
-    SPLITBRAIN_WEEKS=200 pytest tests/campaign/test_weeks.py --hypothesis-profile fresh
+    SPLITBRAIN_WEEKS=200 pytest tests/campaign/test_weeks.py --hypothesis-profile fresh -m nightly -rP
 """
 
 import contextlib
 import io
 import json
 import os
+from collections import Counter
+from functools import partial
 from pathlib import Path
 from tempfile import mkdtemp
 
@@ -24,46 +26,25 @@ from hypothesis.stateful import (
     run_state_machine_as_test,
 )
 
+from splitbrain.campaign import simulated, this_machine
 from splitbrain.campaign.journal import read_runs
+from splitbrain.findings.nights import read_nights
 from splitbrain.main import main
+from splitbrain.replay import regression
 from splitbrain.report.campaign import CampaignLine
+from splitbrain.search import known_bugs
+from splitbrain.search.generate import cases
+from splitbrain.store.directory import RunDirectory
+from tests.campaign.tin import write_tin
 
-SYSTEM = """
-from splitbrain.systems import KeyValueMachine, Node, Role, System
-
-BUGS = {bugs}
-
-
-class Store(Node):
-    def setup(self):
-        self.machine = KeyValueMachine()
-        self.lives = 0
-
-    def started(self):
-        self.persist("start")
-
-    def wrote_start(self):
-        self.lives += 1
-
-    def serve_any(self, request, operation):
-        if "hangs" in BUGS and self.lives > 2:
-            return
-        if "raises" in BUGS and self.lives == 2 and self.now > 2:
-            raise KeyError(operation["key"])
-        if "forgets" in BUGS:
-            self.wrote_change(request, operation)
-        else:
-            self.persist("change", request=request, operation=operation)
-
-    def wrote_change(self, request, operation):
-        self.reply(request, self.machine.apply(operation))
-
-
-class Tin(System):
-    name, summary, recovery = "tin", "a store of one node", 1.0
-    roles, workloads, tolerates = {{"store": Role(Store)}}, ("read-write",), ("kill", "pause")
+RUNS = 4
+NIGHT = """
+seed = {seed}
+runs = {runs}
+shrink = 0
+tests = [{{system = "./tin.py:Tin"}}]
+canary = [{{system = "./tin.py:Tin", bug = "broken"}}]
 """
-NIGHT = 'runs = 8\nshrink = 0\n[[tests]]\nsystem = "./tin.py:Tin"\n'
 BUG_OF_KIND = {
     "LIN": "forgets",
     "CRASH": "raises",
@@ -73,49 +54,75 @@ BUG_OF_KIND = {
 }
 BUGS = sorted(set(BUG_OF_KIND.values()))
 DAYS = 7
+WEEKS = int(os.environ.get("SPLITBRAIN_WEEKS", "10"))
+SEEDS = st.integers(0, 10**6)
+
+
+def make_nights_short(patch):
+    """Scale down what only makes a search thorough. None of it decides what a mark excuses."""
+    # A new interpreter takes as long as all the rest of a night, and a night starts two.
+    patch.setattr(this_machine, "Pool", partial(this_machine.Pool, start="fork", handful=1))
+    patch.setattr(simulated, "repeats", partial(simulated.repeats, hash_seeds=()))
+    patch.setattr(cases, "PILOTS", 1)
+    patch.setattr(cases, "USUAL_SECONDS", (1.0, 2.0))
+    patch.setattr(known_bugs, "TRIALS", 2)
+    for name in ("EARLY_STOP_RUNS", "EARLY_STOP_SEEDS", "MIN_PASSING_RUNS", "MIN_PASSING_SEEDS"):
+        patch.setattr(regression, name, 1)
+    patch.setattr(regression, "MAX_RUNS", 4)
+    patch.setattr(regression, "MIN_FOLLOWED_SHARE", 0.0)
 
 
 def command(*words):
     """Return the exit code of a command, and the document that it printed with --json."""
     with contextlib.redirect_stdout(io.StringIO()) as output:
         code = main(list(words))
+    assert code in (0, 1, 2), output.getvalue()
     return code, json.loads(output.getvalue()) if "--json" in words else None
 
 
-def bugs_shown(folder):
-    """An outage may follow from a crash, as limits.md says, so it then shows no second bug."""
+def bugs_shown(summary):
+    """Return the bugs in the runs and the replays of a night."""
+    store = Path(summary["store"])
+    of_runs = [run.kinds for run in read_runs(Path(summary["folder"])) if not run.bugs]
+    for night in read_nights(store):
+        if night.campaign == summary["campaign"] and night.showed:
+            violations = RunDirectory(store / night.where).read("verdict.json")["violations"]
+            of_runs.append([violation["kind"] for violation in violations])
     shown = set()
-    for run in read_runs(Path(folder)):
-        if run.system == "tin":
-            bugs = {BUG_OF_KIND[kind] for kind in run.kinds}
-            shown |= bugs - {"hangs"} if "raises" in bugs else bugs
+    for kinds in of_runs:
+        bugs = {BUG_OF_KIND[kind] for kind in kinds}
+        # An outage may follow from a crash, as limits.md says, so it then shows no second bug.
+        shown |= bugs - {"hangs"} if "raises" in bugs else bugs
     return shown
 
 
 class Week(RuleBasedStateMachine):
-    """Each rule is a day's work, and the night after it."""
+    """Each rule is a day's work, and the night after it. `seen` counts what happens in all weeks."""
 
-    def __init__(self, folder):
+    def __init__(self, folder, seen):
         super().__init__()
         os.chdir(mkdtemp(dir=folder))
-        Path("night.toml").write_text(NIGHT)
+        self.seen = seen
         self.bugs = set()
         self.fixed = set()
         self.failing = {}
         """The bug of each finding that failed the last night."""
         self.marks = {}
         """The bug of each finding whose mark holds."""
-        self.write_code()
+        self.once_marked = set()
+        self.campaign = ""
+        self.was_interrupted = False
+        """Once a week is enough. That rule could always be drawn, and would crowd the others out."""
 
-    def write_code(self):
-        Path("tin.py").write_text(SYSTEM.format(bugs=sorted(self.bugs)))
-
-    def night(self):
-        self.write_code()
+    def night(self, seed):
+        write_tin(Path(), *self.bugs)
+        Path("night.toml").write_text(NIGHT.format(seed=seed, runs=RUNS))
         code, summary = command("campaign", "night.toml", "--allow=.", "--jobs=1", "--json")
-        shown = bugs_shown(summary["folder"])
+        shown = bugs_shown(summary)
         assert shown <= self.bugs, "the night tested other code than today's"
         assert code != 0 or shown <= set(self.marks.values()), summary["reason"]
+        self.count(code, summary, shown)
+        self.campaign = summary["campaign"]
         self.failing = {
             found["id"]: BUG_OF_KIND[found["kind"]] for found in summary["findings"] if found["wanting"]
         }
@@ -124,71 +131,104 @@ class Week(RuleBasedStateMachine):
                 self.marks.pop(found["id"], None)
         return code
 
-    @initialize(bug=st.sampled_from(BUGS))
-    def begin_with_a_bug(self, bug):
-        self.add_a_bug(bug)
-
-    @rule(bug=st.sampled_from(BUGS))
-    def add_a_bug(self, bug):
-        self.bugs.add(bug)
-        self.night()
-
-    @precondition(lambda self: self.failing)
-    @rule(data=st.data())
-    def mark_a_finding(self, data):
-        self.mark(data.draw(st.sampled_from(sorted(self.failing))))
-        self.night()
+    def count(self, code, summary, shown):
+        marked = shown & set(self.marks.values())
+        changes = {(found["change"], found["id"] in self.once_marked) for found in summary["findings"]}
+        events = {
+            "nights": True,
+            "green": code == 0,
+            "green with a marked bug": code == 0 and marked,
+            "red with a marked bug and a second one": code == 1 and marked and shown > marked,
+            "red with only marked bugs": code == 1 and marked and shown == marked,
+            "a marked finding is gone": ("gone", True) in changes,
+            "a marked finding is not seen, and not gone": ("not seen", True) in changes,
+            "a marked finding has returned": ("returned", True) in changes,
+            "another finding has returned": ("returned", False) in changes,
+            "resumed": summary["campaign"] == self.campaign,
+        }
+        self.seen.update(event for event, has_happened in events.items() if has_happened)
 
     def mark(self, finding):
         assert command("findings", "known", finding, "--until=2999-01-01")[0] == 0
         self.marks[finding] = self.failing[finding]
+        self.once_marked.add(finding)
+
+    @initialize(bug=st.sampled_from(BUGS), seed=SEEDS)
+    def begin_with_a_marked_bug(self, bug, seed):
+        """A week without any mark can't be green for a wrong reason, and a drawn one often has none."""
+        self.seen["weeks"] += 1
+        self.bugs.add(bug)
+        self.night(seed)
+        for finding in self.failing:
+            self.mark(finding)
+        self.failing = {}
+
+    @precondition(lambda self: len(self.bugs | self.fixed) < len(BUGS))
+    @rule(data=st.data(), seed=SEEDS)
+    def add_a_bug(self, data, seed):
+        self.bugs.add(data.draw(st.sampled_from(sorted({*BUGS} - self.bugs - self.fixed))))
+        self.night(seed)
+
+    @precondition(lambda self: self.failing)
+    @rule(data=st.data(), seed=SEEDS)
+    def mark_a_finding(self, data, seed):
+        self.mark(data.draw(st.sampled_from(sorted(self.failing))))
+        self.night(seed)
 
     @precondition(lambda self: self.bugs)
-    @rule(data=st.data())
-    def fix_a_bug(self, data):
+    @rule(data=st.data(), seed=SEEDS)
+    def fix_a_bug(self, data, seed):
         bug = data.draw(st.sampled_from(sorted(self.bugs)))
         self.bugs.remove(bug)
         self.fixed.add(bug)
-        self.night()
+        self.night(seed)
 
     @precondition(lambda self: self.fixed - self.bugs)
-    @rule(data=st.data())
-    def bring_a_bug_back(self, data):
-        self.add_a_bug(data.draw(st.sampled_from(sorted(self.fixed - self.bugs))))
+    @rule(data=st.data(), seed=SEEDS)
+    def bring_a_bug_back(self, data, seed):
+        self.bugs.add(data.draw(st.sampled_from(sorted(self.fixed - self.bugs))))
+        self.night(seed)
 
-    @rule(after=st.integers(1, 7), added=st.sets(st.sampled_from(BUGS), max_size=1))
-    def interrupt_and_resume_a_night(self, after, added):
+    @precondition(lambda self: not self.was_interrupted)
+    @rule(after=st.integers(1, RUNS - 1), added=st.sets(st.sampled_from(BUGS), max_size=1), seed=SEEDS)
+    def interrupt_and_resume_a_night(self, after, added, seed):
         def interrupt(_line, runs, **_counts):
             if runs >= after:
                 raise KeyboardInterrupt
 
+        self.was_interrupted = True
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(CampaignLine, "campaign", interrupt)
-            assert self.night() != 0
+            assert self.night(seed) != 0
         self.bugs |= added
-        self.night()
+        self.night(seed)
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
 def test_a_mark_makes_a_night_green_until_its_bug_has_company_or_has_returned(tmp_path, monkeypatch):
+    """Unlike the drawn weeks, this one has the processes and the thoroughness of a user's nights."""
     monkeypatch.chdir(tmp_path)
-    week = Week(tmp_path)
-    Path("night.toml").write_text(f"seed = 0\n{NIGHT}")
+    week = Week(tmp_path, Counter())
     codes = []
     for bugs in ({"forgets"}, {"forgets"}, {"forgets", "hangs"}, set(), {"forgets"}):
         week.bugs = bugs
-        codes.append(week.night())
+        codes.append(week.night(seed=0))
         if len(codes) == 1:
             week.mark(*week.failing)
     assert codes == [1, 0, 1, 0, 1]
 
 
 @pytest.mark.nightly
-@pytest.mark.timeout(int(os.environ.get("SPLITBRAIN_WEEKS", "2")) * 900)
+@pytest.mark.timeout(WEEKS * 120)
 def test_no_drawn_week_has_a_wrong_green_night(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
-    weeks = int(os.environ.get("SPLITBRAIN_WEEKS", "2"))
+    make_nights_short(monkeypatch)
+    seen = Counter()
     # Shrinking would live through hundreds of weeks, and seven days are a short story anyway.
-    drawn = settings(max_examples=weeks, stateful_step_count=DAYS, phases=[Phase.generate])
-    run_state_machine_as_test(lambda: Week(tmp_path), settings=drawn)
+    drawn = settings(max_examples=WEEKS, stateful_step_count=DAYS, phases=[Phase.generate])
+    try:
+        run_state_machine_as_test(lambda: Week(tmp_path, seen), settings=drawn)
+    finally:
+        print(*(f"{count:5} {event}" for event, count in seen.most_common()), sep="\n")  # noqa: T201  for -rP
+    assert seen["green with a marked bug"], "the weeks have tested nothing"
