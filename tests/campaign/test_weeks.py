@@ -114,9 +114,9 @@ class Week(RuleBasedStateMachine):
         self.was_interrupted = False
         """Once a week is enough. That rule could always be drawn, and would crowd the others out."""
 
-    def night(self, seed):
+    def night(self, seed, runs=RUNS):
         write_tin(Path(), *self.bugs)
-        Path("night.toml").write_text(NIGHT.format(seed=seed, runs=RUNS))
+        Path("night.toml").write_text(NIGHT.format(seed=seed, runs=runs))
         code, summary = command("campaign", "night.toml", "--allow=.", "--jobs=1", "--json")
         shown = bugs_shown(summary)
         assert shown <= self.bugs, "the night tested other code than today's"
@@ -213,7 +213,7 @@ def test_a_mark_makes_a_night_green_until_its_bug_has_company_or_has_returned(tm
     codes = []
     for bugs in ({"forgets"}, {"forgets"}, {"forgets", "hangs"}, set(), {"forgets"}):
         week.bugs = bugs
-        codes.append(week.night(seed=0))
+        codes.append(week.night(seed=0, runs=10))
         if len(codes) == 1:
             week.mark(*week.failing)
     assert codes == [1, 0, 1, 0, 1]
