@@ -88,7 +88,7 @@ class ExactPowerCut(Intervention):
 
 
 class NewDisk(Intervention):
-    """Nodes come back with empty disks. Unlike a wiped disk, that is no damage, and so excuses nothing."""
+    """Nodes come back with empty disks. Unlike a wiped disk, that is within the model of `membership`."""
 
     name = "new-disk"
     summary = "kill nodes, and start them again with empty disks"
@@ -106,8 +106,8 @@ class NewDisk(Intervention):
 class Span(Intervention):
     """A time in which the test does harm by other means than a fault. It has no actions of its own.
 
-    Without it in the plan, the judge would take that time for a calm one, in which members have to catch up,
-    and the verdict would say that there were no faults.
+    Without it in the plan, the verdict would say that there were no faults, and the judge would expect a
+    removed server to catch up.
     """
 
     asks = ()

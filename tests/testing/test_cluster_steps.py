@@ -48,10 +48,12 @@ def test_a_power_cut_keeps_as_many_unsynced_writes_as_it_is_told(keep):
         assert cluster.records("n1") == written[: synced + keep]
 
 
-def test_a_new_disk_is_empty_and_excuses_nothing():
+def test_a_new_disk_is_empty_and_the_judge_sees_what_was_lost():
     cluster = Cluster("kv", workload="register").start()
     cluster.call("write", "x", 1)
+    cluster.call("write", "x", 2)
     cluster.replace_disk("n1")
+    assert cluster.records("n1") == []
     assert cluster.call("read", "x") is None
     assert cluster.violations() == ("LIN",)
 
@@ -123,20 +125,11 @@ def test_these_steps_add_up_to_a_case_that_gives_the_same_run():
     assert (again.lines, again.notes) == (driven.lines, driven.notes)
 
 
-@pytest.mark.parametrize(
-    "leave_behind",
-    [
-        lambda cluster, name: cluster.drop(dest=name),
-        lambda cluster, name: cluster.hold(dest=name),
-        lambda cluster, name: cluster.administer({"type": "remove_server", "server": name}, at="n1"),
-    ],
-    ids=["drop", "hold", "removal"],
-)
-def test_a_member_need_not_catch_up_while_the_test_keeps_it_behind(leave_behind):
+def test_a_removed_server_need_not_catch_up():
     with Cluster("raft", nodes=3) as cluster:
         cluster.time_out("n1", "election")
         cluster.call("write", "x", 1, at="n1")
-        leave_behind(cluster, "n3")
+        cluster.administer({"type": "remove_server", "server": "n3"}, at="n1")
         cluster.call("write", "x", 2, at="n1")
         cluster.run(12)
 

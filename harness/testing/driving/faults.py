@@ -149,8 +149,7 @@ class Faults(Messages):
     def replace_disk(self, *nodes: str) -> None:
         """Restart nodes with empty disks, as new machines that have the old names.
 
-        The judge excuses nothing for that, so remove them from the cluster first. For a disk that is lost by
-        accident, begin the fault "wiped-disk".
+        Remove them from the cluster first. For a disk that is lost by accident, begin the fault "wiped-disk".
         """
         __tracebackhide__ = True
         self._stop(NewDisk.name, nodes)
