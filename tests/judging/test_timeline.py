@@ -1,8 +1,9 @@
 """The time axis: which faults were on when."""
 
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.judging.rules.timeline import disturbances, stretches
+from splitbrain.judging.rules.timeline import absences, disturbances, stretches
 from splitbrain.systems.raft import RaftSystem
+from tests.judging.stories import facts, fault
 
 SECOND = 1_000_000_000
 
@@ -48,3 +49,13 @@ def test_the_others_have_to_serve_while_the_links_of_one_node_are_slow():
     links = tuple(("n1", f"n{number}") for number in range(2, 6))
     slow = FaultRecord("s", "slow", impaired=links, strained=links, began=SECOND)
     assert [each.claimed for each in cut(slow)] == [True, True]
+
+
+def test_a_node_is_absent_while_it_waits_at_a_trigger_for_its_fault_to_begin():
+    def absent(began):
+        removal = fault(began, 20, name="membership", triggered_by={"node": "n1", "effect": "answer write"})
+        story = facts(faults=[removal], injected={removal.id: 5 * SECOND})
+        return [(span.silent, span.began, span.cleared) for span in absences(story)]
+
+    assert absent(14) == [(("n1",), 5 * SECOND, 14 * SECOND)]
+    assert absent(5) == []

@@ -152,7 +152,8 @@ def claimed_reach(facts: Facts) -> list[Reach]:
 
 
 def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultRecord]:
-    """Yield the spans in which a node had stopped by itself, as if a fault had held it down."""
+    """Yield the spans in which a node was silent although no fault says so, as if one had held it down."""
+    yield from _waits_at_triggers(facts)
     for node in facts.nodes.values():
         up_times = sorted(life.up for life in node.lives if life.up is not None)
         for life in node.lives:
@@ -162,6 +163,20 @@ def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultReco
                 yield FaultRecord(
                     f"exit of {node.name}", "exit", silent=(node.name,), began=life.end, cleared=back
                 )
+
+
+def _waits_at_triggers(facts: Facts) -> Iterator[FaultRecord]:
+    """Yield the spans in which a node stood at a trigger until its fault was on.
+
+    That takes seconds if the fault needs an answer, which the cluster may be unable to give without the node.
+    """
+    for fault in facts.faults:
+        fired = facts.injection_of(fault)
+        if fault.triggered_by is not None and fired is not None and fired != fault.began:
+            waiting = (fault.triggered_by["node"],)
+            yield FaultRecord(
+                f"trigger of {fault.id}", "trigger", silent=waiting, began=fired, cleared=fault.began
+            )
 
 
 def stretches(
