@@ -97,8 +97,8 @@ class Scope(NamedTuple):
     @property
     def sentence(self) -> str:
         """Say which runs a mark with this scope excuses."""
-        also = f" In those runs it also excuses {listed(self.consequences)}." if self.consequences else ""
+        also = f" In those runs, the same goes for {listed(self.consequences)}." if self.consequences else ""
         if not self.needs:
-            return f"No fault was shown to be needed, so the mark excuses this symptom in every run.{also}"
+            return f"No fault was shown to be needed, so this symptom is excused in every run.{also}"
         needs = ", and ".join(f"a fault like {listed(need, 'or')}" for need in self.needs)
-        return f"The mark excuses this symptom only in runs with {needs}.{also}"
+        return f"This symptom is excused only in runs with {needs}.{also}"

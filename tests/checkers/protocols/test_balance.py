@@ -64,7 +64,7 @@ def test_other_weights_are_found_within_some_hundred_requests(actual):
     assert "requests by weight: s1 " in result.reason
 
 
-def test_a_server_that_was_out_for_a_while_owes_nothing_for_that_time():
+def test_a_server_that_was_out_for_a_while_has_no_share_of_that_time():
     def without_s1(number):
         return list(WEIGHTS) if number < 500 else ["s2", "s3", "s4"]
 

@@ -291,7 +291,7 @@ def test_digests_that_collide_make_no_accusation(notes):
     assert check(notes).valid is True
 
 
-def test_an_election_of_the_same_or_an_earlier_term_owes_the_commit_nothing(notes):
+def test_an_election_of_the_same_or_an_earlier_term_need_not_have_the_commit(notes):
     notes.committed("n1", [A, B], in_term=2)
     notes.elected("n2", 2, [])
     notes.elected("n3", 1, [])
