@@ -42,7 +42,7 @@ class Paxos(System):
     variations = {
         "patience": (0.005, 0.3),
         "distinguished": (False,),
-        "attempt_timeout": (0.05, 1.0),
+        "attempt_timeout": (0.05, 0.6),  # short enough to get to the next proposer within an operation
         "compact_after": (5, 40),
     }
     promises = ("linearizable", "consensus")

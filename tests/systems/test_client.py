@@ -2,6 +2,8 @@
 
 import pytest
 
+from splitbrain.plugins import registry
+from splitbrain.runner.prepare import DEFAULT_OPERATION_TIMEOUT
 from splitbrain.systems.client import ATTEMPT_TIMEOUT, FIRST_PAUSE_SECONDS, MAX_PAUSE_SECONDS, SessionClient
 from splitbrain.systems.contract import (
     MILLISECOND,
@@ -340,3 +342,11 @@ def test_late_news_of_an_earlier_operations_attempt_settles_none_of_this_one():
         if len(session.asked) > asked:
             session.error("n1", 11)
     assert session.outcome.type == "info"
+
+
+@pytest.mark.parametrize("name", registry.names("systems"))
+def test_a_search_draws_no_setting_with_which_a_client_never_gets_to_a_second_node(name):
+    system = registry.find("systems", name).value
+    deadline = system.defaults.get("operation_timeout", DEFAULT_OPERATION_TIMEOUT)
+    has_one_node = len(system.served_by(system.members())) == 1
+    assert has_one_node or max(system.variations.get("attempt_timeout", [0])) < deadline
