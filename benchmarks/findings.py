@@ -1,4 +1,4 @@
-"""Is one bug one finding? Counts the findings in ten failing runs of each of 20 seeded bugs.
+"""Is one bug one finding? Counts the findings in ten failing runs of each of 21 seeded bugs.
 
     python benchmarks/findings.py [--failures 10] [SYSTEM ...]
 
