@@ -31,7 +31,7 @@ from splitbrain.checkers.linearizability.online import Stream
 from splitbrain.checkers.models.predicates import ClosedPredicate
 from splitbrain.checkers.protocols.notes import load_notes
 from splitbrain.checkers.protocols.reading import UnreadableError, readable
-from splitbrain.histories import build_history
+from splitbrain.histories import History, build_history, read_history
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.promise import NodeNote, Promise, Run
 
@@ -40,6 +40,7 @@ from ..plugins import registry
 from ..spec.record import read_record
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from ..store.directory import RunDirectory
+from .gather import history_of_workload
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -57,6 +58,9 @@ WAIT_FACTOR = 3
 
 CHECK_TIMEOUT_SECONDS = 5.0
 """Seconds that deciding one object may take; one that takes longer is left to the check afterwards."""
+
+BLOCK_BYTES = 1 << 20
+"""How much of the history is read at a time."""
 
 MAX_DRIFT_NS_PER_SECOND = 500_000
 """The maximum drift of a host's clock in nanoseconds per second, which is NTP's slew limit."""
@@ -122,12 +126,19 @@ def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callab
     spec = read_record(RunDirectory(directory)).spec
     resolved = resolve(spec)
     began = origin / SECOND
-    checker = LiveChecker(resolved, resolved.members(spec), timeout=CHECK_TIMEOUT_SECONDS)
+    path = directory / "history.jsonl"
+    checker = LiveChecker(resolved, resolved.members(spec), timeout=CHECK_TIMEOUT_SECONDS, file=path)
     origins = {node: host.origin for host in clocks for node in host.nodes}
-    lines = _follow_lines(directory / "history.jsonl")
+    offset = 0
 
     def look() -> str | None:
-        checker.add(next(lines))
+        nonlocal offset
+        # This may begin after hours, so it takes a block at a time, and forgets what that has decided.
+        for lines in _whole_lines(path, offset):
+            offset += sum(map(len, lines))
+            checker.add([orjson.loads(line) for line in lines])
+            if found := checker.look_at_new_operations():
+                return found
         drift = round(MAX_DRIFT_NS_PER_SECOND * (monotonic() - began))
         margins = {node: host.margin + drift for host in clocks for node in host.nodes}
         return checker.look(lambda: load_notes(directory, origin, origins), margins)
@@ -135,13 +146,17 @@ def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callab
     return look
 
 
-def _follow_lines(path: Path) -> Iterator[Sequence[dict[str, Any]]]:
-    """Repeatedly yield the complete lines appended to a file since the previous yield."""
-    rest = b""
+def _whole_lines(path: Path, offset: int) -> Iterator[list[bytes]]:
+    """Yield in blocks the complete lines that a file has now, from an offset on."""
+    size = path.stat().st_size
     with path.open("rb") as file:
-        while True:
-            *whole, rest = (rest + file.read()).split(b"\n")
-            yield [orjson.loads(line) for line in whole]
+        file.seek(offset)
+        while file.tell() < size:
+            lines = file.readlines(BLOCK_BYTES)
+            if not lines[-1].endswith(b"\n"):  # the run is still writing it
+                yield lines[:-1]
+                return
+            yield lines
 
 
 class LiveChecker:
@@ -152,9 +167,13 @@ class LiveChecker:
         members: its nodes.
         timeout: seconds that deciding one object may take; one that takes longer is left to the check
             afterwards.
+        file: the file from which the lines come, if any. A check of the whole history then reads it again,
+            which needs a tenth of the memory that keeping the lines would.
     """
 
-    def __init__(self, resolved: Resolved, members: Sequence[Member], *, timeout: float) -> None:
+    def __init__(
+        self, resolved: Resolved, members: Sequence[Member], *, timeout: float, file: Path | None = None
+    ) -> None:
         initial = resolved.workload.initial
         self._stream: Stream | None = None
         has_predicates = isinstance(resolved.model, ClosedPredicate)
@@ -172,35 +191,48 @@ class LiveChecker:
             promise for promise in resolved.promises if type(promise).check_so_far is not Promise.check_so_far
         ]
         self._lines: list[Mapping[str, Any]] = []
+        self._file = file
+        self._workload = resolved.workload
+        self._has_lines = False
         self._members = members
         self._timeout = timeout
 
     def add(self, lines: Sequence[Mapping[str, Any]]) -> None:
         """Append new history lines."""
-        if self._promises or self._levels:
+        self._has_lines |= bool(lines)
+        if self._file is None and (self._promises or self._levels):
             self._lines += lines
         if self._stream is not None:
             for line in lines:
                 self._stream.add(line)
 
+    def look_at_new_operations(self) -> str | None:
+        """Return the summary of a violation of linearizability, if any. Unlike `look`, this is cheap."""
+        violation = self._stream.look(timeout=self._timeout) if self._stream is not None else None
+        return None if violation is None else violation.summary
+
     def look(
         self, notes: Callable[[], Mapping[str, Sequence[NodeNote]]], margins: Mapping[str, int] | None = None
     ) -> str | None:
         """Return the summary of the first violation, if any; notes count where the history has none."""
-        violation = self._stream.look(timeout=self._timeout) if self._stream is not None else None
-        if violation is not None:
-            return violation.summary
+        found = self.look_at_new_operations()
+        if found or not (self._levels or self._promises):
+            return found
+        history = self._history_so_far()
         for level in self._levels:
             assert self._model is not None
-            history = build_history(self._lines)
             result = check_history(history, self._model, consistency=level, timeout=self._timeout)
             if result.violations:
                 return result.violations[0].summary
         if not self._promises:
             return None
-        return self._find_violated_property(
-            Run(self._members, build_history(self._lines), notes(), margins=margins or {})
-        )
+        return self._find_violated_property(Run(self._members, history, notes(), margins=margins or {}))
+
+    def _history_so_far(self) -> History:
+        if self._file is not None and self._has_lines:
+            history = read_history(self._file, format="jsonl", tolerate_torn=True)
+            return history_of_workload(history, self._workload)
+        return build_history(self._lines)
 
     def _find_violated_property(self, run: Run) -> str | None:
         for promise in self._promises:

@@ -1,5 +1,7 @@
 """What `--fail-fast` looks at while a run goes."""
 
+import json
+import weakref
 from types import SimpleNamespace
 
 import pytest
@@ -8,7 +10,7 @@ from splitbrain.checkers.models import Register
 from splitbrain.checkers.protocols.atomic_commit import AtomicCommitment
 from splitbrain.checkers.protocols.consensus import Consensus
 from splitbrain.checkers.protocols.mutual_exclusion import MutualExclusion
-from splitbrain.judging.live_check import LiveChecker
+from splitbrain.judging.live_check import LiveChecker, _whole_lines
 from splitbrain.systems.promise import Broken, NodeNote, Promise
 
 
@@ -23,16 +25,17 @@ class Suspicious(Promise):
     check_so_far = check
 
 
-def live_checker(*promises):
+def live_checker(*promises, file=None):
     return LiveChecker(
         SimpleNamespace(
-            workload=SimpleNamespace(initial=None),
+            workload=SimpleNamespace(initial=None, model="register"),
             model=Register(),
             promises=promises,
             of_history=("linearizable",),
         ),
         members=(),
         timeout=60,
+        file=file,
     )
 
 
@@ -100,3 +103,31 @@ def test_notes_of_two_hosts_end_a_run_only_if_their_order_is_certain():
 def test_a_note_that_cannot_be_read_stops_no_run():
     notes = {node: [NodeNote(node, 0, 0, "holds", {"lock": "x", "token": "7"})] for node in ("n1", "n2")}
     assert live_checker(MutualExclusion()).look(lambda: notes) is None
+
+
+def test_lines_of_a_file_are_not_kept_but_read_again(tmp_path):
+    class Line(dict):
+        """Unlike a plain dictionary, it can have a weak reference."""
+
+    class Counting(Suspicious):
+        def check_so_far(self, run):
+            return [Broken("SAID", f"{len(run.operations)} operation", ())]
+
+    file = tmp_path / "history.jsonl"
+    file.write_text("".join(f"{json.dumps(entry)}\n" for entry in WRITTEN) + '{"process": 1, "ty')
+    live = live_checker(Counting(), file=file)
+    lines = [Line(entry) for entry in WRITTEN]
+    first = weakref.ref(lines[0])
+    live.add(lines)
+    del lines
+    assert first() is None
+    assert live.look(dict) == "1 operation"
+
+
+def test_a_long_file_is_read_in_blocks_of_whole_lines(tmp_path):
+    file = tmp_path / "history.jsonl"
+    whole = b"x" * 99 + b"\n"
+    file.write_bytes(whole * 30_000 + b"torn")
+    blocks = list(_whole_lines(file, offset=100))
+    assert len(blocks) == 3
+    assert [text for block in blocks for text in block] == [whole] * 29_999
