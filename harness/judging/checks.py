@@ -60,7 +60,7 @@ class RecordedRun:
     """If not `quick`, the time from which only faults could slow them, if any."""
 
     @property
-    def errors(self) -> Sequence[Reach]:
+    def excused_reach(self) -> Sequence[Reach]:
         """`reach`, with all members counted as silent while a slow or lossy environment excuses them.
 
         Every change keeps its entry, since a property may ask what began within some span of time.
@@ -76,6 +76,8 @@ class RecordedRun:
             return excused
         when_settled = until_settled[-1]._replace(time=self.settled)
         return [*excused, when_settled, *after]
+
+    errors = excused_reach  # its name in earlier releases
 
 
 def check_run(
@@ -127,7 +129,7 @@ def as_run(recorded: RecordedRun) -> Run:
         margins=recorded.margins,
         disturbances=[
             Disturbance(change.time, frozenset(change.silent), frozenset(change.impaired))
-            for change in recorded.errors
+            for change in recorded.excused_reach
         ],
     )
 

@@ -38,11 +38,11 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
     """Return the check of liveness, if it has a certificate. `waits` say what each node was waiting for."""
     if not (facts.timing.is_exact and facts.claims_to_serve):
         return []
-    if not (spans := _healthy_spans(facts, run.errors)):
+    if not (spans := _healthy_spans(facts, run.excused_reach)):
         return []
     result = check_liveness(spans, run.history, facts.patience, waits)
     if result.valid is False:  # few runs have a stall, so only these pay for a closer look
-        spans = _healthy_spans(facts, _combine(run.errors, claimed_reach(facts)))
+        spans = _healthy_spans(facts, _combine(run.excused_reach, claimed_reach(facts)))
         lost_requests = _lost_with_their_node(facts, run)
         result = check_liveness(spans, run.history, facts.patience, waits, lost=lost_requests)
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]

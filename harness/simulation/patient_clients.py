@@ -2,8 +2,8 @@
 
 An operation that timed out may have been about to succeed. A longer timeout from the start would give another
 run, which may never get to the outage. So the case is repeated exactly until the outage is under way, and
-only then do the clients become *patient*: they wait as long as the system may take to recover, three times
-over. If they are served, the system was slow and not stuck.
+only then do the clients become *patient*: they wait until the outage has lasted three times as long as the
+system may take to recover. If they are served, the system was slow and not stuck.
 """
 
 from __future__ import annotations

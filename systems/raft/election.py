@@ -228,7 +228,7 @@ class Election(Replication):
         self.await_tick()
 
     def hears_a_majority(self) -> bool:
-        """Step down as a leader unless a majority answered within an election timeout (thesis 6.2)."""
+        """Return whether a majority answered within an election timeout, as a leader needs (thesis 6.2)."""
         assert self.leadership is not None
         now = self.clock.steady
         heard = [progress.heard for progress in self.leadership.voters]

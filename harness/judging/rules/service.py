@@ -54,7 +54,8 @@ class Outage:
 
 def judge_service(facts: Facts) -> list[Objection]:
     """Return the first outage that was proved, or else that at the end of the run."""
-    # Only if clients went on asking until they got a commit do aborts alone show an outage.
+    # A run has `insisted` if its clients went on after the faults until they were served, and not just until
+    # a fixed time. Only then is it also an outage if a node answers, but aborts every transaction.
     if not facts.ending.insisted:
         return _judge_service(facts, facts.ending)
     for view in facts.with_and_without_aborts:
@@ -73,7 +74,7 @@ def _judge_service(facts: Facts, ending: Ending) -> list[Objection]:
     if ending.healed is None or facts.after_faults is None:
         return []
     found = outages(facts, facts.after_faults, ending.healed)
-    # A plan that ends at a fixed time may end while a node is still allowed to be recovering.
+    # A run that did not insist may have ended while a node is still allowed to be recovering.
     if not ending.insisted:
         found = [
             outage
@@ -174,7 +175,11 @@ def _patience(facts: Facts, kind: str, node: str, *, others_serve: bool) -> int:
 
 
 def _is_proved(facts: Facts, kind: str, running: Collection[str], overdue: Collection[str]) -> bool:
-    """Return whether too few nodes would serve even if each one did whose time is not yet up."""
+    """Return whether too few nodes would serve even if each one did whose time is not yet up.
+
+    It does not matter which nodes are `overdue`, since any of them could have taken a role over. Where the
+    count is too low only because few nodes were asked without a fault, service during faults may settle it.
+    """
     if len(running) - len(overdue) < _nodes_needed(facts, kind, running):
         return True
     return bool(overdue) and not standbys_of(facts, kind) and all_have_served_at_once(facts, kind)

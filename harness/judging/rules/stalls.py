@@ -40,7 +40,9 @@ def judge_stalls(facts: Facts) -> Iterator[Doubt]:
     It counts if it lasted as long as a recovery may, and clients were asking for most of it. The system
     must serve until the last final read.
     """
-    if not must_serve(facts) or facts.strikes_messages or facts.skip_idle:
+    # A sweep pauses between its trials, and skipped time makes gaps in which nobody waited.
+    has_gaps_by_design = facts.strikes_messages or facts.skip_idle
+    if not must_serve(facts) or has_gaps_by_design:
         return
     must_serve_in = [(Span(span.start, span.end), span.nodes) for span in spans_to_serve(facts)]
     for span, nodes in [(facts.before_faults, frozenset(facts.nodes)), *must_serve_in]:
@@ -59,7 +61,11 @@ def _find_stalls(facts: Facts, kind: str, span: Span, nodes: Collection[str]) ->
 
 
 def _find_final_stalls(facts: Facts) -> Iterator[Doubt]:
-    """Yield the stalls of the final operations. They come in rounds, so a gap begins with a failure."""
+    """Yield the stalls of the final operations, which include kinds that the workload does not have.
+
+    They come in rounds, such as all reads and then all writes. So a long gap between two writes may only be a
+    round of reads, and a stall lasts just from the first failure in a gap to the last.
+    """
     if facts.ending.final is None or facts.ending.healed is None or facts.after_faults is None:
         return
     recovered = facts.after_faults.start + facts.recovery if facts.had_faults else 0
@@ -67,14 +73,14 @@ def _find_final_stalls(facts: Facts) -> Iterator[Doubt]:
     for kind in sorted(facts.attempts.by_kind.keys() & (READS | CHANGES | {*FINAL_READS})):
         tracks = facts.attempts.by_kind[kind]
         for gap in _long_gaps(facts, [span.start, *_success_times(tracks, span)], span):
+            # If no node has served this kind yet, the one that last served any other should.
             server = _last_server(tracks, gap.start) or _last_server(facts.attempts.by_node, gap.start)
-            failures = _failures(tracks, tracks.keys() & {server}, gap)
+            failures = _failures(tracks, [server] if server in tracks else [], gap)
             if has_lasted(failures, max(facts.recovery, SETTLE)):
-                failing = Span(failures[0].invoked, failures[-1].ended)
-                everywhere = _failures(tracks, tracks, failing)
-                yield _describe_stall(
-                    kind, failing, everywhere, sorted({attempt.node for attempt in everywhere})
-                )
+                stall = Span(failures[0].invoked, failures[-1].ended)
+                at_all_nodes = _failures(tracks, tracks.keys(), stall)
+                nodes = sorted({attempt.node for attempt in at_all_nodes})
+                yield _describe_stall(kind, stall, at_all_nodes, nodes)
 
 
 def _success_times(tracks: Mapping[str, Track], span: Span) -> list[int]:
@@ -128,6 +134,7 @@ def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
     calm = replace(facts, faults=[fault for fault in facts.faults if fault.fault not in WEATHER]).quiet
     for view in facts.with_and_without_aborts:
         for outage in outages(view, Span(0, facts.now), 0):
+            # The outage began when the last of its nodes stopped serving.
             began = max(refusals[0].invoked for refusals in outage.refusals.values())
             ended = max(refusals[-1].ended for refusals in outage.refusals.values())
             time_without_faults = sum(max(0, min(end, ended) - max(start, began)) for start, end in calm)

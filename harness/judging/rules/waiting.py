@@ -4,22 +4,20 @@ The runner calls `before_faults`, `between_faults` and `after_faults` again and 
 Each applies the judge's rules: without an objection the run goes on, with only open doubts it waits, and
 otherwise it stops. The functions at the end say how long to insist on the final reads and writes.
 
-The bounds follow from the system's `recovery` and `startup`:
+Each wait ends as soon as it has its answer. `Facts` derives the bounds from the system's `recovery` and
+`startup`, and a *track* is what one node was asked of one kind of operation (`attempts.py`).
 
-- The whole system, or one key, may fail without a fault for three times `recovery`, and at least for 10 s
-  longer than `recovery`.
-- One node may fail while others serve, or go on restarting, for as long, or for its `startup` if that is
-  longer.
-- A restarted server, or a node without a port, has to stay up for `recovery`, within 2 to 10 s. It also has
-  to last twice as long as it did before an exit of its own.
-- Servers are watched for at least 2 s after the last fault.
-- A job or a worker may be late by the workload's `patience`.
+    waits for                         from                  for at most
+    any first success                 the start             `recovery`; for a load, `longest_patience`
+    each node to show what it serves  the first success     `recovery`; a node that still refuses stands by
+    the first job                     the start             `longest_patience`, or the workload's patience
+    an open doubt to be settled       the end of a fault    `WAIT_FACTOR` times `longest_patience`
+    each node to be asked again       the end of a fault    `patience`; if it answers nothing, its own
+    servers to relapse                the last fault's end  `SETTLE`
+    an idle worker to end a job       the end of a fault    `longest_patience`, or the workload's patience
+    a key to be served                its first failure     `patience`
 
-If the last fault leaves doubt about a node, the run goes on until:
-
-- the node has been sent 10 operations, if it refused several before it came back;
-- a rise of failures is proved, or 30 operations of that kind in a row have succeeded through the node;
-- twice the usual time has passed, if failures recur but are too few to judge.
+The doubts are those of `service.py`, `staying_up.py` and `rates.py`, which say what settles them.
 
 A brief run waits only for what has failed. Any other also waits until each node was asked for everything.
 """
@@ -88,7 +86,8 @@ def _awaits_first_service(facts: Facts) -> bool:
     if first is None and facts.has_load_command:
         return facts.now < facts.longest_patience
     if first is None:
-        return facts.now < facts.recovery  # each node has said that it is ready, so the adapter is wrong
+        # Each node has said that it is ready. So if nothing works by then, a longer wait would not help.
+        return facts.now < facts.recovery
     waited = facts.now - first.ended
     nodes = {node for tracks in facts.tracks.values() for node in tracks}
     is_all_asked = (
@@ -132,7 +131,8 @@ def _awaits_first_jobs(facts: Facts) -> bool:
 def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = True) -> Next:
     """Say whether the system has recovered: it has served from `since` on, and its nodes stay up.
 
-    `is_asking` says whether clients are still sending the workload's usual operations.
+    They must do so for `stay_up` after the last fault, and for no time between faults. `is_asking` says
+    whether clients are still sending the workload's usual operations.
     """
     quiet = facts.after_faults
     if quiet is None:
@@ -149,7 +149,8 @@ def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = Tr
         return _wait_or_stop(facts, objections, _patience_used(facts, since))
     if facts.is_brief or not (is_asking and must_serve(facts)):
         return Next.GO_ON
-    if _has_more_to_ask(facts, since) or (stay_up and _may_relapse(facts, quiet)):
+    is_last_fault = stay_up > 0
+    if _has_more_to_ask(facts, since) or (is_last_fault and _may_relapse(facts, quiet)):
         return Next.WAIT
     return Next.GO_ON
 
@@ -197,7 +198,8 @@ def _has_more_to_ask(facts: Facts, since: int) -> bool:
             is_unasked = track.last_served() and not track.invoked_during(since, facts.now)
             if not is_unasked:
                 continue
-            # Its clients may hang in other calls. If they don't, the workload seldom does this.
+            # If the node answers nothing, its clients may hang in other calls until it has started. If it
+            # does answer, this kind is just rare in the workload.
             is_answering = facts.attempts.by_node[node].first_served(since) is not None
             patience = facts.patience if is_answering else facts.patience_with(node)
             if _patience_used(facts, since) < patience and not _have_clients_moved_on(facts, node, since):
@@ -222,6 +224,7 @@ def may_get_worse(facts: Facts) -> bool:
     for objection in (*judge_service(facts), *judge_staying_up(facts, 0)):
         if isinstance(objection, Violation) or objection.cause is Cause.NEVER_CAME_UP:
             return False
+    # Only a system that still answers can give a final read that is wrong.
     return facts.attempts.all.first_served(facts.now - facts.recovery) is not None
 
 
