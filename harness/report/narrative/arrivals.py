@@ -12,7 +12,7 @@ first of each type is told.
 
 from __future__ import annotations
 
-from collections import Counter
+from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...simulation.mishaps import longest_usual_delay
@@ -179,9 +179,17 @@ class Marks:
 def _rises_of(events: RunEvents) -> dict[_Epoch, list[_Rise]]:
     """Return how each epoch rose, by the nodes' notes and records.
 
-    The messages that a node sent don't count, since a pre-vote names a future term.
+    The messages that a node sent don't count, since a pre-vote names a future term. So may a note of one.
+    A note is therefore left out if its node sent a lower epoch in the same instant.
     """
-    recorded = [(each.order, each.node, each.fields) for each in events.notes]
+    sent = defaultdict(list)
+    for message in events.messages:
+        sent[message.source, message.sent].append(message.body)
+    recorded = [
+        (note.order, note.node, note.fields)
+        for note in events.notes
+        if not any(_has_lower_epoch(body, note.fields) for body in sent.get((note.node, note.time), ()))
+    ]
     recorded += [(each.order, each.node, each.fields) for each in events.writes if each.kind == "persist"]
     rises: dict[_Epoch, list[_Rise]] = {}
     for order, node, fields in sorted(recorded, key=lambda each: each[0]):
@@ -191,6 +199,11 @@ def _rises_of(events: RunEvents) -> dict[_Epoch, list[_Rise]]:
                 if not earlier or _is_lower(earlier[-1].value, fields[field]):
                     earlier.append(_Rise(order, fields[field]))
     return rises
+
+
+def _has_lower_epoch(body: Mapping[str, Any], noted: Mapping[str, Any]) -> bool:
+    is_of_same_key = body.get("key") == noted.get("key")
+    return is_of_same_key and any(_is_lower(body.get(field), noted.get(field)) for field in EPOCHS)
 
 
 def _is_lower(one: Any, other: Any) -> bool:

@@ -217,6 +217,12 @@ def test_a_message_of_an_earlier_term_is_marked_as_stale():
     assert "only now n1 receives what n3 sent at 0.485 s: n3 sends n1 entry 2 in term 1" in text
 
 
+def test_granting_a_pre_vote_does_not_count_as_reaching_its_term():
+    text = story_of("raft-split-vote-write")
+    assert "pre-vote" in text
+    assert "stale: it has term 0" not in text
+
+
 def test_a_message_that_arrives_again_is_marked_as_a_duplicate(told):
     twice = Override(Address("n1", "n2", "copy", 0), delay=MILLISECOND, copy=5 * MILLISECOND)
     text = render_narrative(*told([(0.02, 0, "write", 1)], overrides=(twice,)), width=200)
