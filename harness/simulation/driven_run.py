@@ -55,6 +55,8 @@ OPEN_END = 100_000.0
 """The seconds for which a fault is planned while its end is not known."""
 SAMPLES = 64
 """The most operations that `sample_operations` returns."""
+MAX_SAMPLE_CHARACTERS = 200
+"""People read these operations and paste them into tests, so a workload's huge values are left out."""
 
 
 def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int) -> RunSpec:
@@ -84,6 +86,7 @@ def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]
     plan = Plan(case.seed, resolved.system.recovery, 0.0, safety_only=True)
     calm = replace(case, operations=None, tied_threads=UNSET, concurrency=4, brief=True, plan=plan)
     invocations = [line for line in simulate(calm, resolved).lines if line["type"] == "invoke"]
+    invocations = [line for line in invocations if len(repr(line["value"])) <= MAX_SAMPLE_CHARACTERS]
     key_counts = Counter(repr(line.get("key")) for line in invocations)
     top_keys = [key for key, _ in key_counts.most_common(1)]
     on_top_key = [line for line in invocations if repr(line.get("key")) in top_keys]

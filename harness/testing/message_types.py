@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.external import External
 from splitbrain.systems.fields import handlers_of
@@ -10,7 +10,7 @@ from splitbrain.systems.node import Node
 from splitbrain.systems.system import node_classes
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping, Sequence
 
     from splitbrain.systems.system import System
 
@@ -21,6 +21,18 @@ def handled_types(system: type[System], bugs: Sequence[str]) -> tuple[str, ...] 
     if not all(map(_has_only_handlers, classes)):
         return None
     return tuple(sorted({kind for node in classes for kind in handlers_of(node)["on_"]}))
+
+
+def why_dropped(node: type, body: Mapping[str, Any]) -> str | None:
+    """Say why a node would drop a message without calling a handler, if its handlers tell."""
+    if not _has_only_handlers(node):
+        return None
+    handler = handlers_of(node)["on_"].get(body["type"])
+    if handler is None:
+        return f"it has no on_{body['type']}"
+    if handler.fields.read(body) is None:
+        return f"on_{body['type']} {handler.fields.explain(body)}"
+    return None
 
 
 def _has_only_handlers(node: type) -> bool:

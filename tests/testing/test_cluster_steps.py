@@ -66,6 +66,11 @@ def test_a_forged_message_arrives_in_the_name_of_its_source():
         assert [(each.source, each.dest) for each in cluster.sent("promise")] == [("acceptor1", "proposer2")]
 
 
+def test_sample_operations_are_short_enough_to_read():
+    with Cluster("paxos") as cluster:
+        assert 0 < max(len(repr(operation)) for operation in cluster.sample_operations()) < 300
+
+
 def test_an_exchange_lets_only_its_messages_pass_and_only_for_a_while():
     with Cluster("paxos", settings={"patience": 60}) as cluster:
         cluster.hold()
@@ -169,6 +174,14 @@ def test_a_replay_names_the_rules_as_faults_that_the_system_has_to_survive(tmp_p
         (lambda cluster: cluster.sent(["accept", "propose_ok"]), 'add `dest="clients"`'),
         (lambda cluster: cluster.begin("kill", when="send promis"), "did you mean promise"),
         (lambda cluster: cluster.forge({"type": "x"}, source="learner", dest="learner"), "there are accept"),
+        (
+            lambda cluster: cluster.forge({"type": "prepare"}, source="learner", dest="learner"),
+            "no on_prepare",
+        ),
+        (
+            lambda cluster: cluster.forge({"type": "prepare"}, source="learner", dest="acceptor1"),
+            "needs 'key'",
+        ),
         (lambda cluster: cluster.forge({}, source="learner", dest="learner"), "a dict with a `type`"),
         (lambda cluster: cluster.hold(among=["n1"]), "it has proposer1, .*acceptor3"),
         (lambda cluster: cluster.begin("pause", "n1"), "proposer1, .*acceptor3"),

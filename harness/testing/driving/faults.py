@@ -5,6 +5,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.system import node_classes
+
 from ...backends.sim.chosen_messages import Rule
 from ...errors import UsageError
 from ...faults.interventions import EarlyTimeout, ExactPowerCut, Forgery, NewDisk
@@ -14,6 +16,7 @@ from ...faults.plan import Trigger
 from ...plugins import registry
 from ...support.durations import as_seconds
 from ...support.typed_json import from_json
+from ..message_types import why_dropped
 from ..operations import Load, Names, as_json
 from ..simulating import named
 from .messages import Messages
@@ -149,7 +152,8 @@ class Faults(Messages):
     def replace_disk(self, *nodes: str) -> None:
         """Restart nodes with empty disks, as new machines that have the old names.
 
-        Remove them from the cluster first. For a disk that is lost by accident, begin the fault "wiped-disk".
+        Remove them from the cluster first with `administer`, and add them again afterwards. For a disk that
+        is lost by accident, begin the fault "wiped-disk".
         """
         __tracebackhide__ = True
         self._stop(NewDisk.name, nodes)
@@ -200,7 +204,12 @@ class Faults(Messages):
         if self._run.world.has_sockets:
             raise UsageError("These nodes use sockets, whose messages can't be forged.")
         self._check_type(body["type"])
-        self.end(self.begin(Forgery.name, self._node(source), dest=self._node(dest), body=dict(body)))
+        receiver = self._node(dest)
+        role = next(member.role for member in self._resolved.members(self._case) if member.name == receiver)
+        sent = as_json(body, "message")
+        if why := why_dropped(node_classes(self.system, self._case.bugs)[role], sent):
+            raise UsageError(f"{receiver} would drop that message, because {why}; `sent()` shows real ones.")
+        self.end(self.begin(Forgery.name, self._node(source), dest=receiver, body=sent))
 
     def _partitions(self) -> list[Occurrence]:
         return [fault for fault in self._faults_on() if isinstance(fault.fault, Partition)]

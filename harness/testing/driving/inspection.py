@@ -74,7 +74,11 @@ class Inspection(Lifecycle):
         return [node for node in self.nodes if node not in left_out]
 
     def notes(self, kind: str | None = None, node: Names | None = None) -> list[NodeNote]:
-        """Return the notes, or those of a kind or of some nodes, in the order of time. Each has `fields`."""
+        """Return the notes, or those of a kind or of some nodes, in the order of time.
+
+        Each has a `kind`, a `node`, `fields` and a `time` in nanoseconds. Nodes don't declare their kinds, so
+        a misspelt one gives an empty list: look at `notes()` to learn them.
+        """
         notes = self._seen.world.notes
         names = self.nodes if node is None else self._members(node)
         found = [note for name in names for note in notes[name] if kind in (None, note.kind)]

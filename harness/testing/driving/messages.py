@@ -33,8 +33,11 @@ class Messages(Waiting):
     def hold(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
         """From now on, keep messages of some types from arriving until `deliver`. Return a rule for `end`.
 
-        `which` narrows that down, as `source="n1"` and `dest="n2"` do. Messages in flight are held too, and
-        one that is never delivered counts as lost. Of several rules that match a message, the newest applies.
+        `which` narrows that down. `source` and `dest` name nodes or roles, and `dest="clients"` chooses
+        answers. `among` names the nodes at both ends, and `where` is a function of the message.
+
+        Messages in flight are held too, and one that is never delivered counts as lost. Of several rules that
+        match a message, the newest applies.
         """
         return self._add_rule("hold", kind, which)
 
@@ -90,7 +93,7 @@ class Messages(Waiting):
         seconds: float | str = EXCHANGE_SECONDS,
         **which: Unpack[MessageKeywords],
     ) -> None:
-        """Deliver the held messages that match, and for some seconds let all that match pass every rule.
+        """Deliver the held messages that match, and for 20 ms or some `seconds` let such ones pass.
 
         After `hold()`, a test can so take a protocol through its phases, as in
         `exchange(["prepare", "promise"], among=["proposer1", "acceptor1"])`.
