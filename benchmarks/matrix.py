@@ -47,7 +47,7 @@ def summary(made: Mapping[str, Any], tries: int) -> Iterator[str]:
     yield "|---|---|---|---|---|"
     matrix = typed(Matrix, made)
     for number, column in enumerate(matrix.columns):
-        cells = [cell for bug in matrix.bugs if (cell := bug.cells[number])["tries"]]
+        cells = [cell for bug in matrix.bugs if (cell := bug.cells[number]).tries]
         times = [cell.median for cell in cells if cell.median is not None]
         found = f"{sum(cell.found for cell in cells)} of {sum(cell.tries for cell in cells)}"
         took = f"{median(times):.1f} s | {max(times):.1f} s" if times else "- | -"
