@@ -28,8 +28,9 @@ from splitbrain.systems.topology import Role, members_of
 from splitbrain.systems.two_phase_commit import TwoPhaseCommit
 
 SECOND = 1_000_000_000
-EVERY = {name: find("faults", name).value() for name in registered("faults") if name != "move-shards"}
-"""All that can be had without groups."""
+LEFT_OUT = ("move-shards", "crash-stop")
+"""The first needs groups. The second neither recurs nor heals, and has tests of its own."""
+EVERY = {name: find("faults", name).value() for name in registered("faults") if name not in LEFT_OUT}
 USUAL = [EVERY[name] for name in ("partition", "kill", "pause")]
 
 chosen_faults = st.lists(st.sampled_from(sorted(EVERY)), min_size=1, max_size=5, unique=True).map(

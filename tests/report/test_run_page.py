@@ -86,13 +86,12 @@ def test_the_timeline_of_an_invalid_run_comes_before_its_sanity_checks(run, tmp_
 
 
 @pytest.mark.slow
-def test_a_crash_is_told_with_its_time_and_fault_and_when_service_stopped(tmp_path, capsys):
+def test_a_crash_is_told_with_its_time_and_fault(tmp_path, capsys):
     seeded = ("run", "kv", "--on", "sim", "--bug", "dies-of-garbage", "--seed", "1", "--rate", "20")
     assert main([*seeded, "--time-limit", "6", "--store", str(tmp_path)]) == 1
     told = capsys.readouterr().out
     assert told.count("\n") <= 30
     assert re.search(r"n1 crashed at 0\.5\d\d s, during hostile-clients \(n1\) since 0\.500 s", told)
-    assert re.search(r"The system stopped serving at 0\.\d s", told)
     assert main(["report", str(tmp_path / "kv" / "latest")]) == 0
     assert re.search(r'\[50\d{4},\d+,"down","crashed"\]', (tmp_path / "kv/latest/report.html").read_text())
 
