@@ -168,7 +168,7 @@ class LiveChecker:
         timeout: seconds that deciding one object may take; one that takes longer is left to the check
             afterwards.
         file: the file from which the lines come, if any. A check of the whole history then reads it again,
-            which needs a tenth of the memory that keeping the lines would.
+            which needs far less memory than keeping the lines would.
     """
 
     def __init__(
