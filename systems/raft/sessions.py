@@ -29,14 +29,23 @@ class ClientSessions(Replication):
     def replicate(self, leadership: Leadership, request: Request, operation: dict[str, Json]) -> None:
         """Append an operation to the log, or answer it if it was applied before (5.3; thesis 6.3).
 
-        A copy of one that is in the log but not applied is appended again: it will be recognised.
+        A copy of one that is in the log but not applied may be appended again: it will be recognised.
         """
         client, msg_id, _ = request
         if self.was_executed(client, msg_id):
             self.note("retried", client=client, msg_id=msg_id, after=None)
             self.answer_from_session(request)
-        else:
+        elif not self.waits_in_a_backlog(leadership, request):
             leadership.clients[self.propose(leadership, operation, client, msg_id)] = request
+
+    def waits_in_a_backlog(self, leadership: Leadership, request: Request) -> bool:
+        """Return whether a request is in the log already, while more than one batch is uncommitted.
+
+        A second copy would then delay all later answers, which makes more clients retry. The leader would
+        fall further behind for as long as they ask. In a single batch, a copy costs no round trip.
+        """
+        has_backlog = self.log.last_index - self.commit_index > self.limits.batch
+        return has_backlog and request in leadership.clients.values()
 
     def propose(
         self, leadership: Leadership, operation: dict[str, Json], client: str | None = None, msg_id: int = 0

@@ -51,6 +51,17 @@ def test_an_operation_is_answered_after_it_was_committed_and_applied(leader):
     assert replies(commit(leader)) == [("c", 1, "append_ok")]
 
 
+def test_retries_do_not_lengthen_a_backlog_and_are_answered_with_their_first_copy(solo):
+    server = solo(batch=1)
+    server.lead()
+    server.acknowledge(*server.peers)
+    for _ in range(5):
+        for client in ("c", "d"):
+            server.receive(client, append(client))
+    assert server.node.log.last_index == 3
+    assert replies(commit(server)) == [("c", 1, "append_ok"), ("d", 1, "append_ok")]
+
+
 def test_a_repeated_operation_is_answered_again_and_not_applied_again(leader):
     """Thesis 6.3: the state machine returns the earlier response without executing the request again."""
     leader.receive("c", append("a"))
