@@ -1,4 +1,5 @@
 from random import Random
+from types import SimpleNamespace
 from typing import ClassVar
 
 import pytest
@@ -7,7 +8,7 @@ from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
 from splitbrain.judging.gather import attempt_of
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track, unseen
-from splitbrain.judging.rules.availability import remarks_on_slower_recoveries
+from splitbrain.judging.rules.availability import remarks_on_slower_recoveries, remarks_on_untimed_recoveries
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.gaps import remarks_on_gaps
 from splitbrain.judging.rules.sanity_checks import sanity_checks
@@ -640,6 +641,35 @@ def test_a_late_recovery_from_one_fault_is_not_made_good_by_that_from_the_next()
         "asked": 2,
         "missing": {"a": ["any operation within 2 s"]},
     }
+
+
+def after_a_wait(*, waiting="info", first_new="ok", sent_at=7.0):
+    """Return the check of a kill that ends at 8.3 s, whose only client waits from `sent_at` until 11 s."""
+    calls = [(sent_at, 11.0, waiting), (11.1, 11.2, first_new)]
+    calls += [(11.3 + number / 10, 11.35 + number / 10, "ok") for number in range(30)]
+    lines = []
+    for process, (sent, ended, outcome) in enumerate(calls):
+        f = Registers.functions[process % 3]
+        line = {"process": process, "f": f, "value": [0, 1] if f == "cas" else None}
+        lines.append(line | {"type": "invoke", "time": round(sent * SECOND)})
+        lines.append(line | {"type": outcome, "time": round(ended * SECOND)})
+    return gates(build_history(lines))["served-after-faults"]
+
+
+def test_a_recovery_during_which_all_clients_wait_for_lost_requests_passes_and_is_named():
+    gate = after_a_wait()
+    assert gate.held
+    (remark,) = remarks_on_untimed_recoveries(SimpleNamespace(system=Available), [gate])
+    assert remark.startswith("The run does not show whether the system recovered within 2 s from k: ")
+
+
+@pytest.mark.parametrize(
+    "difference",
+    [{"waiting": "ok"}, {"first_new": "info"}, {"sent_at": 8.5}],
+    ids=["the answer came late", "the next request failed", "it was sent after the fault"],
+)
+def test_waiting_is_no_excuse_if_anything_shows_a_slow_recovery(difference):
+    assert after_a_wait(**difference).observed["missing"] == {"k": ["any operation within 2 s"]}
 
 
 def test_a_fault_that_something_else_ended_is_not_made_good_by_another_of_its_kind():

@@ -57,6 +57,7 @@ if TYPE_CHECKING:
     from ...faults.occurrence import FaultRecord
 
 LATE = "late after"
+NOT_ASKED = "not asked after"
 
 
 class Availability:
@@ -128,11 +129,13 @@ class Availability:
         """Check the first long stretch after a fault: any kind ok within the claim, and all by its end.
 
         Elections are random, so a correct system misses its claim now and then. One recovery in a hundred
-        may therefore take twice as long, and the pass names it.
+        may therefore take twice as long, and the pass names it. It also names each recovery that could not
+        be timed, because no client was free to ask.
         """
         missing: dict[str, list[str]] = {}
         absent: dict[str, set[str]] = {}
         late: list[str] = []
+        not_asked: list[str] = []
         faults_by_stretch = self._faults_before_stretches()
         recoveries = sum(map(len, faults_by_stretch.values()))
         late_ones_allowed = recoveries // FAULTS_FOR_A_LATE_RECOVERY
@@ -144,15 +147,21 @@ class Availability:
             absent |= dict.fromkeys((fault.id for fault in faults), without_any(self._successes[stretch]))
             ok_later = [f for f, start in last_ok.items() if start > stretch.start]
             unserved = self._functions_tried_in_vain(stretch, ok_later)
-            if self._was_silent(Span(stretch.start, stretch.start + self._time_to_recover)):
+            if self._waited_only_for_lost_requests(stretch, until=stretch.end):
+                unserved = []
+            deadline = stretch.start + self._time_to_recover
+            if self._was_silent(Span(stretch.start, deadline)):
                 late_deadline = min(stretch.end, stretch.start + LATE_FACTOR * self._time_to_recover)
-                if len(late) < late_ones_allowed and self._any_ok(Span(stretch.start, late_deadline)):
+                if self._waited_only_for_lost_requests(stretch, until=deadline):
+                    not_asked.append(suspects[-1])
+                elif len(late) < late_ones_allowed and self._any_ok(Span(stretch.start, late_deadline)):
                     late.append(suspects[-1])
                 else:
                     unserved.insert(0, f"any operation within {self._facts.system.recovery:g} s")
             if unserved:
                 missing |= dict.fromkeys(suspects, unserved)
-        counts = {"asked": recoveries, **({LATE: late} if late else {})}
+        excused = {reason: ids for reason, ids in ((LATE, late), (NOT_ASKED, not_asked)) if ids}
+        counts = {"asked": recoveries, **excused}
         return with_gaps(gate_with("served-after-faults", counts, missing), absent)
 
     def _faults_before_stretches(self) -> dict[Stretch, list[FaultRecord]]:
@@ -227,12 +236,26 @@ class Availability:
         """Return whether nothing was ok in a span, although clients asked or waited for an answer."""
         if self._any_ok(span):
             return False
-        # What was sent at the last moment had no time to succeed. So an operation must have failed in the
-        # span, or have been waiting shortly before its end.
-        shortly_before = max(span.end - IN_FLIGHT, (span.start + span.end) // 2)
+        shortly_before = _last_chance(span)
         tracks = self._functions.values()
         has_failed = any(track.within(*span) for track in tracks)
         return has_failed or any(track.open_during(shortly_before, shortly_before) for track in tracks)
+
+    def _waited_only_for_lost_requests(self, stretch: Stretch, *, until: int) -> bool:
+        """Return whether no client asked in a stretch until some time, as all waited for earlier requests.
+
+        What a fault has lost is never answered, however soon the system recovers. That is an excuse only if
+        the first new request of the stretch was served. An answer that came late shows a slow recovery.
+        """
+        attempts = self._facts.attempts.all
+        new = attempts.invoked_during(stretch.start, stretch.end)
+        if not new or new[0].invoked <= _last_chance(Span(stretch.start, until)):
+            return False
+        waiting = [
+            attempt for attempt in attempts.invoked_during(0, stretch.start) if attempt.ended > stretch.start
+        ]
+        were_lost = bool(waiting) and not any(attempt.served for attempt in waiting)
+        return were_lost and new[0].served
 
     def _functions_tried_in_vain(self, stretch: Stretch, ok_elsewhere: Collection[str]) -> list[str]:
         """Return the functions that fail a stretch. Those of `ok_elsewhere` were ok in a comparable one."""
@@ -307,6 +330,17 @@ def remarks_on_late_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[
             )
 
 
+def remarks_on_untimed_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[str]:
+    """Name the recoveries during which no client was free to ask."""
+    for gate in gates:
+        if gate.gate == "served-after-faults" and NOT_ASKED in gate.observed:
+            yield (
+                f"The run does not show whether the system recovered within {facts.system.recovery:g} s from "
+                f"{listed(gate.observed[NOT_ASKED])}: all clients were still waiting for requests that had "
+                "been lost. To test that, raise --concurrency."
+            )
+
+
 def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[str]:
     """Give the usual cause if a long run began to miss its claim only after many faults."""
     for gate in gates:
@@ -320,6 +354,11 @@ def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterato
                     "faults. If a restart has more to read as the run goes on, let the servers compact their "
                     "data, or raise `recovery`."
                 )
+
+
+def _last_chance(span: Span) -> int:
+    """Return the time after which an operation is sent too late to succeed within a span."""
+    return max(span.end - IN_FLIGHT, (span.start + span.end) // 2)
 
 
 def _share_not_ok(attempts: Sequence[Attempt]) -> Share:

@@ -17,7 +17,11 @@ from splitbrain.checkers.result import CheckResult, Violation
 
 from ... import parts
 from ...verdict import Cause, Gate
-from .availability import remarks_on_late_recoveries, remarks_on_slower_recoveries
+from .availability import (
+    remarks_on_late_recoveries,
+    remarks_on_slower_recoveries,
+    remarks_on_untimed_recoveries,
+)
 from .default_claims import remarks_on_default_claims
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits
@@ -106,6 +110,7 @@ def _collect_remarks(
     if passes and not interrupted:  # or failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
         remarks += remarks_on_late_recoveries(facts, gates)
+        remarks += remarks_on_untimed_recoveries(facts, gates)
         remarks += remarks_on_gaps(gates, facts.faults)
     return remarks
 
