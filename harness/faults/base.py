@@ -66,6 +66,10 @@ class Injection:
     stops_at_error: bool = False
     dead: tuple[str, ...] = ()
 
+    def __post_init__(self) -> None:
+        if self.stops_at_error and not self.in_order:
+            raise ValueError("An Injection can stop at an error only if it is in order; add in_order=True.")
+
 
 class Room(NamedTuple):
     """The limits within which a fault draws its target and parameters for a random plan.

@@ -59,3 +59,8 @@ def test_every_parameter_of_our_faults_can_be_written_in_a_plan(faults):
 def test_what_is_drawn_is_what_a_fault_takes():
     drawn = Leaky().draw(Random(1), None)
     assert 0 < Leaky().with_parameters(planned(**drawn.parameters)).share < 1
+
+
+def test_actions_that_begin_together_can_not_stop_at_an_error():
+    with pytest.raises(ValueError, match="add in_order=True"):
+        Injection((), (), (), stops_at_error=True)
