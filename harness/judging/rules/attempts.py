@@ -4,6 +4,11 @@ An `Attempt` is one operation of a client. A `Track` is a list of attempts in th
 which bisection cuts into spans of time. `Attempts` keeps one track of all, and one for each node and kind.
 The functions at the end test whether a kind of operation may be missing from a span by chance.
 
+An attempt is *served* if the system answered it: it was ok, or was rejected for a reason that an available
+system may have, such as a conflict. Any other attempt is a *refusal*, even one that timed out. Its *function*
+`f` is the name of the operation, such as `read`. Its *kind* is the same, but sets read-only transactions
+apart.
+
 Times are nanoseconds since the run began. The runner fills the index as operations end, and a stored run
 fills it from its history.
 """
@@ -50,6 +55,7 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
     invoked: int
     ended: int = FOREVER
     status: str
+    """As in Jepsen: "ok", "fail" (it had no effect) or "info" (its outcome is unknown)."""
     error: Any = None
     position: int = 0
     completion: int = -1
@@ -60,7 +66,7 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
     is_adapters_mistake: bool = False
     """Whether the error came from the adapter's own code, and so says nothing about the node."""
     is_abort: bool = False
-    """Marks an abort in `Attempts.needing_commits`, where it is no service."""
+    """Set only on the aborts in `Attempts.needing_commits`, which do not count as served."""
     served: bool = False
     """Whether the system answered it. It follows from the other fields, and every rule reads it."""
 
@@ -69,7 +75,7 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
 
     @property
     def kind(self) -> str:
-        """Its function, with transactions told apart: a node that is read-only serves half of those."""
+        """`f`, or `READ_ONLY_TXN`. Otherwise a node that refuses all writes would seem to serve `txn`."""
         return READ_ONLY_TXN if self.only_reads else self.f
 
     @property
@@ -90,7 +96,7 @@ class Track:
         self._attempts = sorted(attempts, key=_INVOKED)
         self._served = list(filter(_SERVED, self._attempts))
         self._ends: list[int] = []
-        """In order. Only a run that is over needs them, so they are sorted on demand."""
+        """The attempts' end times, sorted. Only a finished run needs them, so `open_during` fills this in."""
         self.last_end: int = max(map(_ENDED, self._attempts), default=-1)
 
     def add(self, attempt: Attempt) -> None:
@@ -125,7 +131,9 @@ class Track:
         """Count the attempts that were under way at some time of a span."""
         if len(self._ends) < len(self._attempts):
             self._ends = sorted(map(_ENDED, self._attempts))
-        return bisect_right(self._attempts, end, key=_INVOKED) - bisect_left(self._ends, start)
+        begun_by_the_end = bisect_right(self._attempts, end, key=_INVOKED)
+        ended_before_the_start = bisect_left(self._ends, start)
+        return begun_by_the_end - ended_before_the_start
 
     def succeeded_during(self, start: int, end: int) -> int:
         """Count the attempts that began and were ok within a span."""
@@ -176,7 +184,11 @@ def _count_abort_as_failure(attempt: Attempt) -> Attempt:
 
 
 class Attempts:
-    """All attempts of a run."""
+    """All attempts of a run, as tracks: `all`, `by_function`, `by_node` and `by_kind`.
+
+    An abort counts as served, so a node that aborts every write would look healthy. `needing_commits` is
+    therefore a second index in which aborted writes count as refusals, and rules can be applied to both.
+    """
 
     def __init__(self, attempts: Iterable[Attempt] = ()) -> None:
         self.all = Track(attempts)
@@ -192,7 +204,7 @@ class Attempts:
             self.needing_commits = Attempts(map(_count_abort_as_failure, self.all))
 
     def _copy(self) -> Attempts:
-        """Return a copy. The first abort may come after hours, when building one would hold up the run."""
+        """Return a copy. The first abort may come after hours, when indexing anew would hold up the run."""
         copy = Attempts()
         copy.all = self.all.copy()
         copy.by_function = _copies(self.by_function)
@@ -247,7 +259,11 @@ def missing_beyond_chance(
     """Return the functions of which `counts` has none, unless so few were counted that it may be chance.
 
     A function that makes a share p of the run is missing from n operations by chance with probability
-    (1 - p)^n. That is no excuse where nothing was counted, or for one that the run never attempted.
+    (1 - p)^n. If a tenth of the run are deletes, that is 12% for 20 operations and 0.5% for 50. So at a
+    `level` of 1%, deletes may be missing from 20 operations, but not from 50.
+
+    `tried` counts each function over the whole run. Chance is no excuse if nothing at all was counted, or for
+    a function that the run never tried.
     """
     total = sum(tried.values())
     counted = sum(counts.values())

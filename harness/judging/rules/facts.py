@@ -3,6 +3,16 @@
 The fields are what was recorded: the clients' attempts, the faults, and the processes of each node. The
 properties derive what several rules need, above all the spans without a fault, and the *patience*: how long
 the system may fail to serve before that is a violation. Times are nanoseconds since the run began.
+
+For example, a run of 40 s has one fault. Its injection starts at 10 s, and it is *cleared* (fully undone) at
+15 s. The system claims to recover in 2 s.
+
+    quiet           0 to 10 s (`before_faults`), and 15 to 40 s (`after_faults`)
+    recovery        2 s
+    patience        6 s in simulation, and 12 s on real processes (`thresholds.py`)
+    horizon         15 s: patience counts from here. With `--skip-idle` it is later by the time granted
+
+`ending` says when the run's phases began. For example, `ending.final` is the start of the final operations.
 """
 
 from __future__ import annotations
@@ -81,25 +91,25 @@ class Facts:
     job_patience: int = 0
     """How long a queue may hold a job back. 0 if the workload has no jobs."""
     skip_idle: int = 0
-    """How long after its faults the system may take on top of all patience, in mostly skipped time."""
+    """The extra time to recover that `--skip-idle` grants. The run skips it while all nodes sleep."""
     must_converge: Collection[str] = ()
     """Nodes that have to answer a final read, whatever they did before."""
     strikes_messages: bool = False
-    """Whether each fault was aimed at a message of its node, which shows that the node was at work."""
+    """Whether the run is a sweep: each fault was aimed at a message of its node, so that node was at work."""
     reads_keys_back: bool = True
-    """Whether it ends by reading all keys at once. Runs from before 0.8.0 are judged as if they didn't."""
+    """Whether the run ends by reading all keys at once. Runs from before 0.8.0 count as if they didn't."""
     has_dense_faults: bool = False
-    """Whether the plan is `dense`, so that not each of its faults has to show its effect."""
+    """Whether the plan has many overlapping faults, so that not each of them has to show its effect."""
     unclaimed_faults: Collection[str] = ()
     """The kinds of fault that were added unasked, and that may be unable to reach this system."""
     is_safety_only: bool = False
     """Whether the system need not serve: the plan says so, or a simulated network stays slow or lossy."""
     is_brief: bool = False
-    """Whether it goes on only while something fails (`RunSpec.brief`). That changes no verdict."""
+    """Whether the run waits, after its faults, only for what has failed. That changes no verdict."""
     aimed_series: Collection[str] = ()
-    """The ids of the plan's series of strikes that name their crash point."""
+    """The ids of the plan's entries whose trigger names one crash point, such as a certain disk call."""
     has_hosts: bool = False
-    """Whether its nodes were placed on other machines."""
+    """Whether the nodes were placed on other machines."""
     has_served_beside: bool = False
     """Whether a run without faults served on the same machine throughout this one (`second_runs.py`)."""
     errors: Sequence[str] = ()
@@ -116,7 +126,7 @@ class Facts:
 
     @property
     def has_load_command(self) -> bool:
-        """Whether the workload is `--load`, which has passed before the run began."""
+        """Whether the workload repeats the user's `--load` command, which has passed before the run began."""
         return self.system.workloads == (LOAD,)
 
     @property
@@ -126,7 +136,7 @@ class Facts:
 
     @property
     def recovery(self) -> int:
-        """The time within which it claims to serve after a fault."""
+        """The time within which the system claims to serve after a fault."""
         return round(self.system.recovery * SECOND)
 
     @property
@@ -135,7 +145,10 @@ class Facts:
         return self.timing.patience(self.system.recovery)
 
     def patience_with(self, node: str) -> int:
-        """Return the same for one node. `recovery` doesn't cover it, so it gets as long as at its start."""
+        """Return how long one node may fail to serve: `patience`, or its time to start up if that is longer.
+
+        The claim to recover covers only the system as a whole, and a single node may have to start anew.
+        """
         if node not in self.nodes:
             return self.patience
         return max(self.patience, round(self.nodes[node].startup * SECOND))
@@ -166,7 +179,7 @@ class Facts:
         )
         spans = []
         quiet_since = 0
-        for start, end in [*faulty, Span(self.now, self.now)]:
+        for start, end in [*faulty, Span(self.now, self.now)]:  # the empty span at `now` closes the last gap
             if start >= quiet_since:
                 spans.append(Span(quiet_since, start))
             quiet_since = max(quiet_since, end)
@@ -212,7 +225,7 @@ class Facts:
 
     @property
     def horizon(self) -> int:
-        """From when on patience counts. Nothing is skipped after it, so a violation rests on true time."""
+        """The time from which patience counts. No idle time is skipped after it, so waits are real."""
         return self.quiet[-1].start + self.skip_idle
 
     # Work.

@@ -9,16 +9,21 @@ them in both directions.
 A system whose followers only redirect (`System.redirects_clients`) need not serve while an outsider that
 clients can't reach is linked with a healthy member. It may be the leader, and has no reason to step down.
 
-Not every subset needs testing. Healthy sets are closed under removal, and `serves` is monotone, so the
-largest sets decide: the maximal cliques of the link graph if outsiders are tolerated, and otherwise the
-classes of members with the same neighbours.
+Only the largest healthy sets need testing, since a system that serves with some members also serves with
+more. They are the maximal cliques of the link graph if outsiders are tolerated, and otherwise the classes of
+members with the same neighbours. Say three nodes need a majority, and only the link between n1 and n3 is cut:
+
+    outsiders are tolerated   {n1, n2} and {n2, n3} are healthy, so the system must serve
+    they are not              no two nodes have the same neighbours, so the system need not serve
 
 An outsider whose messages arrive late or in part (over *strained* links) rules out a liveness violation. A
 leader in that position is not deposed, since it is still heard, and serves as slowly as its links allow. For
 example, with a sixth of a second each way and one entry at a time, it stays leader while all requests time
 out.
 
-A simulation knows reachability for certain. On real nodes it is derived from the faults.
+A `Reach` is the reachability from one time on: the nodes that are *silent* (down or paused), and the directed
+links that are *impaired* (cut or strained). All clients together are one end of a link, `CLIENTS`. A
+simulation knows reachability for certain. On real nodes it is derived from the faults.
 """
 
 from __future__ import annotations
@@ -63,7 +68,8 @@ class Serving:
     def sets(self, reach: Reach, *, certain: bool = True) -> list[frozenset[str]]:
         """Return the largest sets of healthy members with which the system claims to serve.
 
-        With `certain`, a member with strained links to others does not count (see the module docstring).
+        With `certain`, both ends of a strained link between running members count as unhealthy. A violation
+        may only rest on such sets.
         """
         state = (frozenset(reach.silent), frozenset(reach.impaired), frozenset(reach.strained), certain)
         if state not in self._sets:
@@ -93,7 +99,8 @@ class Serving:
                     name for name in alive if impaired.isdisjoint(_both_directions(hidden, name))
                 )
         healthy = [name for name in alive if name not in unhealthy]
-        if all(CLIENTS in link for link in impaired):
+        are_members_fully_linked = all(CLIENTS in link for link in impaired)
+        if are_members_fully_linked:
             return [frozenset(healthy)]
         if self._tolerates_outsiders:
             return _cliques(healthy, impaired)
@@ -103,7 +110,7 @@ class Serving:
 def _cliques(healthy: Sequence[str], impaired: Collection[Link]) -> list[frozenset[str]]:
     """Return the largest sets of members that all reach each other.
 
-    A run asks this while its clients wait, and would stall them for a second if it imported networkx then.
+    networkx could do this, but importing it in the middle of a run would stall the clients for a second.
     """
     cliques = [frozenset(healthy)] if healthy else []
     # Begin with one set of all. Each cut link splits the sets that have both its ends in two.
@@ -164,9 +171,11 @@ def _stretches(
 ) -> Iterator[tuple[int, int, frozenset[str]]]:
     """Yield the maximal stretches in which some set of members serves, each with that set.
 
-    When a member drops out, the stretch continues if the remaining members still serve.
+    When a member drops out, the stretch continues if the remaining members still serve. Say three nodes need
+    a majority, n3 is down from 5 s to 6 s, and n1 goes down at 8 s. Then {n1, n2} serves from 0 s to 8 s, and
+    {n2, n3} from 6 s on.
     """
-    serving_since: dict[frozenset[str], int] = {}
+    serving_since: dict[frozenset[str], int] = {}  # for each set that serves now, since when it has
     for reach in reaches:
         current_sets = serving.sets(reach)
         next_since = dict.fromkeys(current_sets, reach.time)
@@ -208,6 +217,7 @@ def _both_directions(one: str, other: str) -> tuple[Link, Link]:
 
 
 def _without(span: tuple[int, int], holes: Sequence[tuple[int, int]]) -> Iterator[tuple[int, int]]:
+    """Yield the parts of a span that lie outside all holes."""
     start, end = span
     for first, last in sorted(holes):
         if first > start:

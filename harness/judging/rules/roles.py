@@ -2,7 +2,10 @@
 
 Nothing declares that. In some systems every node serves, and in others only a leader, whose role may move.
 A *streak* is a span in which a node served and never refused, so streaks that overlap show nodes that served
-at the same time.
+at the same time. If n1 serves from 0 s to 5 s and n2 from 6 s on, one node serves at a time, and the others
+are *standbys*. If all three serve from 0 s to 5 s, there are no standbys.
+
+A *track* holds what one node was asked of one kind of operation, in order of time.
 """
 
 from __future__ import annotations
@@ -65,7 +68,10 @@ def most_at_once(tracks: Iterable[Track], spans: Iterable[Span]) -> int:
 
 
 def _streaks(attempts: Sequence[Attempt]) -> Iterator[Span]:
-    """Yield the spans throughout which a node served: it did just before them, and just after."""
+    """Yield for each series of successes the span from the end of its first to the start of its last.
+
+    An operation may be served at any moment while it is open, so only that span is certain.
+    """
     for served, group in groupby(_without_conflicts(attempts), lambda attempt: attempt.served):
         streak = list(group)
         if served and streak[0].ended < streak[-1].invoked:
@@ -80,14 +86,17 @@ def _without_conflicts(attempts: Sequence[Attempt]) -> Sequence[Attempt]:
 
 
 def holders_of_a_role(facts: Facts) -> int | None:
-    """Return how many nodes serve at a time, if the others stand by."""
+    """Return how many nodes serve at a time, or None unless each kind of operation has standbys."""
     if not facts.tracks or not all(standbys_of(facts, kind) for kind in facts.tracks):
         return None
     return max(1, *(serving_at_once(facts, kind) for kind in facts.tracks))
 
 
 def standbys_of(facts: Facts, kind: str) -> set[str]:
-    """Return the nodes that were refusing a kind of operation when the faults began."""
+    """Return the nodes that were refusing a kind of operation when the faults began.
+
+    If there are any, the nodes that had not been asked yet count as standbys too.
+    """
     before = {
         node: _without_conflicts(track.within(*facts.before_faults))
         for node, track in facts.tracks[kind].items()

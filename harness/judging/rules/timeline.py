@@ -1,13 +1,22 @@
 """The timeline of a run: when faults were active.
 
-A *stretch* is the time between two changes (a fault began, ended, or was cleared), so the same nodes and
-links are disturbed throughout. A system claims to recover within some seconds of each change. That claim is
-checked in stretches that are at least as long, if the system claims to serve with the remaining nodes.
+A fault has three times: it is fully on from `began` to `ended`, and is fully undone at `cleared`. A *stretch*
+is the time between two such changes, so the same nodes and links are disturbed throughout. A system claims to
+recover within some seconds of each change. That claim is checked in stretches that are at least as long, if
+the system claims to serve with the remaining nodes.
 
 `stretches` cuts a whole run up in this way, for the sanity checks. `spans_to_serve` is stricter, since a
 violation may rest on it: it keeps only stretches under faults that the system tolerates, and takes the time
 for a recovery off their start. Both derive a `Reach` from the active faults, which says what nodes are silent
 and what links are impaired, and ask `healthy_spans.Serving` whether enough nodes are left.
+
+For example, three nodes claim to recover in 2 s. n1 is killed at 10 s, started at 20 s and back at 21 s:
+
+    stretch       span to serve
+    0 to 10 s     none: this is the baseline
+    10 to 20 s    12 to 20 s, through n2 and n3
+    20 to 21 s    none: the fault is ending
+    from 21 s     from 23 s, through all nodes
 """
 
 from __future__ import annotations
@@ -46,7 +55,7 @@ class Stretch(NamedTuple):
 
 
 class SpanToServe(NamedTuple):
-    """From `start` to `end`, these `nodes` had to serve. `faults` were on since the last change."""
+    """From `start` to `end`, these `nodes` had to serve. The `faults` were on since the time `changed`."""
 
     changed: int
     start: int
@@ -84,6 +93,7 @@ def _spans_to_serve(facts: Facts, faults: Sequence[FaultRecord], since: int) -> 
     serving = Serving(facts.members, facts.system)
     spans = []
     tolerated = facts.system.tolerated() if records else ()
+    # A fault such as maintenance names no silent node and no impaired link.
     of_unknown_effect = {fault.id for fault in faults if not (fault.silent or fault.impaired)}
     for (changed, stop), active in zip(
         pairwise([*changes, end]), _active_faults(records, changes), strict=True
@@ -94,7 +104,7 @@ def _spans_to_serve(facts: Facts, faults: Sequence[FaultRecord], since: int) -> 
         serving_sets = serving.sets(reach)
         if not serving_sets:
             continue
-        # Of several sets with which it could serve, the system may choose any.
+        # The system may serve with any of these sets, so only the nodes in all of them must serve.
         nodes = frozenset.intersection(*serving_sets)
         touched = {node for fault in active if fault.id in of_unknown_effect for node in fault.nodes}
         recovered = changed + facts.recovery
@@ -109,7 +119,8 @@ def _nodes_that_keep_their_role(
 ) -> set[str]:
     """Return the nodes under maintenance or the like that serve a kind of operation which the others don't.
 
-    Such a fault need not depose a leader. Its followers then go on refusing, and only it can tell an outage.
+    Such a fault need not depose a leader. The followers then go on refusing, so only the attempts through the
+    leader can show whether the system serves.
     """
     return {
         node
@@ -121,7 +132,10 @@ def _nodes_that_keep_their_role(
 
 
 def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:
-    """Let a fault begin with its injection. If its effect is unknown, it may silence all that it touches."""
+    """Return a fault at its worst: on since its injection, and silencing its nodes if its effect is unknown.
+
+    The injection is when the fault first touched the cluster, which may be well before it was fully on.
+    """
     silent = fault.silent if fault.silent or fault.impaired else fault.nodes
     return replace(fault, began=facts.injection_of(fault), silent=silent)
 
@@ -168,7 +182,8 @@ def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultReco
 def _waits_at_triggers(facts: Facts) -> Iterator[FaultRecord]:
     """Yield the spans in which a node stood at a trigger until its fault was on.
 
-    That takes seconds if the fault needs an answer, which the cluster may be unable to give without the node.
+    A trigger holds a node at some event, so that the fault strikes exactly there. That takes seconds if the
+    fault needs an answer, which the cluster may be unable to give without the node.
     """
     for fault in facts.faults:
         fired = facts.injection_of(fault)
@@ -190,7 +205,7 @@ def stretches(
         )
     serving = Serving(members, system)
     result = []
-    for_safety_only = implied_weather(system)
+    for_safety_only = implied_weather(system)  # loss, delay or slow disks under which it need not serve
     dead = _deaths(records)
     serves_during_faults = claims_service_during_faults(system, members)
     changes = sorted(times)
