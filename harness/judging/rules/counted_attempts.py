@@ -1,13 +1,16 @@
 """Chooses the attempts whose shares of failures `rates.py` compares.
 
-An attempt is one operation of a client, sent through one node. Three kinds of failure are set aside:
+An attempt is one operation of a client, sent through one node. A *track* holds the attempts of one node and
+kind of operation, in order. A *window* is a span of time in which the system must serve. Three kinds of
+failure are set aside, because a healthy system has them too:
 
 - The node has never served that kind of operation, as a follower may not. That is no evidence either way.
 - The node has not served yet since a fault hit it (`back_at`). `service.py` is still waiting for it.
 - The node is a standby for now: as many other nodes served meanwhile as ever do at once, as when the
   leadership has moved (`_without_standbys`).
 
-`counted_in` returns what is left of a window after a fault, and `baseline_of` of the time before all faults.
+`counted_in` returns the remaining attempts of a window. `baseline_of` returns those before the first fault,
+with which the window is compared.
 """
 
 from __future__ import annotations
@@ -31,7 +34,7 @@ if TYPE_CHECKING:
 
 
 def has_failures(facts: Facts, window: Span, nodes: Collection[str]) -> bool:
-    """Return whether a window deserves a closer look. Nearly all of a long run's don't."""
+    """Return whether any attempt through `nodes` failed in a window. Most windows can be skipped this way."""
     return any(not attempt.served and attempt.node in nodes for attempt in facts.attempts.all.within(*window))
 
 
@@ -52,7 +55,10 @@ def counted_in(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attem
 
 
 def back_at(facts: Facts, node: str, window: Span) -> int:
-    """Return when a node first served since the last fault that hit it, or 0 if none has."""
+    """Return when a node first served after the last fault that hit it and ended before a window.
+
+    That is 0 if there is no such fault, and `FOREVER` if the node has not served since.
+    """
     if not _was_ever_hit(facts, node):
         return 0
     faults = facts.ended_faults
@@ -90,7 +96,11 @@ def baseline_of(facts: Facts) -> list[Attempt]:
 
 
 def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]) -> Iterator[Attempt]:
-    """Leave out each series of failures during which as many other nodes served as ever do at once."""
+    """Leave out each series of failures during which as many other nodes served as ever do at once.
+
+    Say only a leader serves, so one node at a time. If n1 begins to refuse and n2 serves meanwhile, the role
+    has moved, and n1's failures are left out. If no other node serves meanwhile, they count.
+    """
     tracks = facts.tracks[kind]
     if all(attempt.served for attempts in by_node.values() for attempt in attempts):
         yield from (attempt for attempts in by_node.values() for attempt in attempts)
@@ -99,11 +109,12 @@ def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]
     absent = sum(not by_node.get(node) and track.last_served() is not None for node, track in tracks.items())
     at_once = serving_at_once(facts, kind)
     has_standbys = at_once < len(tracks)
-    needed = max(1, at_once - absent) if has_standbys else len(tracks)
+    # Without standbys every failure counts, since the other nodes are always fewer than `len(tracks)`.
+    others_needed = max(1, at_once - absent) if has_standbys else len(tracks)
     for node, attempts in by_node.items():
         for is_served, group in groupby(attempts, lambda attempt: attempt.served):
             series = list(group)
-            if is_served or _others_serving(facts, kind, node, series, by_node) < needed:
+            if is_served or _others_serving(facts, kind, node, series, by_node) < others_needed:
                 yield from series
 
 

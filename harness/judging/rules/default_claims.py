@@ -1,7 +1,11 @@
 """Says what a verdict has assumed of a system that doesn't define `serves`.
 
-With one role it has to serve while a majority is up. Its author may never have claimed that, so each
-objection that rests on it says so. With several roles nothing is assumed, and a pass says what it left out.
+`System.serves` is the method in which an author says which nodes must be up for the system to serve. Without
+that method:
+
+- A system with one role (all nodes alike) must serve while a majority is up. The author may never have meant
+  that, so the sentence `BY_DEFAULT` is added to each outage that rests on this assumption.
+- Nothing is assumed of a system with several roles, and a pass says that service under faults was not tested.
 """
 
 from __future__ import annotations
@@ -27,7 +31,7 @@ BY_DEFAULT = (
 
 
 def with_default_named(facts: Facts, summary: str, healthy: Collection[str]) -> str:
-    """Return the sentence on an outage, in which only the `healthy` nodes had to serve."""
+    """Add `BY_DEFAULT` to the summary of an outage, if only the default made the `healthy` nodes suffice."""
     rests_on_default = not defines_serves(facts.system) and len(healthy) < len(facts.members)
     return f"{summary} {BY_DEFAULT}" if rests_on_default else summary
 
@@ -54,7 +58,7 @@ def remarks_on_default_claims(
         is_said = any(BY_DEFAULT in check.reason for check in checks)
         if not (during_faults.held or is_said) and len(facts.members) > 1:
             yield BY_DEFAULT
-    elif during_faults.observed["of"]:
+    elif during_faults.observed["of"]:  # the number of faults that began and ended
         yield Caveat(
             f"Not tested: whether {facts.system.name} serves during a fault. It has several roles, so say in "
             "`serves` which nodes it needs."

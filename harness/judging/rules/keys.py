@@ -7,8 +7,15 @@ ones, through each node (`runner/read_back.py`), and this module judges those at
 A node that serves other keys must serve this one, unless the cluster divides its keys among nodes. Then any
 one node will do.
 
-A shrunk run only lists its operations, and has no such phase. Then the failures with which the attempts on a
-key end are judged. Nobody has insisted, so they count only if they prove a violation.
+A refused key is a violation (UNREADABLE or UNWRITABLE) if a node refused it at least `MIN_REFUSALS` times,
+over the whole *patience* (the time for which a system may fail to serve), and still served other keys after
+that. With less evidence, or with an excuse, it is a doubt, which makes the run unknown.
+
+A shrunk run only replays a list of operations, and has no such *read-back*. There the last failures of each
+key are judged instead. No client has insisted on the key, so those count only if they prove a violation.
+
+`facts.ending` has the times of these phases: from `healed` on all faults were over, and at `read_back` the
+read-back began. `final_reads_answered` is the sanity check that the final reads took place.
 """
 
 from __future__ import annotations
@@ -41,6 +48,7 @@ VERBS = {"cas": "changed by cas", "append": "changed by append", "delete": "dele
 
 def judge_keys(facts: Facts) -> Iterator[Objection]:
     """Yield the keys that can't be read or written at the end of the run."""
+    # An abort first counts as an answer. If nothing is wrong then, it counts as a refusal.
     for view in facts.with_and_without_aborts:
         if objections := list(_judge_keys(view)):
             yield from objections
@@ -72,6 +80,7 @@ def _last_attempts_on_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
 
 
 def _judge_last_attempts(facts: Facts, final: Sequence[Attempt]) -> Iterator[Objection]:
+    """Yield an objection for each key and kind of operation that some node refused among the `final` ones."""
     final = [attempt for attempt in final if attempt.served or attempt.node not in facts.dead]
     if all(attempt.served for attempt in final):
         return
@@ -94,7 +103,7 @@ def _by_key(attempts: Iterable[Attempt]) -> dict[str, list[Attempt]]:
 
 
 def divides_keys(facts: Facts, kind: str) -> bool:
-    """Return whether, before the faults, a key was a matter for some nodes only, as with shards."""
+    """Return whether the attempts before the faults suggest shards: each key belongs to some nodes only."""
     tracks = facts.attempts.by_kind.get(kind, {})
     if most_at_once(tracks.values(), [facts.before_faults]) < 2:
         return True  # a single node may simply have had all the keys so far
@@ -131,16 +140,23 @@ def _refusals_of_only_this_key(facts: Facts, attempts: Sequence[Attempt]) -> dic
 def _judge_key(
     facts: Facts, refusing: Mapping[str, Sequence[Attempt]], history: Sequence[Attempt], *, is_served: bool
 ) -> Iterator[Objection]:
-    """Yield the objection to one key. `history` has all its attempts; it `is_served` by another node."""
+    """Yield the objection to one key, if there is one.
+
+    `refusing` has the failed attempts of each node that refused the key, and `history` all attempts on the
+    key in the whole run. `is_served` says whether another node served it at the end.
+    """
+    # The node that refused for longest gives the strongest evidence.
     refusals = max(refusing.values(), key=lambda tries: tries[-1].ended - tries[0].invoked)
     first, last = refusals[0], refusals[-1]
     earlier = [attempt for attempt in history if attempt.invoked < first.invoked]
     written = _last_write(earlier)
+    # A client may report an error for a key that doesn't exist: one that was never written, or was deleted.
+    # That doesn't excuse a refused write, since a store that took other new keys has to take this one.
     if written is None and first.kind not in WRITES:
-        return  # an adapter may raise for what is absent. But a store that took new keys has to take this one
+        return
     needs_the_key = first.kind == "delete" or first.kind not in CHANGES
     if written and needs_the_key and not is_served and _may_be_deleted(earlier, written):
-        return  # as above
+        return
     through = f" through {listed(list(refusing))}" if is_served else ""
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
     summary = _describe_refusals(refusals, through, error, is_new_key=written is None)
@@ -197,6 +213,7 @@ def _last_write(attempts: Sequence[Attempt]) -> Attempt | None:
 
 
 def _may_be_deleted(attempts: Sequence[Attempt], written: Attempt) -> bool:
+    """Return whether a delete among some attempts may have taken effect after the write `written`."""
     deletes = (attempt for attempt in attempts if attempt.f == "delete" and attempt.applied)
     # One that timed out may take effect at any later time.
     return any(
@@ -228,12 +245,17 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
 
 
 def _nodes_that_must_answer(facts: Facts, finals: Sequence[Attempt], healed: int) -> set[str]:
-    """Return the nodes that have to answer a final read. None was asked for one before the faults."""
+    """Return the nodes that have to answer a final read.
+
+    No final read is sent before the faults, so there is no baseline. The nodes that still served the usual
+    operations must answer. If any other node answered too, so must each running node that has ever served.
+    """
     asked = {attempt.node for attempt in finals}.difference(facts.dead)
     serving = {node for node in asked if _has_served_to_the_end(facts, node, healed)}
     answered = {attempt.node for attempt in finals if attempt.status == "ok"} & asked
     if answered <= serving:
-        # The lead may have moved on since the others were last asked.
+        # If only leaders serve, it is enough that as many answered as lead at a time: the lead may have moved
+        # on since the others were last asked.
         return answered if len(answered) == holders_of_a_role(facts) else serving
     # A follower has answered, so having lost the lead is no reason to refuse.
     return {node for node in asked - facts.gone() if facts.attempts.by_node[node].last_served()}

@@ -10,12 +10,22 @@ that does not serve under a fault which it claims to tolerate.
 
 `counted_attempts.py` sets some failures aside. For each window, `_find_rises` compares the groups of the
 remaining attempts with the baseline. A rise is *clear* if it lasts, and chance does not explain it
-(`shares.py`). That makes the run unknown. It is *proved*, and so a violation, if it also outlasts the
-patience (`facts.py`), passes a much stricter test of chance, and has no excuse.
+(Fisher's exact test). That is a *doubt*, which makes the run unknown. A rise is *proved*, and so a violation
+unless it has an excuse, if it also outlasts the *patience*: the time for which a system may fail to serve.
 
-A rise counts if it is of at least five percentage points and three failures, and shows in both halves of the
-window. Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly
-as long, or while they only hit clients that are slow to connect.
+                 size                            shows in            chance
+    clear        5 percentage points, and        both halves         below 1 in 1,000; or else nothing failed
+                 3 failures                      of the window       in the baseline, and a tenth fails now
+    proved       the same, over the patience     all four quarters   below 1 in 1,000,000
+
+For example, 2 of 200 operations failed in the baseline, and 60 of 200 fail all through a window. That is a
+clear rise, and it is proved once the window is as long as the patience.
+
+Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly as long,
+or while they only hit clients that are slow to connect.
+
+A `SpanToServe` has three times. At `changed` a fault began or ended. From `start` on the system has had its
+time to recover, and must serve until `end`.
 """
 
 from __future__ import annotations
@@ -74,9 +84,9 @@ class Rise:
     node: str | None
     """None if the group is of all nodes."""
     before: Share
-    """That of the group's own baseline."""
+    """The share of failures in the group's own baseline."""
     reference: Share
-    """`before`, and for a single node also the other nodes' baseline and window."""
+    """What `chance` compares with: the baseline of all nodes, plus for one node its peers that do well."""
     least: float
     """The lowest share of failures that is a rise."""
     is_unheard_of: bool
@@ -97,13 +107,13 @@ class Rise:
 
     @property
     def nodes_to_blame(self) -> set[str]:
-        """The nodes that fail while others don't. None if it is the whole system."""
+        """The nodes that fail while others don't. Empty if the whole system fails."""
         failing = {attempt.node for attempt in self.failures}
         is_general = self.node is None and failing == {attempt.node for attempt in self.attempts}
         return set() if is_general else failing
 
     def lasts(self, parts: int) -> bool:
-        """Return whether it shows throughout its window. A part in which no attempt ended says nothing."""
+        """Return whether the rise shows in each of so many parts of its window, apart from empty parts."""
         length = self.window.end - self.window.start + 1
         by_part = defaultdict(list)
         for attempt in self.attempts:
@@ -112,14 +122,18 @@ class Rise:
 
     @property
     def is_clear(self) -> bool:
-        """Whether it stands in the way of a pass."""
+        """Whether the rise stands in the way of a pass."""
         if self.share.failed < MIN_REFUSALS or not self.lasts(PARTS_OF_A_DOUBT):
             return False
         # A baseline may be too small to show anything, but then it doesn't show a habit of failing either.
         return self.chance < CLEAR_RISE or (self.is_unheard_of and self.share.rate >= UNEXPLAINED_SHARE)
 
     def is_proved(self, patience: int) -> bool:
-        """Return whether it is a violation, but for excuses. The node may always have been unlike others."""
+        """Return whether the rise is a violation, unless it has an excuse.
+
+        A node may always have failed more often than its peers, so the rise must also stand out against the
+        group's own baseline.
+        """
         return (
             self.window.end - self.window.start >= patience
             and self.lasts(PARTS_OF_A_PROOF)
@@ -177,8 +191,9 @@ def _explain_failures(facts: Facts, span: SpanToServe) -> Iterator[str]:
 def rise_since_last_fault(facts: Facts) -> Objection | None:
     """Return the objection to a rise that is going on, or an open doubt if one may be beginning.
 
-    This is what a run waits for. It also looks at the time in which the system may still be recovering, since
-    a run that sees no failure then does not wait for the rest.
+    The runner asks this after a fault, and keeps waiting while the answer is an *open* doubt: one that more
+    time can settle. Unlike `judge_rates`, this also looks at the time in which the system may still be
+    recovering. If nothing fails there, the run can go on without waiting for that time to pass.
     """
     span = span_to_serve_now(facts)
     if span is None:
@@ -190,7 +205,7 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
     if not suspected and not _has_just_come_back(facts, span):
         return None
     objection = _judge_span(facts, span)
-    # Seldom operations, such as runs of a load command, need longer to show whether their failures go on.
+    # Rare operations, such as runs of a load command, need longer to show whether their failures go on.
     has_recurred = any(rise.share.failed > 1 for rise in suspected)
     time_to_watch = facts.patience * (SUSPICION_FACTOR if has_recurred else 1)
     if objection is None and span.end - span.start < time_to_watch:
@@ -214,10 +229,13 @@ def _has_just_come_back(facts: Facts, span: SpanToServe) -> bool:
 
 
 def _recent_attempts(attempts: Sequence[Attempt], span: SpanToServe) -> list[Attempt]:
-    """Return the attempts that tell how it is going now. A node's count from its first success on.
+    """Return the attempts that tell how the system is doing now.
 
-    They are those of the later half of the time since the change, the last ones of each node, and the last
-    ones of each kind of operation through each node since the system has had to serve.
+    A node's failures before its first success are left out. Of the rest, an attempt is recent if it is:
+
+    - in the later half of the time since the last fault ended, or
+    - among the last `RECENT_ATTEMPTS` of its node, or
+    - among the last `RECENT_ATTEMPTS` of its node and kind, since the system has had to serve.
     """
     by_node = defaultdict(list)
     due_by_kind = defaultdict(list)
@@ -252,7 +270,7 @@ def _judge_span(facts: Facts, span: SpanToServe) -> Objection | None:
     ]
     if not clear_rises:
         return None
-    # The least probable one is also the group that describes the failures best.
+    # Prefer a proved rise, and then the least probable one: its group describes the failures best.
     worst = min(
         clear_rises, key=lambda rise: (not rise.is_proved(patience(rise)), rise.chance, -rise.share.rate)
     )
@@ -277,9 +295,11 @@ def _judge_span(facts: Facts, span: SpanToServe) -> Objection | None:
 
 
 def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
-    """Return whether a long run, which fails no more often on the whole, has to have some window like this.
+    """Return whether a rise is only the worst of the many windows of a long run.
 
-    Its other spans show the system's habits far better than the second or two before the faults do.
+    A run's other spans show the system's habits far better than the second or two before the faults do. So a
+    rise is bad luck if its group shows none over all spans together, and chance explains how the window
+    differs from the rest. The level of that test is divided by the number of spans (Bonferroni).
     """
     if facts.ending.final is None or (spans := len(_judged_spans(facts))) <= FEW_SPANS:
         return False
@@ -310,7 +330,7 @@ def _shares_in_spans_to_serve(facts: Facts) -> dict[tuple[str, str], Share]:
 
 
 def _windows(span: SpanToServe) -> Iterator[Span]:
-    """Yield a span, then its last half and so on, since a rise may begin late."""
+    """Yield a span, then its last half and so on, since a rise may begin late: 10 s, 5 s and 2.5 s, say."""
     length = span.end - span.start
     if length >= MIN_WINDOW:
         yield Span(span.start, span.end)
@@ -338,10 +358,12 @@ def _find_rises(
         # All nodes together.
         usual = Share.among(in_baseline)
         threshold = usual.rate + MIN_RISE
-        # Nodes that often refuse may divide the keys among them, and each one's part may change.
+        # Nodes that often refused in the baseline may each own only some keys, and their parts may change.
+        # Then single nodes are not judged. And if a fault has put some nodes out of the comparison, the
+        # others may well refuse more than all did together.
         is_divided = usual.rate >= USUAL_REFUSALS
         if is_divided and not are_all_asked:
-            threshold = (1 + usual.rate) / 2  # half of what used to succeed has to fail
+            threshold = (1 + usual.rate) / 2  # half of what used to succeed has to fail: 60% becomes 80%
         if Share.among(in_window).rate >= threshold:
             yield Rise(in_window, window, None, usual, usual, threshold, is_unheard_of)
         if is_divided or len({attempt.node for attempt in in_window}) == 1:
@@ -385,6 +407,7 @@ def _describe_rise(facts: Facts, span: SpanToServe, rise: Rise) -> str:
 
 
 def _find_excuse(facts: Facts, rise: Rise) -> Excuse | None:
+    """Return why a proved rise is only a doubt, or None if the system is to blame."""
     failures = rise.failures
     if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, rise.nodes_to_blame, failures):
         return excuse
@@ -412,6 +435,7 @@ def _are_slow_to_connect(facts: Facts, rise: Rise) -> bool:
     After a timeout a client connects again. If its library works hard for that, many such clients keep each
     other timing out, however well the system does. A server that accepts no connection lets none through.
     """
+    # After a timeout a client goes on as a new process, so a process's first operation has to connect.
     first_invocations: dict[object, int] = {}
     for attempt in facts.attempts.all.invoked_during(0, rise.window.end):
         first_invocations.setdefault(attempt.process, attempt.invoked)
@@ -430,7 +454,7 @@ def _are_slow_to_connect(facts: Facts, rise: Rise) -> bool:
 
 
 def _are_only_slow(attempts: Sequence[Attempt]) -> bool:
-    """Return whether the failures took longer than the answers, and some answers took nearly as long."""
+    """Return whether the failures were slow, and at least one answer in twenty took half as long or more."""
     answer_times = [attempt.ended - attempt.invoked for attempt in attempts if attempt.served]
     failure_time = median(attempt.ended - attempt.invoked for attempt in attempts if not attempt.served)
     if not answer_times or failure_time < MIN_WINDOW:

@@ -14,7 +14,13 @@ It then asks whether that is an outage, whether it is proved, and which nodes ar
 words the result, and looks for an excuse.
 
 A history can't refute "eventually", and a silent node may be a slow one. So an outage is a violation only
-when clients have asked, without a fault, for longer than `Facts.patience`. Until then it is an open doubt.
+when clients have asked, without a fault, for longer than `Facts.patience`. Until then it is an *open doubt*:
+the run is unknown, but more time could settle it.
+
+Two durations matter. `recovery` is what the system claims, say 2 s, and a node that has refused for less may
+only have a *hiccup*. `patience` is longer: 6 s in simulation for that claim, and 12 s on real processes. A
+*track* holds what one node was asked of one kind of operation, and a *refusal* is any attempt that was not
+served, even a timeout.
 """
 
 from __future__ import annotations
@@ -65,13 +71,14 @@ def judge_service(facts: Facts) -> list[Objection]:
 
 
 def _judge_service(facts: Facts, ending: Ending) -> list[Objection]:
-    # The next fault may have cured it, as a restart cures a process that hangs.
+    # Look at the spans between faults first. The next fault may have cured an outage there, as a restart
+    # cures a process that hangs.
     for span in facts.quiet[:-1]:
         if span.end - span.start >= facts.patience:
             found = outages(facts, span, span.start)
             if any(outage.is_proved for outage in found):
                 return [objection_to(facts, span, found)]
-    if ending.healed is None or facts.after_faults is None:
+    if ending.healed is None or facts.after_faults is None:  # some fault did not end
         return []
     found = outages(facts, facts.after_faults, ending.healed)
     # A run that did not insist may have ended while a node is still allowed to be recovering.
@@ -127,6 +134,7 @@ def _split_nodes(
 
 
 def _find_outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups: bool) -> Outage | None:
+    """Return the outage of one kind of operation at the end of a span, by the table at the top, or None."""
     tracks = running_tracks(facts, kind, quiet.end)
     if not any(track.last_served(quiet.end) for track in facts.tracks[kind].values()):
         return None  # an operation that never worked points to the adapter, not to a failed recovery
@@ -139,7 +147,7 @@ def _find_outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hic
     if are_refusing_as_standbys and len(serving) >= _nodes_needed(facts, kind, tracks):
         return None
 
-    counts_from = quiet.start + facts.skip_idle
+    counts_from = quiet.start + facts.skip_idle  # the time that `--skip-idle` grants uses up no patience
     overdue = [
         node
         for node, refusals in refusing.items()
@@ -177,8 +185,11 @@ def _patience(facts: Facts, kind: str, node: str, *, others_serve: bool) -> int:
 def _is_proved(facts: Facts, kind: str, running: Collection[str], overdue: Collection[str]) -> bool:
     """Return whether too few nodes would serve even if each one did whose time is not yet up.
 
-    It does not matter which nodes are `overdue`, since any of them could have taken a role over. Where the
-    count is too low only because few nodes were asked without a fault, service during faults may settle it.
+    `overdue` nodes have refused for longer than their patience. Of three nodes, one overdue node is a proof
+    if all three used to serve. If only a leader did, all three must be overdue, since any could take over.
+
+    Clients may have asked too few nodes between the faults to show that all serve. One overdue node is still
+    a proof if no node stood by before the faults, and all were seen to serve at once at any time of the run.
     """
     if len(running) - len(overdue) < _nodes_needed(facts, kind, running):
         return True
@@ -209,6 +220,7 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
     kinds = sorted(outage.kind for outage in alike)
     refusals = [attempt for outage in alike for node in nodes for attempt in outage.refusals[node]]
     began = min(attempt.invoked for attempt in refusals)
+    # `began` is the first refusal, and `stopped` the last success of the refused kinds on these nodes.
     stopped = _last_success([facts.tracks[kind][node] for kind in kinds for node in nodes], quiet.end)
     last_of_any_kind = _last_success([facts.attempts.by_node[node] for node in nodes], quiet.end)
     # The nodes are silent if they have served no other kind of operation since, either.

@@ -5,7 +5,14 @@ outage still tells of it, so that a search can take it up (`conclusion/suspicion
 
 `judge_stalls` looks for long gaps between the successes of a kind of operation, during which clients kept
 asking the node that had served last. `judge_cut_off` is for a run that was interrupted: it applies the other
-rules, and turns whatever they find into doubts.
+rules, and turns whatever they find into doubts. A *doubt* makes a run unknown.
+
+For example, a system claims to recover in 2 s, and no fault is on. n1 serves a write at 10 s, and the next
+write succeeds at 14 s. In between, five writes through n1 failed, from 10.5 s to 13.5 s. That is a stall: the
+gap is at least as long as a recovery (and as `SETTLE`, 2 s), n1 failed at least `MIN_REFUSALS` times, and the
+failures cover more than half of the gap.
+
+`tracks` hold the attempts of one kind of operation, by node.
 """
 
 from __future__ import annotations
@@ -40,7 +47,7 @@ def judge_stalls(facts: Facts) -> Iterator[Doubt]:
     It counts if it lasted as long as a recovery may, and clients were asking for most of it. The system
     must serve until the last final read.
     """
-    # A sweep pauses between its trials, and skipped time makes gaps in which nobody waited.
+    # A sweep pauses between the faults that it tries, and `--skip-idle` makes gaps in which nobody waited.
     has_gaps_by_design = facts.strikes_messages or facts.skip_idle
     if not must_serve(facts) or has_gaps_by_design:
         return
@@ -89,7 +96,7 @@ def _success_times(tracks: Mapping[str, Track], span: Span) -> list[int]:
 
 
 def _long_gaps(facts: Facts, times: Sequence[int], span: Span) -> list[Span]:
-    """Return the gaps after some times that are as long as a recovery may be."""
+    """Return the gaps between some times, and from the last to the span's end, that may be stalls."""
     gaps = starmap(Span, pairwise([*times, span.end]))
     return [gap for gap in gaps if gap.end - gap.start >= max(facts.recovery, SETTLE)]
 
@@ -121,7 +128,10 @@ def _last_server(tracks: Mapping[str, Track], time: int) -> str | None:
 
 
 def _has_asked_a_server(facts: Facts, kind: str, gap: Span) -> bool:
-    """Return whether the node that served last went on to fail. A rare kind may have missed the leader."""
+    """Return whether the node that served last failed repeatedly in a gap.
+
+    Otherwise a rare kind of operation may just have gone to followers, and never to the leader.
+    """
     tracks = facts.tracks[kind]
     return len(_failures(tracks, tracks.keys() & {_last_server(tracks, gap.start)}, gap)) >= MIN_REFUSALS
 
@@ -130,7 +140,8 @@ def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
     """Yield the outages of a run that was interrupted. Nobody waited for their end, so none is proved."""
     if not must_serve(facts):
         return
-    # Under loss or delay a system need not serve, but nobody will see whether this one would have come back.
+    # `WEATHER` faults (loss, delay, slow disks) count as calm here. A system need not serve under them, but
+    # nobody will see whether this one would have come back.
     calm = replace(facts, faults=[fault for fault in facts.faults if fault.fault not in WEATHER]).quiet
     for view in facts.with_and_without_aborts:
         for outage in outages(view, Span(0, facts.now), 0):

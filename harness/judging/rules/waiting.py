@@ -4,22 +4,29 @@ The runner calls `before_faults`, `between_faults` and `after_faults` again and 
 Each applies the judge's rules: without an objection the run goes on, with only open doubts it waits, and
 otherwise it stops. The functions at the end say how long to insist on the final reads and writes.
 
-Each wait ends as soon as it has its answer. `Facts` derives the bounds from the system's `recovery` and
-`startup`, and a *track* is what one node was asked of one kind of operation (`attempts.py`).
+An *objection* is a violation or a doubt, and a doubt is *open* if more time could settle it. A *track* is
+what one node was asked of one kind of operation. The bounds of the waits are, with examples for real nodes:
+
+    recovery           the time in which the system claims to serve again                  2 s
+    patience           the time after which its silence is a violation                     12 s
+    longest_patience   `patience`, or the longest time that a node may take to start up    30 s, say
+
+Each wait ends as soon as it has its answer.
 
     waits for                         from                  for at most
     any first success                 the start             `recovery`; for a load, `longest_patience`
     each node to show what it serves  the first success     `recovery`; a node that still refuses stands by
     the first job                     the start             `longest_patience`, or the workload's patience
     an open doubt to be settled       the end of a fault    `WAIT_FACTOR` times `longest_patience`
-    each node to be asked again       the end of a fault    `patience`; if it answers nothing, its own
-    servers to relapse                the last fault's end  `SETTLE`
+    each node to be asked again       the end of a fault    `patience`; if silent, its time to start if longer
+    servers to fail again             the last fault's end  `SETTLE` (2 s)
     an idle worker to end a job       the end of a fault    `longest_patience`, or the workload's patience
     a key to be served                its first failure     `patience`
 
 The doubts are those of `service.py`, `staying_up.py` and `rates.py`, which say what settles them.
 
-A brief run waits only for what has failed. Any other also waits until each node was asked for everything.
+A *brief* run, as most runs of a search are, waits only for what has failed. Any other run also waits until
+each node was asked for each kind of operation.
 """
 
 from __future__ import annotations
@@ -54,7 +61,7 @@ class Next(Enum):
     WAIT = auto()
     GO_ON = auto()
     DRAIN = auto()
-    """Inject no more faults, since a restart would cure a worker that hangs. The drain will tell."""
+    """Go on to the last wait for all jobs. A further fault could restart, and so cure, a hanging worker."""
     STOP = auto()
     """The run can't pass any more, and waiting would add nothing."""
 
@@ -82,6 +89,7 @@ def before_faults(facts: Facts) -> Next:
 
 
 def _awaits_first_service(facts: Facts) -> bool:
+    """Return whether to wait for a first success, or for each node to show whether it serves or stands by."""
     first = facts.attempts.all.first_served()
     if first is None and facts.has_load_command:
         return facts.now < facts.longest_patience
@@ -116,7 +124,8 @@ def _only_a_leader_serves(facts: Facts) -> bool:
 
 
 def _awaits_first_jobs(facts: Facts) -> bool:
-    if not facts.job_patience:
+    """Return whether to wait for the workers of a job queue to end their first jobs."""
+    if not facts.job_patience:  # the workload has no jobs
         return False
     if not facts.jobs:
         return facts.now < max(facts.longest_patience, facts.job_patience)
@@ -131,11 +140,11 @@ def _awaits_first_jobs(facts: Facts) -> bool:
 def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = True) -> Next:
     """Say whether the system has recovered: it has served from `since` on, and its nodes stay up.
 
-    They must do so for `stay_up` after the last fault, and for no time between faults. `is_asking` says
-    whether clients are still sending the workload's usual operations.
+    `stay_up` is how long each node must have been up, which is 0 if another fault will follow. `is_asking`
+    says whether clients are still sending the workload's usual operations.
     """
     quiet = facts.after_faults
-    if quiet is None:
+    if quiet is None:  # a fault is on, and waiting helps only if it will end by itself
         return Next.WAIT if facts.is_healing else Next.GO_ON
     since = max(since, quiet.start)
     objections = judge_staying_up(facts, stay_up)
@@ -173,7 +182,7 @@ def between_faults(facts: Facts, since: int, *, is_asking: bool = True) -> Next:
 
 
 def _patience_used(facts: Facts, since: int) -> int:
-    """Return how much patience a wait has used up. The time that may be skipped uses none."""
+    """Return how much patience a wait has used up. The time that `--skip-idle` grants uses none."""
     return facts.now - max(since, facts.horizon)
 
 
@@ -208,7 +217,10 @@ def _has_more_to_ask(facts: Facts, since: int) -> bool:
 
 
 def _have_clients_moved_on(facts: Facts, node: str, since: int) -> bool:
-    """Return whether the clients of our own nodes have moved on from one, as they do from a former leader."""
+    """Return whether clients have stopped asking a node, as they do with a former leader.
+
+    Only the clients of nodes that are written for splitbrain (`STEPS_PROTOCOL`) choose their node.
+    """
     if node not in facts.nodes or facts.nodes[node].protocol != STEPS_PROTOCOL:
         return False
     asked = facts.attempts.all.invoked_during(since, facts.now)
@@ -241,7 +253,8 @@ def must_serve_kind(facts: Facts, kind: str, since: int) -> bool:
         return facts.is_healing
     if _patience_used(facts, since) >= WAIT_FACTOR * facts.longest_patience:
         return False
-    # Nobody asks after this. So a node whose last word is a refusal has to show that it was only a hiccup.
+    # These are the run's last requests. So a node that has refused only briefly is asked again, until it
+    # serves or its outage is proved.
     return any(
         outage.kind == kind and not outage.is_proved
         for view in facts.with_and_without_aborts

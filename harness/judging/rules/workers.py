@@ -2,6 +2,12 @@
 
 No client talks to a worker, so it can't refuse anything. It shows that it works by ending jobs. As with
 other nodes, a standby may take the place of one that worked before.
+
+An idle worker is a violation only if it must have had a turn: the others ended many jobs meanwhile, or no
+worker ended any although clients were served. The run must also have waited for `job_patience`, the time for
+which a queue may hold a job back. Otherwise it is a doubt, which makes the run unknown.
+
+`facts.jobs` has the times at which each worker ended its jobs, in order.
 """
 
 from __future__ import annotations
@@ -45,7 +51,7 @@ def judge_workers(facts: Facts) -> list[Objection]:
         f"the faults, other workers finished {by_others:,}."
     )
     had_work = facts.attempts.all.first_served(since) is not None
-    # If nobody ends a job, then it was not for want of a turn.
+    # If no worker ends any job, the idle ones have not just lost the jobs to faster ones.
     had_a_turn = by_others >= MIN_JOBS_OF_OTHERS or (by_others == 0 and had_work)
     if not had_a_turn or facts.now - max(since, facts.horizon) < facts.job_patience:
         return [Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")]
