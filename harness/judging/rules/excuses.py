@@ -1,14 +1,26 @@
 """Decides when a node may exit or refuse requests without that being a violation.
 
-A server may stop, or refuse to serve, when its disk is full, failing or damaged, or when it was removed from
-its cluster. Once it has gone back to work, it has accepted what it found, and a later failure is its own.
+The other rules ask these functions. Each returns the first reason that applies, or None if the system is to
+blame. An `Excuse` turns a violation into a doubt, which makes the run unknown.
 
-Silence has further excuses, which make a run unknown: a starved machine, and a fault that may still be on.
-A starved machine explains only that something is slow. It does not explain that nodes refuse at once, that
-one is silent while the others serve, or that a cluster is silent while another one beside it serves.
+    excuse_for_exit         a process stopped: had a fault harmed its node?
+    excuse_for_errors       requests failed: was that the doing of the adapter (the user's client code) or of
+                            the harness, or were they rightful aborts?
+    excuse_for_silence      nodes don't serve: was the machine starved, is a fault still on, did a node stay
+                            down, or had a fault harmed one?
+    excuse_for_crash_loop   a node keeps exiting: much the same questions as for silence
 
-`harms` derives from the faults' actions what was done to each node, and for how long. The other rules ask the
-functions `excuse_for_...`, which return the first reason that applies, or None if the system is to blame.
+A *harm* is what a fault did to a node's disk or membership. A node may stop, or refuse to serve, when its
+disk is full, failing or damaged, or when it was removed from its cluster. Once the node has served again, it
+has accepted what it found, and a later failure is its own. `hidden_damage` is the exception, for a process
+that may read a damaged file only later.
+
+A *starved* machine is a test machine that was overloaded. That explains only that something is slow. It does
+not explain that nodes refuse at once, that one is silent while the others serve, or that a cluster is silent
+while another one beside it serves.
+
+A *life* is one process of a node. A *server* is an unmodified program, unlike a node that is written for
+splitbrain. Times are nanoseconds since the run began.
 """
 
 from __future__ import annotations
@@ -77,6 +89,7 @@ def harms(facts: Facts) -> Sequence[Harm]:
 
 
 def _condition(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911  one for each condition
+    """Return the harm that one recorded action of a fault did, if any. The first case that fits decides."""
     match action:
         case {"action": "SetDisk", "full": True}:
             return Condition.FULL
@@ -98,14 +111,19 @@ def _condition(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911 
 
 
 def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
-    """Return the harm for which a process may have stopped deliberately, if there is one."""
+    """Return the harm for which a process may have stopped deliberately, if there is one.
+
+    The process must have met the harm, and must have ended no later than `SETTLE` after its node served
+    again. Say a disk is full from 10 s to 15 s, and the node serves again at 16 s. An exit at 12 s is
+    excused. An exit at 30 s is not. Only a removal that is `IN_DOUBT` covers any later exit.
+    """
     for harm in harms(facts):
         if harm.node != node.name or life.end < harm.start:
             continue
         if harm.condition is Condition.IN_DOUBT:
             return harm  # nobody has added it again, and it may learn of its removal at any time
         if harm.condition in LEFT_ON_DISK:
-            # Nodes that run in our runtime are tested for just this, so only servers may refuse.
+            # A node that is written for splitbrain is tested for coping with damage. Only a server may stop.
             is_affected = node.is_server and life.started <= _time_of_serving_again(facts, node, harm.cleared)
         elif harm.condition is Condition.REMOVED:
             is_affected = life.started <= harm.cleared
@@ -119,9 +137,11 @@ def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
 
 
 def _time_of_serving_again(facts: Facts, node: NodeRecord, since: int) -> int:
+    """Return when a node first served a client or ended a job after `since`, or `FOREVER`."""
     if facts.first_work(node.name) is not None:
         return facts.first_work(node.name, since) or FOREVER
-    # Nobody sees this node serve, as with a database behind a gateway. It has when it has stayed up.
+    # No client sees this node serve, as with a database behind a gateway. So it counts as serving once it has
+    # stayed up for as long as a recovery may take.
     for life in node.lives:
         if life.up is not None and (steady := max(life.up, since) + facts.recovery) <= life.end:
             return steady
@@ -150,7 +170,8 @@ def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
             advice = "; pass `timeout` to the client library in your adapter"
         return Excuse(Cause.SET_UP, f"most were {held_back[-1]}{advice}")
     aborted = {attempt.f for attempt in refusals if attempt.is_abort}
-    # Only a conflict aborts one of our transactions. A transfer, say, may lack the money.
+    # Only a conflict aborts a `txn`, so a long series of such aborts has no excuse. Other functions may be
+    # aborted for good reasons any number of times: a transfer, say, may lack the money.
     if aborted - {"txn"} or (aborted and len(refusals) < MIN_ABORTS):
         return Excuse(Cause.DID_NOT_SERVE, "a healthy system may have had reason to abort them")
     return None
@@ -168,7 +189,7 @@ def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
     is_starting = any(life.up is None for node in facts.nodes.values() for life in node.lives[-1:])
     if not refusals or is_starting:
         return True
-    if facts.has_served_beside:
+    if facts.has_served_beside:  # a second cluster, without faults, served on this machine all the while
         return False
     start = min(refusal.invoked for refusal in refusals)
     end = max(refusal.invoked for refusal in refusals)
@@ -214,7 +235,7 @@ def _may_be_recovering(facts: Facts, nodes: Collection[str], time: int) -> bool:
 def excuse_for_silence(
     facts: Facts, last_worked: int, nodes: Collection[str] = (), refusals: Sequence[Attempt] = ()
 ) -> Excuse | None:
-    """Return why something that last worked at some time need not work now.
+    """Return why a node or an operation that last worked at the time `last_worked` need not work now.
 
     `nodes` are those that fail while others serve. Each may stop on a bad disk, so it may as well refuse.
     `refusals` are the attempts that show the silence, if clients saw it.
@@ -239,6 +260,7 @@ def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | Non
 
 
 def _excuse_of_the_run(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
+    """Return any excuse for silence other than a starved machine."""
     if facts.errors or _may_have_a_fault_on(facts):
         return Excuse(Cause.HARNESS_ERROR, "the run itself had errors")
     if down := sorted(name for name, node in facts.nodes.items() if node.is_down and name not in nodes):
@@ -247,6 +269,7 @@ def _excuse_of_the_run(facts: Facts, last_worked: int, nodes: Collection[str]) -
 
 
 def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
+    """Return the excuse that a fault's lasting effect gives. Without `nodes`, the whole system is silent."""
     if nodes:
         for fault in facts.faults:
             if any(action.get("outcome", {}).get("lasts") for action in fault.evidence):
@@ -257,6 +280,7 @@ def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) ->
     for harm in harms(facts):
         if harm.condition is Condition.IN_DOUBT and (harm.node in nodes or not nodes):
             return Excuse(Cause.DID_NOT_SERVE, f"a request may have removed {harm.node} from the cluster")
+        # A removed node is added again when its fault ends. And what has worked since a harm has survived it.
         if harm.condition is Condition.REMOVED or harm.cleared < last_worked:
             continue
         if harm.fault not in facts.system.tolerated():

@@ -1,6 +1,7 @@
 """Judges each exit of a process. Whether a server that is restarted then stays up is for `staying_up.py`.
 
-A *life* is one process of a node, from its start to its exit. The first row that fits its exit decides:
+A *life* is one process of a node, from its start to its exit. A *crash* and an *outage* are violations, a
+*doubt* makes the run unknown, and a *remark* changes no verdict. The first row that fits an exit decides:
 
     the process                                         ruling
     was killed by a fault, or stopped when asked        nothing to say
@@ -139,6 +140,7 @@ def _rule_on_exit(facts: Facts, node: NodeRecord, life: Life) -> Objection | str
         return _rule_on_finished_container(facts, node, life)
     harm = excuse_for_exit(facts, node, life)
     # A node in our runtime gives up on a bad disk only through a failed call, which `life.error` names.
+    # A program that writes its own files shows no such call, so any of its exits may be deliberate.
     may_be_deliberate = node.writes_own_files or life.error
     if harm and may_be_deliberate and not is_crash(life.status, life.log):
         return _rule_on_deliberate_stop(harm, node, life)
@@ -148,7 +150,7 @@ def _rule_on_exit(facts: Facts, node: NodeRecord, life: Life) -> Objection | str
         return None  # `staying_up.py` sees whether that goes on
     if life.overdue:
         return _rule_on_overdue_start(facts, node, life)
-    # If no fault has harmed the node, that failed call or a strange signal came from this machine.
+    # `life.error` names a failed call or a signal that we did not send. Without a harm, this machine did it.
     if life.error and not harm:
         return Doubt(Cause.HARNESS_ERROR, life.error)
     if never_worked(facts, node, life):
@@ -187,13 +189,14 @@ def _rule_on_requested_stop(node: NodeRecord, life: Life) -> Objection | str:
 
 
 def _rule_on_finished_container(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | None:
-    """Rule on status 0 from a container, of which its file doesn't say whether it is meant to go on."""
+    """Rule on a container that ended with status 0. Its compose file need not say whether it is a job."""
     if node.is_one_off_job:
         return None
     has_served = node.shows_readiness and node.lives[0].up is not None
     if has_served or node.name in facts.jobs:
         return crash(node.name, life.status, life.log, life.end)
-    if life.end <= facts.quiet[0].end:
+    first_fault_began = facts.quiet[0].end
+    if life.end <= first_fault_began:
         return "finished before any fault and was taken for a one-off job"
     return Doubt(
         Cause.DID_NOT_SERVE,
@@ -204,10 +207,11 @@ def _rule_on_finished_container(facts: Facts, node: NodeRecord, life: Life) -> O
 
 
 def _rule_on_overdue_start(facts: Facts, node: NodeRecord, life: Life) -> Objection:
+    """Rule on a process that was killed for starting too slowly: an outage, unless there is an excuse."""
     summary = f"{node.name} did not come up again: {life.status}."
     evidence = {"nodes": [node.name], "time": life.started, "errors": life.status}
     excuse = excuse_for_silence(facts, life.started, [node.name])
-    if life.end - life.started < facts.skip_idle:
+    if life.end - life.started < facts.skip_idle:  # the extra time that the user grants with `--skip-idle`
         excuse = excuse or NOT_SKIPPED
     for fault in facts.faults:
         # A server may open its port only when it has reached its peers.

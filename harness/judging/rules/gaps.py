@@ -36,7 +36,7 @@ CLAUSES = {
     "served-during-faults": "no {kinds} succeeded during {span}",
     "attempted-during-faults": "no {kinds} was tried during {span}",
 }
-"""By check. The gaps that leave most untested come first."""
+"""How to word a gap, by the name of its sanity check. The gaps that leave most untested come first."""
 
 
 def without_any(counts: Mapping[str, int]) -> set[str]:
@@ -53,7 +53,12 @@ def with_gaps(gate: Gate, absent: Mapping[str, set[str]]) -> Gate:
 
 
 def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -> list[str]:
-    """Name the first gaps of a run, and count the others. If each is of one short fault, that is an aside."""
+    """Name the first gaps of a run, and count the others.
+
+    A gap's `span` is the id of a fault, "any kill" for all faults of that kind, or `WHOLE_RUN`. If the only
+    gaps are kinds that were not tried during single faults, the remark is an `Aside`, which a pass shows
+    only with `--verbose`.
+    """
     gaps = [
         (check, span, kinds)
         for check in CLAUSES

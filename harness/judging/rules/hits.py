@@ -1,9 +1,14 @@
 """Decides which faults tested something, and names what a run has left untested.
 
 A kill of a server that had not begun to work shows nothing about the system. So `misses` asks of each fault
-whether one of its servers was at work when it came. That depends on the kind of server: a worker has ended a
-job, a server without a port has stayed up for a moment, and any other works once the system has served a
-client. `effective_faults` are the remaining ones whose effect was observed.
+whether one of the servers that it hit was at work by then. A *server* is an unmodified program; nodes that
+are written for splitbrain say when they are ready, and are not asked. A server is at work if:
+
+    it is a worker of a job queue         its current process has ended a job
+    it has no port and no health check    it has stayed up for `SETTLE` (two seconds)
+    it is any other server                the system has served a client
+
+`effective_faults` are the faults that did not miss, and whose effect was observed.
 """
 
 from __future__ import annotations
@@ -45,6 +50,7 @@ def misses(facts: Facts) -> dict[str, str]:
 
 
 def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) -> bool:
+    """Return whether a server was at work when a fault hit it at `time`. A life is one of its processes."""
     lives = node.lives[: bisect_right(node.lives, time, key=lambda life: life.started)]
     if not lives or (lives[-1].finished and lives[-1].end <= time):
         return False
@@ -53,7 +59,7 @@ def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) 
         until = time if node.name in fault.silent else fault.ended or time
         worked = facts.first_work(node.name, lives[-1].started)
         return worked is not None and worked <= until
-    if node.up_when == "running":
+    if node.up_when == "running":  # only its running process shows that it is up
         return any(life.up is not None and min(life.end, time) - life.up >= SETTLE for life in lives)
     # A standby or a database behind a gateway works when the system does.
     served = facts.attempts.all.first_served()
@@ -61,7 +67,7 @@ def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) 
 
 
 def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
-    """Name unseen processes, and the nodes that were not seen to serve."""
+    """Name what a run could not test: availability, crashes of children, power cuts, and unused nodes."""
     if facts.is_safety_only:
         yield Caveat("Not tested: whether the system stays available. This run looks only for wrong answers.")
     if hidden := [name for name, node in facts.nodes.items() if node.has_hidden_children]:
@@ -83,7 +89,7 @@ def remarks_on_what_was_not_tested(facts: Facts) -> Iterator[str]:
 
 
 def only_killed(faults: Iterable[FaultRecord]) -> str:
-    """Name in a clause the servers that had no file at any power cut among some faults, if there are any."""
+    """Return a clause that names the servers on which each power cut found no file to damage, or ""."""
     cuts = [
         action for fault in faults for action in fault.evidence if "unsynced" in action.get("outcome", ())
     ]

@@ -4,6 +4,10 @@ One bug should give one finding, so the order matters. Exits come first, since a
 silent. Then come whole nodes, single keys, rates of failure and short stalls, each only if none before it has
 found a violation. The objections of a rule become one `CheckResult`: false if there is a violation among
 them, and unknown if there are only doubts.
+
+A `Gate` is a sanity check: a condition without which a pass would mean nothing. A *running system* is one
+that somebody else has started, so that only its clients see what happens. It has some rules of its own
+(`parts.running_rules`).
 """
 
 from __future__ import annotations
@@ -59,7 +63,7 @@ class Judgement:
     gates: list[Gate]
     remarks: list[str]
     facts: Facts
-    """With the effects that only a running system's clients could see."""
+    """The facts as they were judged. For a running system they include the effects that its clients saw."""
 
 
 def judge_facts(
@@ -107,7 +111,7 @@ def _collect_remarks(
         remarks += remarks_on_slower_recoveries(facts, gates)
         remarks += [*remarks_on_what_was_not_tested(facts), *_remarks_on_the_machine(facts, gates)]
     passes = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
-    if passes and not interrupted:  # or failures may just not have been judged yet
+    if passes and not interrupted:  # in an interrupted run, failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
         remarks += remarks_on_late_recoveries(facts, gates)
         remarks += remarks_on_untimed_recoveries(facts, gates)
@@ -123,7 +127,7 @@ def _with_crashes(
     if not interrupted and not any(isinstance(objection, Violation) for objection in exits):
         objections += judge_staying_up(facts, stay_up_time(facts))
     may_miss_exits = facts.is_running_system or any(node.has_hidden_children for node in facts.nodes.values())
-    if may_miss_exits and not objections:
+    if may_miss_exits and not objections:  # don't claim that no node exited if we could not have seen it
         return list(checks)
     return [
         *(check for check in checks if check.checker != LIVENESS),
@@ -143,6 +147,7 @@ def _check_recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckR
     service = judge_service(facts)
     if not service and facts.is_running_system:
         service = [*parts.running_rules.judge_endpoints(facts)]
+    # The property `workers-recover` asks the same as `judge_workers`, so only one of the two is applied.
     if not service and all(check.checker != "workers-recover" for check in checked):
         service = judge_workers(facts)
     by_check = {"recovery": service}
@@ -168,13 +173,14 @@ def _result_of(name: str, method: str, objections: Iterable[Objection], otherwis
     doubts = [objection for objection in objections if isinstance(objection, Doubt)]
     if not doubts:
         return CheckResult(name, True, method, otherwise)
-    # An open doubt is often just the trace of a run that ended early for another.
+    # Report a node that never came up first, and an open doubt (one that more time could settle) last: that
+    # is often left over only because the run ended early for another doubt.
     doubt = min(doubts, key=lambda doubt: (doubt.cause is not Cause.NEVER_CAME_UP, doubt.is_open))
     return CheckResult(name, "unknown", method, doubt.sentence, cause=doubt.cause)
 
 
 def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
-    """Give a late job or health check the excuses that a silent node has."""
+    """Make a late job or health check unknown, if a silent node would be excused, as on a starved machine."""
     if check.checker not in RESTING_ON_SILENCE or not check.violations:
         return check
     last_job = max((ends[-1] for ends in facts.jobs.values()), default=0)

@@ -2,13 +2,22 @@
 
 A valid verdict means that no violation was found; the sanity checks show that the run could have found one.
 Each is a `Gate`, with a name, a result and its observations. A failed one turns valid into unknown, and never
-hides invalid. `verdict.GATES` says what each one asks, and `availability.py` has those on service.
+hides invalid. `availability.py` has those on service, and this module has these:
+
+    operations-completed      each kind of operation succeeded at least once
+    operations-overlapped     some operations were concurrent
+    protocol-moved            the nodes noted each event that the system names as `progress`
+    faults-took-effect        each kind of fault was seen to act
+    faults-ended              each fault that began was seen to end
+    triggers-fired            each fault that waits for an event of a node got it
+    attempted-during-faults   clients tried each kind of operation under each kind of fault
+    harness-sound             splitbrain itself had no error
 
 "During a fault" needs a definition for faults as short as a message, and for outages in which every client
 waits. The faults of one kind together must overlap some operation, and every kind of operation if they total
 a second. A kind is excused only if so few operations were counted that it may be missing by chance. What a
-single fault has not met is only a gap (`gaps.py`), or else a run would be the less likely to pass the more
-faults it has.
+single fault has not met is only a *gap*, which a pass names. Otherwise each further fault would make a run
+less likely to pass.
 
 A *dense* plan has many faults that overlap. They hide each other, and wait for triggers that may not come. So
 they count as one: some must have taken effect, and the run claims only those. A *series* is one entry of a
@@ -80,11 +89,14 @@ def _check_service(availability: Availability) -> list[Gate]:
 def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> Gate:
     counts = Counter(attempt.status for attempt in facts.attempts.all)
     succeeded = {f: track.succeeded_during(0, FOREVER) for f, track in functions.items()}
+    """Check that each kind of operation that was tried succeeded once, unless chance explains otherwise."""
     # Without faults, no other check would notice that, for example, no write ever succeeded.
     in_vain = [f for f, track in functions.items() if track and not succeeded[f]]
     beyond_chance = unseen(functions, succeeded)
     never = [f for f in in_vain if f in beyond_chance or _failed_without_a_fault(functions[f], facts)]
     has_any_write = any(map(_has_written, facts.attempts.all))
+    # Reads of an empty store are always right, so no chance excuses a run without any write. Only a sweep,
+    # which aims each fault at one message of an application, may have none.
     if not (has_any_write or facts.strikes_messages):
         never += [f for f in functions if f in WRITES and f not in never]
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
@@ -95,12 +107,12 @@ def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> Gate:
 
 
 def _has_written(attempt: Attempt) -> bool:
-    """Reads of an empty store are always right, so no chance excuses a run without any write."""
+    """Return whether an attempt is an acknowledged write, or a cas that was applied."""
     return attempt.status == "ok" and attempt.applied and (attempt.kind in WRITES or attempt.f == "cas")
 
 
 def _failed_without_a_fault(track: Track, facts: Facts) -> bool:
-    """Chance explains that a rare kind met only faults and conflicts, but no other failure of it."""
+    """Return whether a kind of operation failed with no fault or conflict to explain it."""
     return any(not attempt.served for span in calm_spans(facts) for attempt in track.within(*span))
 
 
@@ -146,13 +158,16 @@ def _faults_expected_to_act(facts: Facts) -> list[FaultRecord]:
 
 
 def _check_all_took_effect(facts: Facts) -> Gate:
+    """Check that each fault took effect, or at least another one of its kind."""
     expected = _faults_expected_to_act(facts)
     # Each of these dictionaries has a reason by the id of a fault.
     failed = misses(facts) | {
         fault.id: _why_no_effect(facts, fault) for fault in expected if not fault.took_effect
     }
+    # `missing` fails the check. It begins with the clock faults that moved a real program's clock too little.
     missing = {} if can(facts.system, STEPS) else dict(too_small(facts.faults))
-    # A kill without effect is excused if another kill had one.
+    # A kill without effect is excused if another kill had one. A fault that has lapsed, that is, has ended by
+    # itself before its time, is never excused: nobody knows when it was on.
     tested_kinds = {fault.fault for fault in expected if fault.id not in failed and fault.id not in missing}
     if facts.is_running_system:
         tested_kinds -= parts.running_rules.untested_commands(facts)
@@ -177,6 +192,7 @@ def _could_not_reach(facts: Facts, fault: FaultRecord) -> bool:
 
 
 def _check_some_took_effect(facts: Facts) -> Gate:
+    """Check that at least one fault of a dense plan took effect, and that none has lapsed."""
     effective = effective_faults(facts)
     # A fault has lapsed if it ended by itself before its time. Nobody knows then when it was on.
     missing = {
@@ -230,15 +246,17 @@ def _check_faults_ended(records: Sequence[FaultRecord]) -> Gate:
 
 
 def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> Gate:
+    """Check that each trigger fired. `aimed_series` are the plan's entries that name a crash point."""
     triggered = [record for record in records if record.triggered]
     missing = {
         record.id: record.error or "its trigger never fired"
         for record in triggered
         if record.triggered_by is None
     }
-    # A series that aims at a recovery first strikes at no point, and withdraws the strikes that miss.
-    only_blind = {record.series for record in records} - {record.series for record in triggered}
-    unreached = {name: "its trigger never fired" for name in aimed_series if name in only_blind}
+    # A series that aims at a crash point in recovery first crashes the node without a trigger. Its strikes
+    # that miss leave no record. So if it has only records without a trigger, it never reached its point.
+    without_trigger = {record.series for record in records} - {record.series for record in triggered}
+    unreached = {name: "its trigger never fired" for name in aimed_series if name in without_trigger}
     return _gate_of_total("triggers-fired", "fired", len(triggered) + len(unreached), missing | unreached)
 
 
@@ -276,7 +294,9 @@ def _check_attempts(windows: Mapping[tuple[str, str], tuple[int, int]], tracks: 
 def _fault_windows(records: Sequence[FaultRecord], *, as_one: bool) -> dict[tuple[str, str], tuple[int, int]]:
     """Return when each fault was on, by id and kind. A series is one window: its strikes are too short.
 
-    A node that was taken down is missed until it is back, which may be long after its restart has begun.
+    With `as_one`, all faults are one window. A fault has `ended` when its undoing begins, and is `cleared`
+    when that is complete. A series, and a fault that took a node down, count until they are cleared, since
+    a restart may take long.
     """
     windows: dict[tuple[str, str], tuple[int, int]] = {}
     for record in records:

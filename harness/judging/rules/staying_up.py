@@ -1,9 +1,12 @@
 """Judges whether each server that its restart policy starts again stays up after the last fault.
 
-A *life* is one process of a node, and a *short* one ended before `Facts.patience_with` its node was over. The
-current life has to last for some time: longer than the short ones before it did, or it may be one more of
-them. Until then there is an open doubt. If short lives have followed each other for the whole patience, the
-server is in a crash loop.
+A *life* is one process of a node. A life is *short* if it lasted less than the node's *patience*, the time
+for which a node may fail to serve. With a patience of 12 s:
+
+- If lives of 1 s and 3 s came before it, the current life must last twice the longest, 6 s, or it may be one
+  more of them. Until then there is an *open doubt*: the run is unknown, but more time could settle it.
+- If at least three short lives have followed each other for 12 s, and the current one has not lasted either,
+  the server is in a crash loop. That is a violation.
 
 Some servers are recycled: they exit with status 0 after a number of requests or seconds. That is no crash
 loop for a worker of jobs, or for a server that already exited before the faults. Any other server must last
@@ -32,7 +35,7 @@ def stay_up_time(facts: Facts) -> int:
 
 
 def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
-    """Return an objection to each server that has not been up for long enough since the last fault."""
+    """Return an objection to each server that has not been up for long enough, and for `at_least`."""
     if facts.after_faults is None:
         return []
     found = (
@@ -48,7 +51,7 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
         return None
     current = node.lives[-1]
     patience = facts.patience_with(node.name)
-    is_first_process = current.started <= 0 and current.ended is None
+    is_first_process = current.started <= 0 and current.ended is None  # nodes first start before time 0
     if is_first_process and node.shows_readiness:
         return None  # it was ready when the run began, and nothing has happened to it
     exits = [life for life in node.lives if life.restarts and life.end >= quiet.start]
@@ -93,7 +96,8 @@ def _was_recycled(facts: Facts, node: NodeRecord, life: Life) -> bool:
     has_exited_cleanly = life.obeyed
     if not (has_exited_cleanly and has_worked):
         return False
-    # A health check that passes shows no work done, so there it must be a habit from before the faults.
+    # A server that only passes health checks shows no work done. It counts as recycled only if it already
+    # exited before the faults. One that listens on a port may also be compared with its first process.
     is_habit = any(earlier.restarts and earlier.end <= facts.before_faults.end for earlier in node.lives)
     if node.name in facts.jobs or is_habit:
         return True
@@ -101,7 +105,10 @@ def _was_recycled(facts: Facts, node: NodeRecord, life: Life) -> bool:
 
 
 def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, life: Life) -> bool:
-    """Return whether a limit on its age or its requests may have ended a process, but not the first one."""
+    """Return whether a process lived half as long, or got half as many requests, as the first before faults.
+
+    Then a limit on its age or its requests may have ended it, which the first process had not yet reached.
+    """
     first = Span(node.lives[0].started, min(node.lives[0].end, facts.before_faults.end))
     if life.end - life.started >= MIN_SHARE_OF_FIRST_LIFE * (first.end - first.start):
         return True
