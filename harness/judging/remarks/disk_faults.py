@@ -6,6 +6,15 @@ crashed. A *strike* is one kill or power cut. `faults_before` finds the strikes 
 
 What is near a failure in time need not have caused it. So these remarks state facts and list candidates, and
 `suspects` only decides what `shrink` tries first.
+
+The `evidence` of a fault lists its actions. That of a violation has some of these keys:
+
+    operations         the *witness*: a few operations that no order explains
+    cited_operations   operations that a property or a rule refers to
+    refused            the kinds of operation that were not served. Only an outage has this key
+    errors             the clients' errors, in an outage or on a broken key
+    notes              events that nodes have recorded, which break a property
+    time               when the violation began or showed, in nanoseconds
 """
 
 from __future__ import annotations
@@ -36,7 +45,10 @@ MAX_CANDIDATES = 3
 
 
 def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tuple[DiskPoint, ...]:
-    """Add up the points of all nodes, and count the faults that struck at each."""
+    """Add up the crash points of all nodes, and count the faults that struck at each.
+
+    A point is known by its `effect`, the disk call, and by the call that it `follows`.
+    """
     by_kind: dict[tuple[str, str], list[DiskPoint]] = {}
     for point in seen:
         by_kind.setdefault((point.effect, point.follows), []).append(point)
@@ -73,8 +85,13 @@ def suspects(
 ) -> list[FaultRecord]:
     """Order the faults that began by how likely each caused a violation with this evidence.
 
-    A crash lost what the witness's operations had just written, so the fault that follows one of them most
-    closely comes first. Without operations it is the one after which a node did not start, or the latest.
+    A crash loses what was just written, so the fault that follows an operation of the evidence most closely
+    comes first. Say a write at 3 s is missed by a read at 9 s. Then a kill at 3.1 s ranks before one at 8 s,
+    and both rank before one at 10 s.
+
+    Without operations, a fault with an error comes first, such as one after which a node did not start, and
+    then the last one before the violation. For an outage, the faults that disturbed a node or a link come
+    first, by their distance from its start.
     """
     times = _times_of_evidence(evidence, history)
     # A property may cite only where things began, such as the submission of a job that gets lost.
@@ -144,7 +161,10 @@ def remarks_on_strikes(
 
 
 def _is_at_the_disk(record: FaultRecord, points: Sequence[DiskPoint]) -> bool:
-    """Return whether a fault was aimed at a disk call. Other series hit one leader after another."""
+    """Return whether a fault was aimed at a disk call, or is one of a series of power cuts that was.
+
+    A series is a plan's entry that strikes many times. Other series hit one leader after another.
+    """
     has_power_cut = any(action["action"] == "PowerCut" for action in record.evidence)
     return bool(point_of(record) or (points and record.series and has_power_cut))
 
@@ -165,7 +185,9 @@ def faults_before(
         if began[record.id] > seen_at:
             break
         earlier.append(record)
-        if is_outage:  # it begins with a kill, but shows only once the node has had a moment to come back
+        # An outage is dated by its start, but shows only once the node has had a moment to come back. So the
+        # faults until then count as well.
+        if is_outage:
             seen_at = max(seen_at, (record.cleared or inf) + SETTLE)
     return earlier
 
@@ -198,6 +220,7 @@ def last_strike(
 
 
 def _what_was_lost(crashes: Sequence[FaultRecord], evidence: Mapping[str, Any]) -> list[str]:
+    """Describe the files that crashes damaged: only the harmful ones, if `shrink` has found those."""
     groups = by_pattern(lost_files(crashes), evidence)
     harmful = evidence.get(SIGNATURE, {}).get("files")
     if harmful is not None:

@@ -2,7 +2,12 @@
 
 An outage is a time between two successes in which several attempts failed. If the longest one exceeded the
 system's `recovery`, a reader will wonder about the pass. So this module finds the faults that were on for
-most of it, and the part of the system's claim that they fell outside of.
+most of it, and the part of the system's claim that they fell outside of. For example: "The longest outage
+lasted 5.2 s, from 10.0 s on. It was excused because too few nodes were up and connected under kill-1."
+
+A *stretch* is a period in which the same faults are `active`. It is `claimed` if the system claims to serve
+under those. A `Reach` says which nodes are silent and which links impaired. Its `strained` links are slow or
+lossy, but not cut.
 """
 
 from __future__ import annotations
@@ -73,7 +78,7 @@ def _find_reason(facts: Facts, outage: Span) -> str:
     if facts.is_safety_only:
         return "the run tested only safety, under a load or settings that the system need not keep up with"
     system = facts.system
-    faults = [*facts.disturbances, *absences(facts)]
+    faults = [*facts.disturbances, *absences(facts)]  # an absence is a node that is down without a fault
     during = [
         stretch
         for stretch in stretches(faults, outage.end, facts.members, system)
@@ -81,7 +86,7 @@ def _find_reason(facts: Facts, outage: Span) -> str:
     ]
     unclaimed = [stretch for stretch in during if not stretch.claimed and stretch.active]
     if not unclaimed:
-        if len(during) > 1:
+        if len(during) > 1:  # some fault began or ended during the outage
             return f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends"
         return "it ended by itself, too soon to be a violation"
     longest = max(unclaimed, key=lambda stretch: stretch.end - max(stretch.start, outage.start))

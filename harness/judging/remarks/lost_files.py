@@ -32,7 +32,12 @@ EXT4_KEEPS = {
 
 
 class LostFile(NamedTuple):
-    """A file that lost bytes or its name. `loss` is as the faulty disk reported it."""
+    """A file that lost bytes or its name.
+
+    `loss` is the faulty disk's report: the `file`, the `age` of the lost change in seconds, and either the
+    `bytes` lost and those `left`, or the change to its folder that was `undone`, such as a rename. `ext4`
+    says why ext4 would have kept the data, if it would.
+    """
 
     fault: FaultRecord
     node: str
@@ -50,7 +55,7 @@ class LostFile(NamedTuple):
 
     @property
     def is_whole(self) -> bool:
-        """Whether nothing is left of it. Servers expect a torn tail, but seldom that."""
+        """Whether the whole file was lost. Servers expect a torn tail, but seldom an empty or absent file."""
         return self.loss.get("left") == 0 or "undone" in self.loss
 
     def is_named_in(self, text: str) -> bool:

@@ -40,7 +40,10 @@ AIMED_SECONDS = 2.0
 
 
 class Strike(NamedTuple):
-    """One lost message. `fault` is the id of its occurrence, and `time` is in nanoseconds of the run."""
+    """One lost message. `fault` is the id of the fault that lost it, and `time` is in nanoseconds of the run.
+
+    `link` is its sender and receiver. `request_bytes` is the size of the request that a lost reply answered.
+    """
 
     fault: str
     time: int
@@ -51,7 +54,10 @@ class Strike(NamedTuple):
 
     @property
     def kind(self) -> object:
-        """What tells it from other strikes. Replicas get the same requests, so the link counts last."""
+        """The port and the size of the request, which stands for its type. Strikes of one kind are alike.
+
+        Replicas get the same requests, so the link is used only if the size is unknown.
+        """
         return self.port, self.request_bytes or tuple(self.link)
 
     def describe(self) -> str:
@@ -90,7 +96,9 @@ def suspect_strikes(
         kind for suspects in suspects_by_witness for kind in {strike.kind for strike in suspects}
     )
     moment = _time_of_violation(witnesses[0], history)
-    # What a property cites may be the start of the story, such as the submission of a job that gets lost.
+    # If no strike came while an operation of the first witness was open, take all up to the violation. But a
+    # property may cite only the start of the story, such as the submission of a job that gets lost. Then take
+    # all from that start on.
     if moment is not None and "cited_operations" not in witnesses[0]:
         earliest = 0
         latest = float(moment)
@@ -150,12 +158,13 @@ def remarks_on_lost_replies(
 
 def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
     """Return faults that each repeat one kind of suspect: a reply on one link to a request of one size."""
-    entries = {entry.id: entry for entry in plan.faults if entry.at is not None}
+    entries = {entry.id: entry for entry in plan.faults if entry.at is not None}  # those at a fixed time
     kinds: dict[object, Strike] = {}
     for strike in suspects:
         if strike.fault in entries:
             kinds.setdefault(strike.kind, strike)
-    # The ranking is a guess, so after its first come the shortest requests: a commit carries no data.
+    # The ranking is a guess, so only its first kind keeps its place. The shortest requests come next: the
+    # lost reply to a commit does most harm, and a commit carries no data.
     ranked = list(kinds.values())
     by_size = sorted(ranked[1:], key=lambda strike: strike.request_bytes or inf)
     aims = [*ranked[:1], *by_size][:MOST_AIMS]

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from ..rules.facts import Facts
 
 SPECIAL_CASES = {Blackout.name: PowerCut.name, StrictPowerCut.name: PowerCut.name}
+"""The faults that are counted under the name of a more general one."""
 
 
 def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
@@ -68,6 +69,7 @@ def _unused_faults(facts: Facts, used: set[str]) -> list[str]:
     """Return the faults that the system claims to survive, but that the run has not tested."""
     system = facts.system
     claimed = {SPECIAL_CASES.get(name, name) for name in registry.references(system, system.tolerated())}
+    # "Weather" is loss, delay and slow disks. A system that survives a harsher fault must survive these too.
     claimed.update(implied_weather(system))
     # What loss, delay and slow disks leave behind shows only if the system has to serve afterwards.
     tested = used - WEATHER.keys() if facts.is_safety_only else used
@@ -107,10 +109,10 @@ def exposure(facts: Facts) -> dict[str, int]:
     )
     starts = [start for start, _ in windows]
     latest_ends = [*accumulate((end for _, end in windows), max)]
-    # An operation met a fault if it began before the latest end of the faults that began before its own end.
     met = writes = exposed = 0
     # The writes at the very end test only that keys take writes, and nobody expects a fault after them.
     for attempt in facts.attempts.all.invoked_during(0, facts.ending.read_back or FOREVER):
+        # Take the faults that began before the operation ended. It met one if any ended after it began.
         faults_begun = bisect_left(starts, attempt.ended)
         if faults_begun and attempt.invoked < latest_ends[faults_begun - 1]:
             met += 1

@@ -36,7 +36,10 @@ def remarks_on_programs(programs: Sequence[ServerProgram], roles: Mapping[str, s
 
 
 def _difference(programs: Sequence[ServerProgram]) -> str:
-    """Describe how the servers differ, or else the first files of one name that do."""
+    """Describe how some nodes' programs differ, or return "".
+
+    The servers' own digests are compared first, and then those of the files that they executed, by file name.
+    """
     servers: dict[str, list[ServerProgram]] = defaultdict(list)
     files: dict[str, dict[str, list[ServerProgram]]] = defaultdict(lambda: defaultdict(list))
     for program in programs:

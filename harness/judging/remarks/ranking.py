@@ -22,7 +22,11 @@ if TYPE_CHECKING:
 
 
 def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional: OptionalSteps) -> list[str]:
-    """Return all remarks, those that matter most first."""
+    """Return all remarks, those that matter most first.
+
+    They keep the order of `sources`, except that each `Aside`, a minor remark, goes to the end. The sources
+    are functions, so that `optional` can catch the error of one, and the verdict still stands.
+    """
     outcome = run.outcome
     history = run.history
     notes = run.notes
