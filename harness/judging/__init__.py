@@ -17,13 +17,13 @@
 While a run goes on, the runner asks the rules whether to wait. Separate predicates for waiting were rejected:
 where they disagree with the judge, a run stops just before the evidence would come.
 
-Because it is pure, the judge has an oracle. `tests/judging/model.py` produces the facts of drawn clusters,
-with leaders, standbys, shards, slow nodes and at most one defect. Without a defect the verdict must not be
-INVALID, and once one has shown it must not be VALID.
+The rules do no I/O, so they can be tested against a model. `tests/judging/model.py` produces the facts of
+random clusters, with leaders, standbys, shards, slow nodes and at most one defect. Without a defect the
+verdict must not be INVALID, and once one has shown it must not be VALID.
 
 The judge counts nodes instead of asking the adapter who leads: most adapters can't say, and a broken node may
 lie.
 
-What is neither judged nor set aside for a stated reason withholds the pass. So service is compared by rates
-of failure, since "anything succeeded" passes a cluster that serves a tenth.
+A run passes only if each failure was judged, or set aside for a stated reason. So service is compared by
+rates of failure: the test "anything succeeded" would pass a cluster that serves a tenth of its requests.
 """

@@ -4,8 +4,9 @@ For example, a node confirms `add_server` of n4. Then n4 must be among the membe
 was in force between the request and its answer. That is linearizability, with the nodes' notes in the place
 of reads.
 
-Nodes note each committed version of such a set, with a number that rises, before they act on it. A version is
-in force from its first note until the first note of a higher one. A system without such notes is not checked.
+A *note* is an event that a node records for the checkers. Nodes note each committed version of such a set,
+with a number that rises, before they act on it. A version is in force from its first note until the first
+note of a higher one. A system without such notes is not checked.
 """
 
 from __future__ import annotations
@@ -29,7 +30,11 @@ CHECK, KIND = "administration", "ADMIN"
 
 
 class AdministeredSet(NamedTuple):
-    """The requests that change a set and their `argument`, and the note of a version with its two fields."""
+    """The names by which requests and notes refer to one set, such as a cluster's members.
+
+    `add` and `remove` are types of requests, whose field `argument` names the element. `note` is the kind of
+    note that announces a version, and `number` and `elements` are the names of its fields.
+    """
 
     add: str
     remove: str
@@ -86,7 +91,7 @@ def _versions(run: Run, administered: AdministeredSet, node: str) -> list[Versio
         number = note.fields.get(administered.number)
         elements = note.fields.get(administered.elements)
         if type(number) is int and isinstance(elements, list | tuple):
-            margin = run.margins.get(note.node, 0)
+            margin = run.margins.get(note.node, 0)  # the error bound of the clock of the node's host
             noted = Version(number, elements, note.time - margin - note.margin, note.time + margin, note)
             first = versions.get(number, noted)
             versions[number] = first._replace(earliest=min(first.earliest, noted.earliest))
@@ -102,6 +107,8 @@ def _refute(
     """Return the violation if no version that may have been in force agrees with a confirmation."""
     element = request.get(administered.argument)
     adds = request["type"] == administered.add
+    # In force were at most the last version that certainly preceded the request, and those that may have
+    # followed by the time of the answer.
     before_the_request = [version.number for version in versions if version.latest < outcome["asked_at"]]
     oldest = max(before_the_request, default=0)
     possible = [

@@ -1,7 +1,12 @@
 """Checks a system's claim that its members catch up, by the positions that its nodes note.
 
 Clients can't see a member that stays behind while a majority serves, but the system then survives one failure
-less than it claims. `System.catches_up` names the notes that show a node's *position*, such as its last slot.
+less than it claims. A *note* is an event that a node records for the checkers. `System.catches_up` (`fields`
+below) maps a kind of note to the field that shows a node's *position*, such as its last slot.
+
+The check has three steps. `_calm_spans` finds the times without any disturbance. `_standstills` finds those
+in which a node made no headway. `_as_stall` keeps a standstill if a peer was ahead, since an idle cluster
+stands still too. The *patience* is a multiple of the time in which the system claims to recover.
 
 A member *stalls* if a peer has noted a higher position, and it then makes no headway for the system's whole
 patience, although no fault is on and all members run and reach each other. Headway is any note of a position,
@@ -60,7 +65,10 @@ class Stall(NamedTuple):
 def check_catching_up(
     system: type[System], run: Run, absent: Collection[str], *, certain: bool
 ) -> list[CheckResult]:
-    """Return the result for a system with that claim, if the run was calm for long enough to test it."""
+    """Return the result for a system with that claim, if the run was calm for long enough to test it.
+
+    `absent` nodes are not judged. `certain` says that the run was simulated, so no machine can be to blame.
+    """
     fields = system.catches_up
     patience = simulated_patience(system.recovery) if certain else real_patience(system.recovery)
     if not fields or run.ended < patience:
@@ -113,7 +121,7 @@ def _calm_spans(run: Run) -> Iterator[tuple[int, int]]:
 
 
 def _position(note: NodeNote, fields: Mapping[str, str]) -> int:
-    """Return the position that a note shows, or 0."""
+    """Return the position that a note shows, or 0. The name of a field may be a dotted path."""
     value: object = note.fields
     for name in fields[note.kind].split("."):
         value = value.get(name) if isinstance(value, dict) else None
@@ -135,7 +143,7 @@ def _standstills(
                 yield Standstill(node, max(start, since), min(end, time), position, reached)
 
     for note in of_kind(run.notes[node], *fields, catching_up.NOTE):
-        if note.kind == catching_up.NOTE:
+        if note.kind == catching_up.NOTE:  # a snapshot is arriving
             received = note.fields.get("received")
             was_calm = any(start <= since and note.time <= end for start, end in calm)
             if type(received) is not int:
@@ -177,6 +185,7 @@ def _is_no_fault_of_the_machine(run: Run, stall: Stall, fields: Mapping[str, str
         parts = {(note.time - stall.start) * STEADY_PARTS // (standstill.end - stall.start) for note in notes}
         return parts.issuperset(range(STEADY_PARTS))
 
+    # Only a node on another host has a margin, the error bound of its clock.
     shares_machine = not run.margins.get(standstill.node) and not run.margins.get(stall.ahead.node)
     has_run = shares_machine or is_steady(iter(run.notes[standstill.node]))
     return has_run and is_steady(of_kind(run.notes[stall.ahead.node], *fields))

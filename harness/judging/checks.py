@@ -3,6 +3,9 @@
 `check_run` returns one result for each consistency level that the system claims, for each of its properties
 (a `Promise`), and for the general claims on elections, administration, log growth and catching up. Models and
 properties may be user code, so one that raises leaves only its own check undecided.
+
+A *note* is an event that a node records for the checkers. `Resolved` holds what a run's names stand for: its
+system, workload, model, consistency levels (`of_history`) and properties (`promises`).
 """
 
 from __future__ import annotations
@@ -40,7 +43,11 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RecordedRun:
-    """The results of a run. `reach` is the reachability over time, which an exact clock makes `certain`."""
+    """What a run has recorded.
+
+    `reach` lists each change of which nodes were silent and which links impaired. It is `certain` if a
+    simulation has recorded it to the end, and otherwise may only be derived from the faults' `records`.
+    """
 
     history: History
     members: Sequence[Member]
@@ -63,7 +70,8 @@ class RecordedRun:
     def excused_reach(self) -> Sequence[Reach]:
         """`reach`, with all members counted as silent while a slow or lossy environment excuses them.
 
-        Every change keeps its entry, since a property may ask what began within some span of time.
+        If the network is slow until 5 s, all members are silent from 0 s, and a new entry at 5 s restores the
+        true state. Every change keeps its entry, since a property may ask what began within some span.
         """
         if self.quick:
             return self.reach
@@ -138,7 +146,7 @@ def _check_consistency(
     promised: str, resolved: Resolved, history: History, timeout: float, max_memory_mb: int | None
 ) -> CheckResult:
     workload, model = resolved.workload, resolved.model
-    assert model is not None  # without one nothing of this kind is claimed
+    assert model is not None  # a run without a model claims no consistency level
     options: dict[str, Any] = {} if workload.initial is None else {"initial": workload.initial}
     if promised in CONSISTENCY and promised not in LINEARIZABLE:
         options |= {"consistency": promised, "assume": workload.assume}

@@ -56,6 +56,7 @@ def context_of(
 ) -> dict[str, Any]:
     """Return the context of some violations. `lines` are those of a history that has no file."""
     evidence = [violation.evidence for violation in violations]
+    # A witness is the few operations that prove a violation. Other evidence only cites some by position.
     in_witness = {op["position"] for fields in evidence for op in fields.get("operations", ())}
     cited = {op["position"] for fields in evidence for op in fields.get("cited_operations", ())}
     began = injection_times(faults, history)
@@ -185,7 +186,7 @@ def cut_in_words(links: Collection[tuple[str, str]]) -> str:
     """Describe cut links, such as "n1 cut off from n2 and n3" or "n1 can't send to n2"."""
     if all((target, source) in links for source, target in links):
         clauses = []
-        mentioned = set[str]()
+        mentioned = set[str]()  # all cuts go both ways, so name each from one side only
         for sources, targets in _by_targets(links):
             if left := [target for target in targets if target not in mentioned]:
                 clauses.append(f"{listed(sources)} cut off from {listed(left)}")

@@ -92,14 +92,14 @@ def _terms(
     system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
 ) -> list[Term]:
     """Group the nodes' claims to lead by role, group and term."""
-    # A system's later kinds of leader are other posts, such as that of a backup.
+    # Take the first kind of leader that is ranked by a term. Later ones are other posts, such as a backup's.
     leader = next((leader for leader in system.leaders.values() if leader.rank_by), ELECTED)
     claims: dict[object, dict[str, NodeNote]] = defaultdict(dict)
     field = str(leader.rank_by)
     for member in members:
         for note in of_kind(notes.get(member.name, ()), leader.kind):
             number = note.fields.get(field) if leader.matches(note.kind, note.fields) else None
-            if number is not None and number is not True:
+            if number is not None and number is not True:  # True says that it leads, but names no term
                 claims[member.role, member.group, freeze(number)].setdefault(member.name, note)
     by_time = (sorted(by_node.values(), key=lambda note: note.time) for by_node in claims.values())
     return [Term(of_term[0].fields[field], of_term) for of_term in by_time]

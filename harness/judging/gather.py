@@ -3,6 +3,14 @@
 `Facts` consist of the *claims*, which follow from what was run, and of what happened: faults, the lives of
 nodes, and an *attempt* for each operation. An attempt is an operation with its *home*, the node through which
 it was tried. `runner/fact_recorder.py` collects the same facts while a run goes on, with these functions.
+
+`facts_of` is the entry point. An attempt is built in three ways, which must agree:
+
+    _read_attempts     from the columns of a whole `History`, for a run that is over
+    attempt_of         from one `Operation`
+    attempt_of_lines   from an operation's two history lines, while the run goes on
+
+A `History` doesn't keep the node that a line names, so `_read_origins` reads the lines again for that.
 """
 
 from __future__ import annotations
@@ -60,19 +68,20 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
     claims: dict[str, Any] = {"system": resolved.system, "members": members, "functions": workload.functions}
     claims["skip_idle"] = spec.skip_idle
     claims["has_hosts"] = bool(spec.hosts)
-    claims["strikes_messages"] = bool(spec.plan.trials)
-    claims["reads_keys_back"] = bool(spec.mix)
+    claims["strikes_messages"] = bool(spec.plan.trials)  # only a sweep has trials, one fault at each message
+    claims["reads_keys_back"] = bool(spec.mix)  # only runs from before 0.8.0 have no mix of operations
     claims["has_dense_faults"] = bool(spec.plan.dense)
     claims["unclaimed_faults"] = spec.plan.unclaimed or ()
     claims["is_brief"] = bool(spec.brief)
     claims["timing"] = EXACT if is_simulated(spec.on) else MEASURED
     claims["is_safety_only"] = bool(spec.plan.safety_only) or _stays_slow(spec)
+    # The entries whose trigger names one crash point. A chase follows the serving node instead.
     claims["aimed_series"] = [
         fault.id
         for fault in spec.plan.faults
         if fault.when is not None and fault.when.effect != ANY_POINT and not fault.when.is_of_chase
     ]
-    if END in workload.awaited_notes:
+    if END in workload.awaited_notes:  # the workload submits jobs, and waits for their ends
         options = {**workload.options, **spec.workload_options}
         claims["job_patience"] = round(options.get("patience", 0) * SECOND)
     if can(workload, CONVERGES):
@@ -81,6 +90,7 @@ def claims_of(spec: RunSpec, resolved: Resolved) -> dict[str, Any]:
 
 
 def _stays_slow(spec: RunSpec) -> bool:
+    """Return whether a simulated network or disk is slow or lossy, and may stay so to the end."""
     return is_simulated(spec.on) and not is_quick(spec) and settled_at(spec) is None
 
 
@@ -107,6 +117,9 @@ class Homes:
 
     An adapter's session stays with one node, which its history line names. Our own clients may follow a
     redirection, so their operations count for the node that they were given, whoever answered.
+
+    If there are more nodes than client threads, all threads move on to the next nodes at the times `moves`.
+    With five nodes, two threads begin on n1 and n2, move to n3 and n4, and then to n5 and n1.
     """
 
     def __init__(self, spec: RunSpec, resolved: Resolved, moves: Sequence[int]) -> None:
@@ -140,7 +153,11 @@ def is_end_of_job(kind: str, fields: Mapping[str, Any]) -> bool:
 
 
 def history_of_workload(history: History, workload: type[Workload]) -> History:
-    """Undo the reader's conventions unless a model judges the workload: its `put` may mean anything."""
+    """Return the history as its workload means it.
+
+    The reader adapts some answers to the built-in models, and notes that as a `Convention`. That is undone
+    for a workload without a model, whose `put` may mean anything.
+    """
     if not workload.model and any(isinstance(note, Convention) for note in history.notes):
         return history.as_written()
     return history
@@ -150,6 +167,7 @@ def facts_of(run: FinishedRun) -> Facts:
     """Return the facts of a run that is over."""
     spec = run.spec
     resolved = run.resolved
+    # A record from an old release has no nodes and no ending, and may have been timed by other rules.
     outcome = with_nodes_and_ending(run.outcome, spec, resolved.system)
     assert outcome.ending is not None
     claims = claims_of(spec, resolved)

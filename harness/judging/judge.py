@@ -7,6 +7,10 @@ machine. The steps are:
 2. Let `judge_run.py` run the checkers and the rules.
 3. Put the result into a `Draft`, and add what only the files tell: logs, damaged files, how the run ended.
 4. Add measurements and remarks. These steps are optional: if one fails, the verdict still stands.
+
+`judge` does all that. The functions with `keep` in their names also write the verdict into the directory. A
+*gate* is a sanity check, without which a pass would mean nothing. A *certificate* is a checker's proof of its
+result, and a *note* is an event that a node has recorded for the checkers.
 """
 
 from __future__ import annotations
@@ -102,6 +106,7 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
         return _stored_verdict(directory, record, error)
     try:
         run = _read_run(directory, record, resolved, max_memory_mb)
+        # A file that differs from the record fails a sanity check. An edited one also voids violations.
         damaged = damage(directory, record)
         edited = altered(directory, record) if damaged else ""
     except OSError as error:
@@ -191,7 +196,8 @@ def keep_verdict(directory: RunDirectory, verdict: Verdict) -> Verdict:
 def verdict_if_current(directory: RunDirectory) -> Verdict | None:
     """Return the stored verdict of a run, if this version made the run and none of its files has changed.
 
-    It lacks the contents of its certificates. A check that ran out of time deserves another try.
+    The verdict lacks the contents of its certificates. None is returned if a check ran out of time, since
+    that deserves another try.
     """
     with suppress(UsageError, OSError, KeyError, TypeError):  # judging it says what is wrong, if that matters
         record = read_record(directory, as_it_was=True)
@@ -206,7 +212,11 @@ def verdict_if_current(directory: RunDirectory) -> Verdict | None:
 
 
 def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) -> Verdict:
-    """Store what `shrink` has found out about a kind of violation, and bring the verdict up to date."""
+    """Store what `shrink` has found out about a kind of violation, and bring the verdict up to date.
+
+    `found` may name the faults that the violation needs, and the files whose loss causes it. Judging is
+    expensive, so a current verdict is only amended, unless it already has older results for that kind.
+    """
     earlier = read_shrunk(directory)
     directory.write(SHRUNK, {"version": 1, "kinds": {**earlier, kind: found}})
     verdict = None if kind in earlier else verdict_if_current(directory)
@@ -275,7 +285,7 @@ def _context(
     run: StoredRun, judgement: Judgement, violations: Sequence[Violation], optional: OptionalSteps
 ) -> dict[str, Any]:
     outcome = run.outcome
-    strike = None
+    strike = None  # the last kill or power cut before the first violation
     if outcome.ending:
         strike = optional.take("The last crash", lambda: last_strike(outcome.faults, violations, run.history))
     context = context_of(
@@ -298,7 +308,9 @@ def _add_context(judgement: Judgement, run: StoredRun) -> list[CheckResult]:
     history = run.history
     directory = run.directory
     results = [_with_logs(result, directory, outcome) for result in judgement.checks]
-    if outcome.ending is not None and can(facts.system, FOREIGN):  # older runs keep their findings' IDs
+    # The violations of a program that is not written for splitbrain get signatures, which tell its bugs
+    # apart. Old runs have no `ending`. They get none, so that their findings keep their IDs.
+    if outcome.ending is not None and can(facts.system, FOREIGN):
         results = first_in_time([signed(result, history, outcome.faults, directory) for result in results])
     return results
 
@@ -336,7 +348,7 @@ def _sensitivity(
     """Measure how many simulated bugs a valid history would have caught."""
     result = results[0]
     model = resolved.model
-    # A search makes many dense runs, and this would be a third of their cost.
+    # A search makes many dense runs (with overlapping faults), and this would be a third of their cost.
     if spec.plan.dense or model is None or result.checker not in LINEARIZABLE:
         return None
     if result.valid is not True or result.certificate is None:

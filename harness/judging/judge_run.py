@@ -33,12 +33,14 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     checked = check_clients(run.resolved, run.history, timeout=timeout, max_memory_mb=max_memory_mb)
     facts = facts_of(run)
     recorded = for_checkers(run, facts)
-    only_slow = run.second_run.only_slow
+    only_slow = run.second_run.only_slow  # the names of the checks that passed with more patient clients
     checked += check_nodes(run.resolved, recorded)
     checked += without_slow_answers(check_total_stalls(facts, recorded, run.outcome.waits), only_slow)
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
     checks = without_slow_answers(judgement.checks, only_slow)
-    if run.spec.mix is not UNSET:  # older runs keep their findings' IDs
+    # Elements that only one node was seen to lack are reported as missing, and not as lost. Runs from before
+    # 0.8.0 have no `mix`. They keep the old kind of violation, so that their findings keep their IDs.
+    if run.spec.mix is not UNSET:
         checks = [unless_one_node_was_read(judgement.facts, check) for check in checks]
     return replace(judgement, checks=checks)
 
@@ -53,6 +55,7 @@ def for_checkers(run: FinishedRun, facts: Facts) -> RecordedRun:
         records=outcome.faults,
         exits=crashes(facts),
         ended=outcome.ended,
+        # Only a simulation records which nodes and links were disturbed. Otherwise the faults have to tell.
         reach=disturbances(outcome.faults) if outcome.reach is None else outcome.reach,
         certain=outcome.reach is not None and not outcome.interrupted,
         epoch=outcome.epoch,

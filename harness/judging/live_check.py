@@ -133,7 +133,8 @@ def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callab
 
     def look() -> str | None:
         nonlocal offset
-        # This may begin after hours, so it takes a block at a time, and forgets what that has decided.
+        # The first look may come after hours. So check a block at a time, which lets the checker forget the
+        # operations that it has decided.
         for lines in _whole_lines(path, offset):
             offset += sum(map(len, lines))
             checker.add([orjson.loads(line) for line in lines])
@@ -179,7 +180,8 @@ class LiveChecker:
         has_predicates = isinstance(resolved.model, ClosedPredicate)
         if resolved.model is not None and not has_predicates and set(resolved.of_history) & set(LINEARIZABLE):
             self._stream = Stream(resolved.model, **({} if initial is None else {"initial": initial}))
-        # Isolation levels have no incremental check, so the whole prefix is checked each time.
+        # Only linearizability has an incremental check, the stream. Isolation levels, and models with reads
+        # by a predicate, are checked on the whole prefix each time.
         is_weaker_level = self._stream is None and resolved.model is not None and resolved.model.dependencies
         self._levels = [
             promise
@@ -187,6 +189,7 @@ class LiveChecker:
             if (is_weaker_level or has_predicates) and promise in CONSISTENCY
         ]
         self._model = resolved.model
+        # Only a property that overrides `check_so_far` can judge an unfinished run.
         self._promises = [
             promise for promise in resolved.promises if type(promise).check_so_far is not Promise.check_so_far
         ]
@@ -214,7 +217,11 @@ class LiveChecker:
     def look(
         self, notes: Callable[[], Mapping[str, Sequence[NodeNote]]], margins: Mapping[str, int] | None = None
     ) -> str | None:
-        """Return the summary of the first violation, if any; notes count where the history has none."""
+        """Return the summary of the first violation, if any.
+
+        `notes` loads the nodes' notes, and is called only if the history has no violation. `margins` are the
+        error bounds of the nodes' clocks, in nanoseconds.
+        """
         found = self.look_at_new_operations()
         if found or not (self._levels or self._promises):
             return found

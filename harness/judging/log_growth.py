@@ -2,7 +2,9 @@
 
 A node notes the `length` of its log with the `threshold` at which it should compact it. A length beyond
 `limit_for(threshold)` is a violation, unless the log is still small beside the state that a snapshot would
-have to write. A claim that the system's settings or notes don't allow to test is undecided.
+have to write. The limit is three times the threshold plus 100 entries, and a log is small if it has at most
+three times the bytes of the state. If the system's settings or notes lack these numbers, the check is
+undecided.
 """
 
 from __future__ import annotations
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
 
 CHECK, KIND = "bounded-log", "GROWTH"
 FIELDS = ("length", "threshold")
-"""A note of that name without these numbers is the system's own."""
+"""The numbers that a note of the log's length has. Without them, a note only happens to have that name."""
 
 
 def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:

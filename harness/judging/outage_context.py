@@ -3,6 +3,12 @@
 A short run can often only suspect an outage: a check is undecided, or a sanity check on service has failed.
 The verdict then records under which faults that was, and whether the machine was busy or the nodes refused at
 once. From that the search decides whether and how to repeat the run with enough time for a proof.
+
+    busy            how the machine was too busy, if it was
+    outage.during   lists of ids of faults that were on together while the system did not serve
+    outage.prompt   true if most failures were refusals that came at once, and so were no timeouts
+
+A *gate* is a sanity check. The check `recovery` is about nodes that don't serve, and `readable` about keys.
 """
 
 from __future__ import annotations
@@ -69,12 +75,14 @@ def _were_refused_at_once(facts: Facts) -> bool:
 
 
 def _is_back(facts: Facts, attempt: Attempt) -> bool:
+    """Return whether an attempt's node had served again since the last fault that hit it."""
     return back_at(facts, attempt.node, Span(attempt.invoked, attempt.ended)) < attempt.invoked
 
 
 def has_outage(judgement: Judgement, *, interrupted: bool) -> bool:
-    """Return whether something did not serve, whatever has excused it, and that was not proved."""
+    """Return whether a run has an outage that is no violation, because it was too short or was excused."""
     undecided = [check for check in judgement.checks if check.valid == "unknown"]
+    # `GATE_CAUSES` lists the sanity checks that fail for other reasons than an outage.
     failed = [gate.gate for gate in judgement.gates if not gate.held and gate.gate not in GATE_CAUSES]
     if interrupted:  # then the final operations are missing for no fault of the system
         undecided = [check for check in undecided if check.checker in (*CHECKS_OF_SERVICE, "crash")]
@@ -87,5 +95,6 @@ def is_about_service(check: CheckResult) -> bool:
     if check.valid != "unknown":
         return False
     blames_an_outage = check.cause in (Cause.DID_NOT_SERVE, Cause.BUSY_MACHINE)
+    # These properties fail when a job or a health check is late. They have a cause if that was excused.
     is_excused_silence = check.checker in RESTING_ON_SILENCE and bool(check.cause)
     return check.checker in CHECKS_OF_SERVICE or blames_an_outage or is_excused_silence

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 FILE = "second-run.json"
 SAME_OUTAGE = {"liveness": "recovery", **OLD_CHECKS}
-"""By the name of a check, the other one that objects to its outages."""
+"""For the name of a check, another check that reports the same outages. If the first passes, so does that."""
 ONLY_SLOW = "Some operations timed out, but clients that waited for longer were served."
 
 

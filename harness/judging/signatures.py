@@ -11,6 +11,16 @@
 
 `shrink` finds out the last two, and leaves them in the run's `shrunk.json`. Violations are also sorted by
 `seen` here, since later ones may only be consequences of the first.
+
+A violation's evidence has one of these forms, which the functions below tell by their keys:
+
+    operations         a *witness*: a few operations that no order explains. `stuck` is the position of the
+                       one that is *blamed*, because it can't be ordered
+    errors             an outage: the clients' errors, the `time` at which they began, and the kinds of
+                       operation that were `refused`
+    status, log        a crash
+    notes              events that nodes have recorded, which break a property
+    cited_operations   operations that any of these refers to
 """
 
 from __future__ import annotations
@@ -50,7 +60,12 @@ def read_shrunk(directory: RunDirectory) -> dict[str, Any]:
 
 
 def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]) -> str | None:
-    """Return the shape of a violation that is new, but stands behind one with a known shape."""
+    """Return the shape of a new bug that a run shows behind a known one, or None.
+
+    A run is filed under its leading violation, so a frequent bug would hide all others. If the leading shape
+    is among the `known` ones, look for a violation of the same kind that blames another operation. Of
+    several, the shortest shape is returned.
+    """
     first = nearest(violations)
     of_same_kind = [
         violation
@@ -77,7 +92,7 @@ def signed(
     for violation in result.violations:
         with_signature = _sign(violation, history, faults, injected)
         violations.append(with_shrunk(with_signature, shrunk.get(violation.kind, {})))
-    # The reason of an isolation check says which levels its first anomaly rules out.
+    # Isolation anomalies keep their order: the check's reason says which levels the first one rules out.
     if not any("anomaly" in violation.evidence for violation in violations):
         violations.sort(key=_rank_in_time)
     if (directory.path / HEADLINE).exists():
@@ -104,7 +119,7 @@ def _sign(
         return _sign_crash(violation, signature)
     came_before_faults = seen is not None and seen < min(injected.values(), default=inf)
     if not injected or (came_before_faults and _shows_its_end(evidence)):
-        signature["needs"] = []
+        signature["needs"] = []  # it needs no fault, which is known without shrinking
     return replace(violation, evidence={**evidence, SIGNATURE: signature})
 
 
@@ -128,15 +143,17 @@ def first_in_time(results: Sequence[CheckResult]) -> list[CheckResult]:
     """Order the failed checks by when their first violations showed. Later ones may only be consequences."""
     failed = [result for result in results if result.violations]
     in_time = iter(sorted(failed, key=lambda result: _rank_in_time(result.violations[0])))
+    # The failed checks swap places among themselves, and the others stay where they are.
     return [next(in_time) if result.violations else result for result in results]
 
 
 def _rank_in_time(violation: Violation) -> tuple[bool, float]:
-    # An outage is dated by its start, and is a violation only much later.
+    # Outages come last: one is dated by its start, but is a violation only much later.
     return "errors" in violation.evidence, violation.evidence[SIGNATURE].get("seen", inf)
 
 
 def _sign_crash(violation: Violation, signature: Mapping[str, Any]) -> Violation:
+    """Give a crash the shape of the cause that its status and log show, and name that in its summary."""
     node, status = violation.evidence["node"], violation.evidence["status"]
     cause = cause_of(status, violation.evidence.get("log", ""))
     summary = violation.summary
@@ -148,7 +165,11 @@ def _sign_crash(violation: Violation, signature: Mapping[str, Any]) -> Violation
 
 
 def _shape(evidence: Mapping[str, Any]) -> str:
-    """Return the first words of an error, or else the operation that can't be ordered and unusual others."""
+    """Return the shape of an outage or a witness.
+
+    For an outage, that is the refused kinds and the first words of the commonest error. For a witness, it is
+    what the blamed operation did, then any function other than reads and writes: "get nothing incr", say.
+    """
     if "errors" in evidence:
         error = str(evidence.get("commonest_error", evidence["errors"])).partition("\n")[0]
         return " ".join([*evidence.get("refused", ()), *WORD.findall(error[:ERROR_CHARACTERS])[:ERROR_WORDS]])

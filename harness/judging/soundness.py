@@ -36,7 +36,10 @@ def gates_of_run(
     results: Sequence[CheckResult],
     cut_short: str,
 ) -> list[Gate]:
-    """Return the sanity checks that are about the run, not about its system. `damaged` is its `damage`."""
+    """Return the sanity checks that are about the run, not about its system.
+
+    `damaged` says which of the run's files differ from its record. `cut_short` is from `why_cut_short`.
+    """
     gates = _check_repetition(outcome)
     if outcome.wrong_program:
         gates.append(Gate("built-program-ran", held=False, observed=outcome.wrong_program.removesuffix(".")))

@@ -3,6 +3,10 @@
 A read is stale if every write of the value that it returned had ended before another write began, and that
 other write had ended before the read began. Times are positions in the history. A write that timed out never
 ends, since it may take effect at any later time.
+
+For example, `write 1` spans positions 0 to 1, `write 2` 2 to 3, and a read from 4 to 5 returns 1. The last
+write of 1 ended at 1. Of the writes that ended before the read, the last began at 2. Since 1 < 2, the read is
+stale. Each of those two numbers is one look-up in a `_PrefixMaximum`.
 """
 
 from __future__ import annotations
@@ -41,6 +45,7 @@ def stale_reads(history: History) -> Iterator[Operation]:
     """Yield each read for which a whole write lies between it and every write that it can have seen."""
     if "append" in history.functions:
         return  # a read then returns the result of many writes
+    # The pairs are (end, begin) by key, and (begin, end) by key and value.
     writes_by_key: dict[int, list[tuple[float, float]]] = defaultdict(list)
     writes_by_value: dict[tuple[int, Hashable], list[tuple[float, float]]] = defaultdict(list)
     for write in history:
@@ -64,5 +69,5 @@ def stale_reads(history: History) -> Iterator[Operation]:
         # Of the writes that it can have seen, the last to end; of those that it must see, the last to begin.
         source_ended = sources.before(read.complete or inf)
         overwrite_began = latest_begin[key].before(read.invoke)
-        if 0 <= source_ended < overwrite_began:
+        if 0 <= source_ended < overwrite_began:  # -1: no write of that value began before the read ended
             yield read

@@ -1,6 +1,7 @@
 """Tells a lost write from a stale read, by what clients saw of the key afterwards.
 
-Both have the same witness: an operation misses a write that came before it. The answer only words a title
+Both look the same to the checker: a read or a cas, the *blamed* operation, misses a write that came before
+it. The few operations that prove this are the *witness*. The answer only words a title
 (`findings/titles.py`). It changes no verdict, and no finding's ID.
 
     stale read   a later operation found the write, so the system still had it. Or the old value was found
@@ -8,7 +9,11 @@ Both have the same witness: an operation misses a write that came before it. The
     lost write   nobody found the write again, and another client found the old value too, or a cas built on
                  the old value, or the key ended with it
 
-If the key was overwritten before any of that could show, the history doesn't tell.
+Say `write 1` and then `write 2` succeed, and a read returns 1. If the next read returns 2, the first was
+stale. If another client reads 1 as well, and nobody reads 2, the write was lost. If the key was overwritten
+before either could show, the history doesn't tell, and the symptom is `MISSED_WRITE`.
+
+An operation's `invoke` and `complete` are positions in the history.
 """
 
 from __future__ import annotations
@@ -46,6 +51,7 @@ def with_symptoms(result: CheckResult, history: History) -> CheckResult:
 def _name_symptom(violation: Violation, operations: Sequence[Operation]) -> Violation:
     evidence = violation.evidence
     on_key = [op for op in operations if op.key == evidence.get("key")]
+    # `stuck` is the position of the operation that the checker could not order.
     blamed = next((op for op in on_key if op.invoke == evidence.get("stuck")), None)
     if blamed is None or not missed_a_write(evidence):
         return violation
@@ -56,7 +62,8 @@ def _name_symptom(violation: Violation, operations: Sequence[Operation]) -> Viol
 def _classify(blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int]) -> str:
     """Return the symptom of the operation that missed a write, by the rules at the top of this module."""
     writes = [op for op in on_key if op.f not in READS and op.applied and op is not blamed]
-    # Only these had certainly taken effect. A value that any other can have written proves nothing.
+    # Only the `earlier` writes had certainly taken effect. A later answer proves nothing if one of the other,
+    # `uncertain` writes can have put its value there.
     earlier = {op.invoke: op for op in writes if op.invoke in in_witness or _has_returned_before(op, blamed)}
     uncertain = [op for op in writes if op.invoke not in earlier and op.f not in ("append", "add")]
     later_answers = _later_answers(blamed, on_key, uncertain)
@@ -65,23 +72,27 @@ def _classify(blamed: Operation, on_key: Sequence[Operation], in_witness: Collec
         return STALE_READ if any(_value_seen(op) == expected for op in later_answers) else MISSED_WRITE
 
     old_value = _value_seen(blamed)
+    # A number that no write explains is another symptom. 0 may be the key's initial value.
     is_nonzero_number = isinstance(old_value, int) and old_value != 0
     if is_nonzero_number and not any(_shows_in(write, old_value) for write in writes):
         return UNWRITTEN
 
+    # Stale: a later operation found a write that the blamed one had missed.
     recent_writes = list(earlier.values())[-MAX_EARLIER_WRITES:]
     missed_writes = [write for write in recent_writes if not _shows_in(write, old_value)]
     if any(_shows_in(write, _value_seen(op)) for op in later_answers for write in missed_writes):
         return STALE_READ
 
+    # Stale: the old value was found again after a further write.
     further_writes = [op for op in writes if op.status == "ok" and not _has_returned_before(op, blamed)]
     overwrites = [op for op in further_writes if _has_returned_before(blamed, op)]
     overwritten_at = min((op.complete or inf for op in overwrites), default=inf)
     agreeing = [op for op in later_answers if _value_seen(op) == old_value]
-    # A key is empty again after a delete, or after the next loss of everything.
+    # That doesn't hold for an empty key, which a delete or another loss of all data may have emptied again.
     if old_value is not None and any(op.invoke > overwritten_at for op in agreeing):
         return STALE_READ
 
+    # Lost: the old value has taken the place of the write.
     another_client_agrees = any(
         op.process != blamed.process and op.invoke < overwritten_at for op in agreeing
     )
@@ -117,7 +128,7 @@ def _cas_arguments(cas: Operation) -> Sequence[Any]:
 
 
 def _shows_in(write: Operation, value: Any) -> bool:
-    """Return whether a value shows that a write has taken effect. An empty key has too many causes."""
+    """Return whether a value shows that a write has taken effect. None never does: it has too many causes."""
     written = _cas_arguments(write)[-1] if write.f == "cas" else write.value
     if isinstance(value, str) and isinstance(written, str) and write.f == "append":
         return written in value

@@ -1,14 +1,19 @@
 """Proves with a certificate that a system served nothing at all while it had to (`checkers/liveness.py`).
 
-The rules of service compare a system with what it did before the faults. A certificate needs no baseline, so
-it also convicts a system that never served, and a shrunk run with a few operations. But it needs to know
-exactly when each node and link was healthy. Only an exact clock tells that, so other runs get none.
+A *certificate* is a proof that other code can verify. Here it names a *healthy span*, in which enough nodes
+were up and connected, and the operations that waited in it for longer than the *patience*: the time for which
+a system may fail to serve.
 
-A system has to serve only where it would have to on real processes (`rules/timeline.py`).
+The other rules of service compare a system with what it did before the faults. A certificate needs no such
+baseline, so it also covers a system that never served, and a shrunk run with a few operations. But it needs
+to know exactly when each node and link was healthy, so only simulated runs get one.
 
-The healthy spans come from the simulator's record of reachability, and the checker looks in them for a stall
-that outlasts the patience. If it finds one, it is asked again with two more excuses: faults that the system
-doesn't tolerate, and requests that were lost with their node.
+The checker first gets the healthy spans by the simulator's record of reachability (a list of `Reach`). If it
+finds a stall, it is asked again with two more excuses:
+
+- Faults under which the system doesn't claim to serve (`claimed_reach`). So a simulated system must serve
+  only where it would have to on real processes.
+- Requests that were lost with their node.
 """
 
 from __future__ import annotations
@@ -49,7 +54,7 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
 
 
 def _healthy_spans(facts: Facts, reaches: Sequence[Reach]) -> list[HealthySpan]:
-    """Return the spans before the final operations, which may ask only for what has never worked."""
+    """Return the healthy spans before the final operations. Those may ask only for what has never worked."""
     end = facts.now if facts.ending.final is None else facts.ending.final
     changes = membership_changes(facts.faults, end)
     earlier = [reach for reach in reaches if reach.time <= end]
@@ -60,6 +65,7 @@ def _combine(*timelines: Sequence[Reach]) -> list[Reach]:
     """Merge timelines of reachability: a node or link is disturbed whenever it is in any of them."""
     combined = []
     for time in sorted({reach.time for timeline in timelines for reach in timeline}):
+        # Take the last entry of each timeline up to this time, if it has one.
         places = (bisect_right(timeline, time, key=attrgetter("time")) for timeline in timelines)
         current = [timeline[place - 1] for timeline, place in zip(timelines, places, strict=True) if place]
         silent = {node for reach in current for node in reach.silent}
