@@ -2,7 +2,8 @@
 
 Clustering by similar traces was rejected: each new run could regroup old findings, so no ID would be stable.
 Only servers' findings are told apart by the faults that they need: in simulation, that would split one bug
-more often than it would tell two apart. A known mark is narrower than its finding (`scope.py`).
+more often than it would tell two apart. A known finding excuses only the failures within its scope
+(`scope.py`).
 
 A run of real servers can have several distinct violations. Each is a finding, and the verdict opens with the
 one that happened first. During a search, a frequent bug would then head every verdict and hide the rare ones.
@@ -15,8 +16,8 @@ has the seed, the start time, the command and the plan of each real run. `explor
 the first three real runs of each finding. A run that can't be read is listed, but not counted. Nor is a
 replay, unless nothing else has shown the finding.
 
-A finding that is marked as fixed by a commit returns only if it shows in code that contains this commit. If
-Git doesn't know the revision of a run, that run counts if it is newer than the mark.
+A finding that the user has declared fixed by a commit returns if it shows in code that contains this commit,
+and never for an unchanged ancestor of it. Any other run counts if it is newer than the declaration.
 
 The fields of a line in `STORE/findings/nights.jsonl` (`nights.py`), besides its `version` 1:
 

@@ -1,8 +1,12 @@
 """Finds a violation that came before any fault, where the leading one came later.
 
-The account of the leading violation names the faults around it. A reader would blame those, although the
-system fails without them. Only a violation whose evidence is its whole story counts: the evidence of an
-outage or of a lost job cites how it began, and a later fault may be its cause.
+The *leading* violation is the first of a verdict, and the report names the faults around it. A reader would
+blame those, although the system fails without them. For example, the report leads with a lost write at 9 s,
+the first fault began at 5 s, and a stale read had ended at 2 s. This module then returns the stale read.
+
+A violation is dated by the last event in its evidence. That works only if the evidence shows its end. The
+evidence of an outage or of a lost job cites how it began, and a later fault may be its cause. Such a
+violation gets the time `inf`, so it is never the earlier one.
 """
 
 from __future__ import annotations
@@ -20,15 +24,20 @@ if TYPE_CHECKING:
 
 SECOND = 10**9
 WHOLLY_IN_NOTES = (*INTERNAL, "ATOM")
+"""The kinds of violation that are complete with the last of the nodes' notes that they cite."""
 
 
 def earlier_in_run(violations: Sequence[Violation], context: Mapping[str, Any]) -> Violation | None:
-    """Return it for a run, by the times in its context. A message that was lost or late is a fault too."""
+    """Return the violation of a run that came before any fault, by the times in the verdict's `context`.
+
+    A message that the simulator lost, duplicated or delayed (a *mishap*) counts as a fault too. The times of
+    mishaps and crashes are in nanoseconds, and all others in seconds.
+    """
     mishaps = context.get("mishaps", {})
-    firsts = [mishaps.get("first_loss"), mishaps.get("first_copy")]
-    firsts += [message["time"] - message["delay"] for message in mishaps.get("late", ())]
-    faults = [fault["began"] for fault in context.get("faults", ())]
-    faults += [time / SECOND for time in firsts if time is not None]
+    mishap_times = [mishaps.get("first_loss"), mishaps.get("first_copy")]
+    mishap_times += [message["time"] - message["delay"] for message in mishaps.get("late", ())]
+    fault_times = [fault["began"] for fault in context.get("faults", ())]
+    fault_times += [time / SECOND for time in mishap_times if time is not None]
     ends = {op["position"]: op["end_time"] or inf for op in context.get("operations", ())}
     noted = {(note["node"], note["line"]): note["time"] for note in context.get("notes", ())}
 
@@ -41,11 +50,11 @@ def earlier_in_run(violations: Sequence[Violation], context: Mapping[str, Any]) 
             times += [noted.get((note["node"], note["line"])) or inf for note in evidence.get("notes", ())]
         return float(max(times, default=inf))
 
-    return _earlier(violations, shown_at, min(faults, default=inf))
+    return _earlier(violations, shown_at, min(fault_times, default=inf))
 
 
 def earlier_in_file(violations: Sequence[Violation], history: History) -> Violation | None:
-    """Return it for a history, by the position of the first step of its nemesis."""
+    """Return the violation of a history that came before any fault. Line positions stand in for times."""
 
     def shown_at(violation: Violation) -> float:
         return float(max((op["complete"] for op in _answered_operations(violation)), default=inf))
@@ -54,7 +63,7 @@ def earlier_in_file(violations: Sequence[Violation], history: History) -> Violat
 
 
 def _answered_operations(violation: Violation) -> list[Mapping[str, Any]]:
-    """Return the operations of a witness that got an answer. A stall's answers are not its whole story."""
+    """Return the operations in the evidence that ended ok. An outage has none, since they can't date it."""
     if "errors" in violation.evidence or "waiting" in violation.evidence:
         return []
     return [op for op in violation.evidence.get("operations", ()) if op.get("status") == "ok"]
@@ -63,6 +72,7 @@ def _answered_operations(violation: Violation) -> list[Mapping[str, Any]]:
 def _earlier(
     violations: Sequence[Violation], shown_at: Callable[[Violation], float], first_fault: float
 ) -> Violation | None:
+    """Return the earliest violation if it came before the first fault, and the leading one did not."""
     earliest = min(violations, key=shown_at)
     is_before_faults = shown_at(earliest) < first_fault < inf
     return earliest if is_before_faults and shown_at(violations[0]) >= first_fault else None

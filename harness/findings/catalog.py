@@ -1,8 +1,17 @@
-"""The catalog of a store's findings: failures grouped by fingerprint, counted, with their marks.
+"""The catalog of a store's findings: its failed runs, grouped by symptom and counted.
 
-Findings are not stored. They are derived from the index, from the journals of runs that left no directory,
-from `findings.toml` (`marks.py`) and from what their replays showed (`nights.py`). So they stay right after a
-store is pruned, copied or edited.
+A *store* is a folder of runs. A *finding* is a group of failures with one ID, such as `raft-lc-3f9a2c`.
+Findings are not stored, so they stay right after a store is pruned, copied or edited. They are derived from:
+
+    the index   SQLite tables (`index.py`). `runs` has a row for each run directory, and `totals` counts
+                those rows. `others` counts the runs that left only a line in the journal of a search
+    the marks   what the user has declared in `findings.toml`: that a finding is known, fixed, merged with
+                another, or split. A *mark* is the entry of one finding there, a `Remark` (`marks.py`)
+    the nights  what each campaign saw of a finding, such as "new" or "gone" (`nights.py`)
+
+`findings` first fills the temporary table `found`, which has a row for each failure and its finding. It then
+queries the counts, the titles and the best run to repeat, and derives each finding's state (`_state`).
+A *seeded bug* is one that was switched on deliberately. The column `bugs` lists those of a run.
 """
 
 from __future__ import annotations
@@ -37,9 +46,13 @@ if TYPE_CHECKING:
 SMALLEST = "findings"
 """The folder of a store with the smallest replay file of each finding that was shrunk."""
 STATES = ("new", "returned", "overdue", "known", "gone", "fixed", "seeded")
-"""Those that need attention come first. `overdue`: known until a day that has passed. `gone`: its replay has
-passed, and no run has shown it since. `returned`: one has, whatever an earlier mark says.
-`seeded`: seen only with a seeded bug."""
+"""The states of a finding. Those that need attention come first.
+
+    returned   it has shown again after it was gone or fixed
+    overdue    it was known until a day that has passed
+    gone       its replay has passed, and no run has shown it since
+    seeded     it was seen only with a seeded bug
+"""
 OPEN_STATES = STATES[:3]
 CLOSED = ("gone", "fixed")
 
@@ -62,7 +75,12 @@ APPLY_MOVES = (
     """,
     "CREATE INDEX temp.found_by_path ON found (path)",
 )
-"""`found` has the failures, each with the finding to which it belongs after merges and splits."""
+"""Makes `moved`, which gives today's finding for each ID in a journal, and `found`, which has the failures.
+
+`:of_runs` maps a run's path to the finding of each of its failures, after merges and splits. Element 0 is for
+the leading failure, which is in the run's own columns (the first SELECT). Element k + 1 is for entry k of
+`other_findings` (the second SELECT), which is left out if it has the same finding as the leading one.
+"""
 COUNT = """
 SELECT finding, bugs, revision, is_replay, count(DISTINCT path) AS runs, min(started) AS first,
     max(started) AS last
@@ -78,18 +96,22 @@ UNION ALL SELECT system, bugs, sum(runs) FROM others GROUP BY system, bugs
 UNION ALL SELECT system, bugs, -count(*) FROM runs
     WHERE is_replay AND verdict NOT IN ('damaged', 'running') GROUP BY system, bugs
 """
+"""Rows that add up to the runs of each system and set of seeded bugs: stored + journaled - replays."""
 EASIEST_RUN_OF_EACH = """
 SELECT finding, path, backend, bugs, cause, sentence,
     min(operations + 1e9 * is_replay + 2e9 * (backend <> 'sim') + 4e9 * (bugs <> ''))
 FROM found GROUP BY finding
 """
-"""The run of each finding that is repeated first: one without a seeded bug, simulated, and short."""
+"""The best run to repeat of each finding. SQLite takes the other columns from the row with the minimum.
+
+The weights prefer, in this order, a run without a seeded bug, a simulated one, no replay, and a short one.
+"""
 RUNS_OF_THE_SAME_CASE = """
 SELECT other.path, found.finding
 FROM runs one JOIN runs other INDEXED BY by_seed USING (system, backend, workload, seed, bugs, nodes, clients)
 LEFT JOIN found ON found.path = other.path WHERE one.path = ?
 """
-"""Runs with the same seed, and so the same plan of faults and operations; that one among them."""
+"""A run and all others with its options and seed, which have the same plan of faults and operations."""
 
 
 class Sighting(NamedTuple):
@@ -131,7 +153,7 @@ class Finding:
     title: str = ""
     """Its symptom, such as "lost write"."""
     former_ids: tuple[str, ...] = ()
-    """As those of its `Fingerprint`."""
+    """The IDs that earlier releases gave to it, if it is a crash."""
 
     @property
     def is_simulated(self) -> bool:
@@ -157,8 +179,8 @@ class Finding:
 def findings(index: Index, today: dt.date, *, without: str | None = None) -> list[Finding]:
     """Return the findings of a store, first those that need attention, then the most frequent.
 
-    The night of the campaign `without` is left out. That is for the campaign itself, which has yet to sum it
-    up.
+    The nights that the campaign `without` has recorded are left out. A running campaign passes its own name,
+    to compare its results with the earlier ones.
 
     Raises:
         UsageError: `findings.toml` can't be understood.
@@ -176,14 +198,14 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
     totals: dict[tuple[str, str], int] = {}
     for row in ask(TOTALS):
         totals[row["system"], row["bugs"]] = totals.get((row["system"], row["bugs"]), 0) + row["runs"]
-    groups: dict[str, list[dict[str, Any]]] = {}
+    counts_by_finding: dict[str, list[dict[str, Any]]] = {}
     for row in ask(COUNT):
-        groups.setdefault(row["finding"], []).append(row)
+        counts_by_finding.setdefault(row["finding"], []).append(row)
     titles: dict[str, list[Title]] = {}
     for row in ask("SELECT finding, title, title_rank FROM found ORDER BY started, path"):
         titles.setdefault(row["finding"], []).append(Title(row["title"], row["title_rank"] or 0))
     found = []
-    for name, counted in groups.items():
+    for name, counted in counts_by_finding.items():
         if name not in newest:
             continue  # only journal lines remain
         former = _former_ids(index.store, newest[name])
@@ -194,6 +216,8 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
         originals = [row for row in seen if not row["is_replay"]] or seen
         runs = sum(row["runs"] for row in originals)
         also = tuple(sorted(merged for merged, mark in remarks.items() if mark.same_as == name))
+        seeded_bug_sets = {row["bugs"] for row in originals}
+        comparable_runs = sum(totals.get((last["system"], bugs), 0) for bugs in seeded_bug_sets)
         earliest = min(originals, key=lambda row: row["first"])
         latest = max(originals, key=lambda row: row["last"])
         found.append(
@@ -206,10 +230,7 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
                 state=_state(remark, seen, nights.get(name, ()), today, index.store),
                 remark=remark,
                 runs=runs,
-                of=max(
-                    runs,
-                    sum(totals.get((last["system"], bugs), 0) for bugs in {row["bugs"] for row in originals}),
-                ),
+                of=max(runs, comparable_runs),
                 first=Sighting(earliest["first"], earliest["revision"]),
                 last=Sighting(latest["last"], latest["revision"]),
                 bugs=tuple(sorted({bug for row in originals for bug in row["bugs"].split()})),
@@ -220,6 +241,7 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
                 nights=tuple(nights.get(name, ())),
             )
         )
+    # An outage that no run has proved is no violation, so only the nights know of its finding.
     for name in filter(is_outage_id, nights.keys() - newest.keys()):
         found += _of_outages(index.store, nights[name], grouping.marks.mark_of(name), totals, today)
     return sorted(found, key=lambda finding: (STATES.index(finding.state), -finding.per_1000, finding.id))
@@ -282,16 +304,16 @@ def findings_of_store(store: Path, *, without: str | None = None) -> list[Findin
 
 
 def failing_change(finding: Finding) -> Change:
-    """Return what it means that a finding of an earlier night shows today."""
+    """Return "returned" or "still failing" for a finding of an earlier night that shows today.
+
+    It has returned if it was last gone or fixed, or if no night has reported its return yet.
+    """
     decided = [night for night in finding.nights if night.is_failing or night.change == "gone"]
     if decided and decided[-1].change == "gone":
         return "returned"
-    was_told = any(night.change == "returned" for night in decided)
-    return (
-        "returned"
-        if finding.state in CLOSED or (finding.state == "returned" and not was_told)
-        else "still failing"
-    )
+    was_reported = any(night.change == "returned" for night in decided)
+    has_returned = finding.state in CLOSED or (finding.state == "returned" and not was_reported)
+    return "returned" if has_returned else "still failing"
 
 
 def find(found: Sequence[Finding], name: str) -> Finding:
@@ -346,10 +368,13 @@ def runs_of(index: Index, finding: Finding, limit: int = -1) -> list[dict[str, A
 
 
 def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[str]) -> list[str]:
-    """Take runs out of a finding into a new one, and findings that were merged with it; return their IDs.
+    """Split the finding `name`, and return the IDs of the findings that are now apart from it.
+
+    Each item of `what` is a run's path or the ID of a merged finding. The runs together become a new finding,
+    whose ID ends in `-2`, `-3` and so on. A merged finding stands alone again.
 
     Raises:
-        UsageError: something is no part of it.
+        UsageError: an item is no part of the finding.
     """
     finding = find(found, name)
     paths = {run["path"] for run in runs_of(index, finding)}
@@ -394,6 +419,10 @@ def _regroup(index: Index, grouping: Grouping) -> None:
 def _state(
     remark: Remark, seen: Sequence[Mapping[str, Any]], nights: Sequence[Night], today: dt.date, store: Path
 ) -> str:
+    """Return one of `STATES`. A fix that holds counts first, then being gone, a return, and being known.
+
+    Each row of `seen` counts some runs that showed the finding, of which the newest began at `last`.
+    """
     gone = last_gone(nights)
     # A replay by hand may have run the copy of the old code.
     sightings = [row["last"] for row in seen if not row["is_replay"]]
@@ -403,11 +432,14 @@ def _state(
         return "fixed"
     if is_gone:
         return "gone"
-    if remark.fixed_by or (remark.known_until and has_lapsed(remark, gone)):
+    if remark.fixed_by or (
+        remark.known_until and has_lapsed(remark, gone)
+    ):  # seen since it was fixed or gone
         return "returned"
     if remark.known_until is not None:
         return "known" if today <= remark.known_until else "overdue"
-    return "seeded" if all(row["bugs"] for row in seen) else "new" if gone is None else "returned"
+    needs_seeded_bug = all(row["bugs"] for row in seen)
+    return "seeded" if needs_seeded_bug else "new" if gone is None else "returned"
 
 
 def is_older_than_fix(remark: Remark, revision: str, store: Path) -> bool:
@@ -421,7 +453,11 @@ def is_older_than_fix(remark: Remark, revision: str, store: Path) -> bool:
 
 
 def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
-    """Return whether a finding was seen in code with its fix, or since its mark in code that may have it."""
+    """Return whether the runs in `row` show a finding again after its fix.
+
+    They do if their revision contains the fix, and don't if it is an unchanged ancestor of the fix. Any other
+    runs count if they are newer than the moment at which the finding was declared fixed.
+    """
     if row["revision"] and is_part_of(remark.fixed_by, row["revision"], store):
         return True
     if is_older_than_fix(remark, row["revision"], store):
@@ -433,7 +469,10 @@ def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
 
 
 def _replay(store: Path, names: Sequence[str], easiest: Mapping[str, Any], index: Index) -> dict[str, Any]:
-    """Return the best replay of a finding, and how often it reproduced."""
+    """Return the fields `replay` and `repeated` of a `Finding`. `names` are its ID and the merged ones.
+
+    The smallest shrunk replay file is best. Without one, the `easiest` run is repeated.
+    """
     shrunk = [path for path in (store / SMALLEST).glob("*.json") if current_id(path.stem) in names]
     shrunk = [path for path in shrunk if easiest["bugs"] or not _has_seeded_bug(path)]
     if shrunk:

@@ -2,6 +2,16 @@
 
 As in syzbot's titles, addresses, line numbers and the frames of the runtime are left out, so the same bug
 has the same name in another run and in another build.
+
+`cause_of` gets the exit status in words and an excerpt of the log, and tells three cases apart:
+
+1. The excerpt begins with a Python traceback. The message is its first unindented line, the exception.
+2. It begins with a line that announces a crash (`is_cause`), such as a panic or a failed assertion. That line
+   gives the message, and the stack below it the frames.
+3. Otherwise the message is the last error that the program logged, or else the status.
+
+A program that catches a signal prints its handler's frames on top. They end at the *trampoline*, the frame
+through which the kernel called the handler, and are dropped.
 """
 
 from __future__ import annotations
@@ -12,7 +22,7 @@ from typing import NamedTuple
 from ..agent.exits import BACKTRACE, PYTHON_TRACEBACK, is_cause, last_sentence
 
 FRAMES = 3
-"""Callers further out differ by chance."""
+"""How many frames name a crash. Callers further out differ by chance."""
 MAX_MESSAGE_CHARACTERS = 200
 
 _FRAME = re.compile(
@@ -24,6 +34,7 @@ _FRAME = re.compile(
     r"|\((?P<glibc>[A-Za-z_]\w*)\+0x"
     r"|in (?:function|call from) +(?P<erlang>[\w.']+:[\w'-/]+/\d+)"
 )
+"""A line of a stack trace. The one group that matches has the function, and is named after the format."""
 _ERLANG_FRAME = re.compile(r"\{(\w+),('[^']+'|\w+),(\d+),\s*\[")
 _PYTHON_FRAME = re.compile(r'^\s+File "(?P<file>[^"]+)", line \d+,? in (?P<function>\S+)')
 _RUNTIME = re.compile(
@@ -50,8 +61,11 @@ _COMPLAINT = re.compile(
 _NO_NEWS = re.compile(
     r"\b(INFO|DEBUG|HINT|DETAIL)\b|(^|[]:>] +|ERROR +|FATAL +)(?i:aborting|exiting|shutting down)\W*$"
 )
+"""Lines that give no reason for an exit."""
 _THREAD = re.compile(r"""^thread '[^']*' (\(\d+\) )?|^Exception in thread "[^"]*" """)
+"""The thread's name, which Rust and Java put before a message."""
 _VARIABLE = re.compile(r"""0x[0-9a-f]+|"[^"]*"|(?<!\w)'[^']*'|(?<![\w.])/[^\s:,)]+|\b[\w-]*\d[\w.-]*""")
+"""What differs from run to run in a message: addresses, quoted texts, paths, and words with digits."""
 
 
 class Cause(NamedTuple):
@@ -114,10 +128,12 @@ def _error_in(lines: list[str]) -> str:
 
 
 def _message(lines: list[str]) -> str:
+    """Return the message of an excerpt that begins by announcing a crash, without prefixes and addresses."""
     first = _THREAD.sub("", _LOG_PREFIX.sub("", lines[0]))
     if "BUG REPORT START" in first:  # Redis and Valkey say what happened a few lines later
         first = next((line for line in lines if re.search("==> |crashed by signal|Guru", line)), first)
         return _LOG_PREFIX.sub("", first)
+    # Rust, C++ and RabbitMQ give the reason on a later line. Older Rust quotes it in the first.
     if first.startswith(("panicked at", "terminate called", "BOOT FAILED")) and lines[1:]:
         logged = next((line.strip() for line in lines[1:] if re.search(r"\w", line) and line[-1] != ":"), "")
         return first if first.startswith("panicked at '") else f"{first.removesuffix(':')}: {logged}"
@@ -129,6 +145,7 @@ def _message(lines: list[str]) -> str:
 
 
 def _frames(lines: list[str], trampoline: int | None) -> list[str]:
+    """Return the program's own functions in the first stack, the innermost first."""
     frames: list[str] = []
     for number, line in enumerate(lines[1:], start=1):
         if frames and line.startswith(("goroutine ", "created by ", "Caused by", "TID ", "------")):
@@ -146,8 +163,9 @@ def _frames(lines: list[str], trampoline: int | None) -> list[str]:
 def _unnamed_trampoline(lines: list[str]) -> int | None:
     """Return the line of the trampoline in a stack that a handler has printed with glibc's `backtrace`.
 
-    It is the first frame of libc without a name. So is the start of a thread, but no function of the program
-    follows that. And so is the caller of a callback, so a named frame above has to look like a handler's.
+    It is the first frame of libc without a name. Two other frames look the same. One is the start of a
+    thread, so a function of the program must be below it. The other is the caller of a callback, so a frame
+    above it must be named like a signal handler.
     """
     first = next((number for number, line in enumerate(lines) if _UNNAMED_IN_LIBC.search(line)), None)
     if first is None:
@@ -161,6 +179,7 @@ def _unnamed_trampoline(lines: list[str]) -> int | None:
 
 
 def _python_frames(lines: list[str]) -> list[str]:
+    """Return `file:function` for each frame outside the standard library, in the order of the log."""
     return [
         f"{found['file'].rpartition('/')[2]}:{found['function']}"
         for found in filter(None, map(_PYTHON_FRAME.match, lines))

@@ -18,14 +18,18 @@ finer shape and the faults before it, which extend the ID:
     minio-lin-3f9a2c-81be-under-kill    once shrunk, the faults that it needs
     minio-lin-3f9a2c-07d4-no-faults     it showed before any fault
 
-A mark on a shorter ID holds for the longer ones within its scope (`scope.py`), unless they have their own. A
-crash with a known cause has one ID however its process ended (`compat/findings.py`).
+If a shorter ID is a known finding, so are the longer ones within its scope (`scope.py`), unless they have
+entries of their own. A crash with a known cause has one ID however its process ended (`compat/findings.py`).
 
 One bug may violate several properties in a run: a lost vote elects two leaders, which lose a write, which a
 client misses. So a violation without a signature *may follow* from the one that is nearest to the cause, and
-then is no finding of its own, unless that one has a mark which was not made for it (`known.py`). A wrong
-answer never follows from a crash, nor an outage from a wrong answer. Of a real server nobody knows which
-violation follows from which, so each distinct one is a finding.
+then is no finding of its own, unless that one is a known finding with other consequences (`known.py`). A
+wrong answer never follows from a crash, nor an outage from a wrong answer. Of a real server nobody knows
+which violation follows from which, so each distinct one is a finding.
+
+A violation is a dict with a `kind`, a `summary` and `evidence`. The kind LIN means not linearizable. The
+evidence cites *notes*, which nodes write about their own state, or a *witness*: a few operations that no
+order explains. `all_fingerprints` puts the leading violation first, and describes each distinct one.
 """
 
 from __future__ import annotations
@@ -61,6 +65,7 @@ NOT_OWN = re.compile(r"/lib/python3[^/]*/|/splitbrain/(?!systems/\w+/)|/systems/
 """Files in a traceback that are not the system's own."""
 SIGNATURE, UNDER = "signature", "-under-"
 _EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}(?!.*-with(?:out)?-).+)?")
+"""An ID with a signature. The groups are the short ID and the signature's digest."""
 REPEATED = "repeated"
 OUTAGES = ("LIVE", "UNREADABLE", "UNWRITABLE")
 MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
@@ -71,7 +76,10 @@ that share a finding, until shrinking shows that they need different faults.
 """
 UNWRITTEN_ANOMALIES = ("garbage-read",)
 FIRST = ("BALLOT", "ES", "LM", "LC")
-"""Kinds of violation that cause others, the earliest first."""
+"""Kinds of violation that cause others, the earliest first.
+
+They are two values in one ballot, two leaders in one term, logs that differ, and a lost committed entry.
+"""
 CRASH, IN_NOTES, IN_HISTORY, OUTAGE = range(4)
 """Where a violation shows, by distance from its cause."""
 CRASH_FRAMES = 3
@@ -92,9 +100,9 @@ class Fingerprint:
     title: str = field(default="", compare=False)
     """What went wrong, in a few words (`titles.py`)."""
     former_ids: tuple[str, ...] = field(default=(), compare=False)
-    """The IDs that a crash had up to 0.8.0, and that `current_id` can't translate. Their marks hold."""
+    """The IDs that a crash had up to 0.8.0, and that `current_id` can't translate. They may be known."""
     symptom: str = field(default="", compare=False)
-    """What tells two bugs with this ID apart, once one of them is marked as known (`scope.py`)."""
+    """What tells two bugs with this ID apart, once one of them is a known finding (`scope.py`)."""
     faults: tuple[str, ...] | None = field(default=None, compare=False)
     """The faults that can have caused it. None stands for all faults of its run."""
     title_rank: int = field(default=0, compare=False)
@@ -107,7 +115,7 @@ class Fingerprint:
         return Title(self.title, self.title_rank)
 
     def failure(self, faults_of_run: Iterable[str]) -> Failure:
-        """Return what a mark asks of it."""
+        """Return the facts that are compared with the scope of a known finding."""
         faults = faults_of_run if self.faults is None else self.faults
         return Failure(self.id, self.symptom, tuple(sorted(faults)), self.may_follow)
 
@@ -128,6 +136,7 @@ def _describe_violation(
     title = _title(violation, violations)
     found = replace(_fingerprint_without_title(system, violation), title=title.text, title_rank=title.rank)
     if signature := violation.get("evidence", {}).get(SIGNATURE):
+        # `needs` are the faults without which it doesn't show, and `after` all that had begun before it.
         faults = signature.get("needs", signature.get("after"))
         found = replace(found, faults=None if faults is None else tuple(faults))
         violations = [violation]  # the others are findings of their own
@@ -146,13 +155,14 @@ def _reads_an_unwritten_value(evidence: Mapping[str, Any]) -> bool:
 
 
 def _fingerprint_without_title(system: str, violation: Mapping[str, Any]) -> Fingerprint:
+    """Build a violation's ID from its shape and, if it has one, its signature."""
     kind = violation["kind"]
     shape = shape_of(violation, system)
     sentence = str(violation.get("summary", ""))
     name = f"{slug(f'{system}-{kind}')}-{symptom_digest(system, kind, shape)}"
     if not (signature := violation.get("evidence", {}).get(SIGNATURE)):
         return Fingerprint(current_id(name), kind, shape, sentence)
-    needs = signature.get("needs")
+    needs = signature.get("needs")  # None: not found out yet. []: it shows without any fault
     former = _former_ids(name, violation)
     name += "-" + signature_digest(grouped_shape(violation), without_faults=needs == [])
     if needs is not None:
@@ -182,7 +192,7 @@ def grouped_shape(violation: Mapping[str, Any]) -> str:
 
 
 def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
-    """Return the findings of a run as they are without any mark, that of `fingerprint` first."""
+    """Return the findings of a run as they are if none is known, that of `fingerprint` first."""
     return [found for found in all_fingerprints(system, violations) if not found.may_follow]
 
 
@@ -213,7 +223,7 @@ def _is_signed(violation: Mapping[str, Any]) -> bool:
 
 
 def _may_cause(leading: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
-    """A crash leads to further crashes and to outages, and a loss of safety to further losses of safety."""
+    """Return whether both violations are losses of safety, or both are crashes or outages."""
     of_safety = (IN_NOTES, IN_HISTORY)
     return (_distance(leading)[0] in of_safety) == (_distance(other)[0] in of_safety)
 
@@ -226,7 +236,11 @@ def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
 
 
 def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
-    """Title a finding by all of its witnesses. If it stands for the whole run, add what clients saw."""
+    """Return the best title among the run's violations that have this one's kind and shape.
+
+    Without a signature, a crash or a violation in notes stands for the whole run. Its title then adds what
+    clients saw, as in "two leaders in term 3; clients saw: stale read".
+    """
     same_kind = [found for found in violations if found["kind"] == violation["kind"]]
     shape = _fingerprint_without_title("", violation).shape
     own = ranked_title(violation)
@@ -253,7 +267,10 @@ def blamed_in(shape: str) -> str:
 
 
 def broader_ids(finding: str) -> list[str]:
-    """Return the shorter IDs that a finding's extends, the nearest first."""
+    """Return the shorter IDs that a finding's extends, the nearest first.
+
+    For `db-lin-3f9a2c-81be-under-kill` they are `db-lin-3f9a2c-81be` and `db-lin-3f9a2c`.
+    """
     found = _EXTENDED.fullmatch(finding)
     if found is None:
         return []
@@ -267,12 +284,12 @@ def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
 
 def _put_leading_first(violations: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
     if any("seen" in violation.get("evidence", {}).get(SIGNATURE, ()) for violation in violations):
-        return violations  # they are in the order of time
+        return violations  # those of real servers are already sorted by when they were `seen`
     return sorted(violations, key=_distance)
 
 
 def _distance(violation: Mapping[str, Any]) -> tuple[int, int]:
-    """Rank a violation by distance from its cause: crashes, then notes, histories, and liveness."""
+    """Rank a violation by distance from its cause: where it shows, and then its place in `FIRST`."""
     kind = violation["kind"]
     first = FIRST.index(kind) if kind in FIRST else len(FIRST)
     if kind == "CRASH":
@@ -298,13 +315,14 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
     keeps_cycle = violation["kind"] != "LIN" or keeps_its_edges(system)
     if anomaly := str(evidence.get("anomaly") or ""):
         return anomaly if keeps_cycle else SHAPES_OF_ANOMALIES.get(anomaly, anomaly)
+    # A `circle` is a cycle of operations, each of which must precede the next for the reason `why`.
     if cycle := evidence.get("circle"):
         return " ".join(sorted({edge["why"] for edge in cycle})) if keeps_cycle else ""
     return REPEATED if has_repeated_value(evidence) else ""
 
 
 def _crash(evidence: Mapping[str, Any]) -> str:
-    """Return the error's type, and where it came from."""
+    """Return the error's type and the innermost frames, as in `KeyError < log.py:get < node.py:step`."""
     status = str(evidence.get("status", ""))
     error = re.match(r"raised (\w+)", status)
     frames = [

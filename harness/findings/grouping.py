@@ -1,4 +1,16 @@
-"""Sorts the stored failures into findings: by fingerprint, by the scopes of marks, and as the user said."""
+"""Assigns each stored failure to its finding.
+
+A *failure* is one distinct violation of a run, and has the ID of its fingerprint. A *mark* is the user's
+entry for a finding in `findings.toml`. The final ID of a failure comes from three steps:
+
+1. `Marks.findings_of` applies what is known. A failure outside the scope of a known finding gets a longer ID,
+   such as `...-without-kill`. A mere consequence of its run's leading failure gets the ID of that one.
+2. A finding that the user has merged into another (`same_as`) takes that one's ID.
+3. A run that the user has split off (`runs`) moves its leading failure to the finding that lists it.
+
+Journals and merges name findings by the IDs that they had at the time. If the stored failures of such an ID
+have all got longer ones since, as by shrinking, the commonest of those is its *successor*.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +37,7 @@ class Grouping:
     """The findings of each failed run of a store, or of those from `before` a time.
 
     Raises:
-        UsageError: the marks can't be understood.
+        UsageError: `findings.toml` can't be understood.
     """
 
     def __init__(self, index: Index, today: dt.date, before: str | None = None) -> None:
@@ -43,11 +55,14 @@ class Grouping:
         self.of_runs: dict[str, list[str]] = {}
         """The finding of each of those failures."""
         self._successors: dict[str, Counter[str]] = defaultdict(Counter)
+        """For each ID that stored failures have or had, how many of them belong to which finding today."""
         for path, failures in self.failures.items():
             findings = self.marks.findings_of(failures)
             for place, (failure, finding) in enumerate(zip(failures, findings, strict=True)):
-                if place and finding == findings[0]:
-                    continue  # a consequence, which has not got another ID for good
+                is_consequence = place > 0 and finding == findings[0]
+                if is_consequence:
+                    continue  # it has the leading ID only in this run, so that is no successor
+                # The last of these is the ID that a shrunk failure had before it was shrunk.
                 for name in {finding, failure.finding, *broader_ids(failure.finding)[:-1]}:
                     self._successors[name][finding] += 1
             self.of_runs[path] = findings
@@ -72,5 +87,6 @@ class Grouping:
         return name if not successors or name in successors else successors.most_common(1)[0][0]
 
     def _merged(self, finding: str) -> str:
+        """Return the finding into which the user has merged this one, or else this one."""
         same_as = self.marks.mark_of(finding).same_as
         return self._successor(same_as) if same_as and same_as not in broader_ids(finding) else finding

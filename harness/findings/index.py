@@ -7,11 +7,14 @@ no verdict when they were last read are read again.
 
     runs      a row for each run: its options, verdict and measurements
     faults    each run's kinds of faults, and the moment of each: the effect that triggered it, or `planned`
-    totals    run counts by sort and by fault, maintained by SQLite triggers
+    totals    run counts by the columns in `SORT`, maintained by SQLite triggers
     folders   the modification time of each system's folder
-    others    runs that left no directory (`run_journals.py`)
+    others    counts of the runs that left no directory, but only a line in a journal (`run_journals.py`)
+    tried     the same runs, counted by fault
+    journals  how much of each journal has been read
 
-A run that can't be read has the verdict `damaged`, with the reason.
+A run's directory is `STORE/SYSTEM/RUN`, and its `path` is `SYSTEM/RUN`. A run that can't be read has the
+verdict `damaged`, with the reason.
 """
 
 from __future__ import annotations
@@ -43,7 +46,10 @@ SORT = ("system", "bugs", "verdict", "fault", "moment")
 
 
 def _counter(table: str, event: str) -> str:
-    """Return the trigger that keeps `totals` right when a row of `runs` or `faults` comes or goes."""
+    """Return the trigger that keeps `totals` right when a row of `runs` or `faults` comes or goes.
+
+    It adds 1 or -1 to the run's count: under the fault '' for a row of `runs`, or else under the row's fault.
+    """
     when, row, change = ("AFTER", "new", 1) if event == "INSERT" else ("BEFORE", "old", -1)
     run, fault = ("id", "'', ''") if table == "runs" else ("run", f"{row}.fault, {row}.moment")
     return f"""
@@ -158,18 +164,20 @@ class Index:
             if rebuild:
                 for table in ("runs", "faults", "totals", "folders", "others", "tried", "journals"):
                     database.execute(f"DELETE FROM {table}")  # noqa: S608  names of our own
-            known = dict(database.execute("SELECT name, changed FROM folders"))
-            there = dict(_folders(self.store))
-            for name in known.keys() - there.keys():
+            indexed_mtimes = dict(database.execute("SELECT name, changed FROM folders"))
+            mtimes = dict(_folders(self.store))
+            for name in indexed_mtimes.keys() - mtimes.keys():
                 self._forget(name, set())
                 database.execute("DELETE FROM folders WHERE name = ?", (name,))
-            for name, changed in there.items():
-                if known.get(name) != changed:
+            for name, changed in mtimes.items():
+                if indexed_mtimes.get(name) != changed:
                     with os.scandir(self.store / name) as entries:
                         runs = {f"{name}/{run.name}" for run in entries if _may_be_counted(run)}
                     self._read(sorted(runs - self._forget(name, runs)))
-                    kept = changed if now - changed > MTIME_SETTLE_NS else None
-                    database.execute("REPLACE INTO folders VALUES (?, ?)", (name, kept))
+                    # None equals no time, so the next refresh lists the folder again.
+                    settled_mtime = changed if now - changed > MTIME_SETTLE_NS else None
+                    database.execute("REPLACE INTO folders VALUES (?, ?)", (name, settled_mtime))
+            # Only a verdict gives a row its number of `operations`.
             undecided = database.execute("SELECT path FROM runs WHERE operations IS NULL").fetchall()
             self._read(path for (path,) in undecided)
             read_journals(self.store, database)
@@ -180,7 +188,8 @@ class Index:
             self._read([path])
 
     def _forget(self, folder: str, there: set[str]) -> set[str]:
-        """Drop the runs of a folder that are gone; return those that remain."""
+        """Drop the rows of a folder's runs that are not `there` any more. Return the paths that remain."""
+        # "0" is the character after "/", so this range has exactly the paths within the folder.
         rows = self._database.execute(
             "SELECT path FROM runs WHERE path >= ? AND path < ?", (f"{folder}/", f"{folder}0")
         )
@@ -190,6 +199,7 @@ class Index:
         return known & there
 
     def _read(self, paths: Iterable[str]) -> None:
+        """Read these runs from their directories, and replace their rows."""
         for path in paths:
             directory = RunDirectory(self.store / path)
             if not is_run(directory.path) and not directory.nodes.is_dir():
@@ -241,7 +251,8 @@ class Index:
         condition, values = query.condition()
         columns = ", ".join(by)
         by_fault = bool({"fault", "moment"} & {*by})
-        if query.words() or not {*by} <= {*SORT}:
+        is_beyond_totals = query.words() or not {*by} <= {*SORT}  # `totals` has no filters and few columns
+        if is_beyond_totals:
             joined = " JOIN faults ON run = id" if by_fault else ""
             counted = f"count(*) FROM {query.table}{joined} WHERE {condition}"
         else:
@@ -252,7 +263,7 @@ class Index:
 
 def _opened(path: Path) -> sqlite3.Connection:
     """Open the index, made anew if it is damaged or of another version."""
-    for _ in range(2):
+    for _ in range(2):  # the second attempt follows the deletion of an unusable file
         database = None
         try:
             database = sqlite3.connect(path, timeout=30)
@@ -292,6 +303,7 @@ def _may_be_counted(entry: os.DirEntry[str]) -> bool:
 
 
 def _folders(store: Path) -> Iterator[tuple[str, int]]:
+    """Yield the name and the modification time of each folder in the store."""
     with suppress(FileNotFoundError), os.scandir(store) as entries:  # perhaps nothing has run yet
         for entry in entries:
             if entry.is_dir(follow_symlinks=False):

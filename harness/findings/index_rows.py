@@ -1,4 +1,13 @@
-"""Reads a run directory's row for the index, without needing its system to be installed."""
+"""Reads a run directory's row for the index, without needing its system to be installed.
+
+The index is the SQLite table of a store's runs. A row comes from two files: `run.json` has the options and
+the injected faults (`_Record`), and `verdict.json` the result (`_Verdict`). The structs below declare only
+the fields that a row needs, so that decoding skips the rest.
+
+A row gets more columns as more can be read. A damaged run has only a reason, and an unchecked one also its
+options. A checked one adds its measurements, and the *fingerprint* of its leading violation: the ID, kind and
+title of its finding. The fingerprints of further violations are JSON in `other_findings`.
+"""
 
 from __future__ import annotations
 
@@ -109,7 +118,11 @@ _VERDICT = Decoder(_Verdict)
 
 
 def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, str], int]]:
-    """Return a run's row, and how often each fault struck at each moment."""
+    """Return a run's row, and how often each fault struck at each moment.
+
+    A *moment* is the effect that triggered the fault, such as `send vote`. It is `planned` for a fault at a
+    set time, and `all along` for a network that was lossy or hostile throughout.
+    """
     try:
         record = _read(directory, "run.json", _RECORD)
         verdict = _verdict(directory)
@@ -160,7 +173,7 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
     measured = {name: value if isinstance(value, int | float) else None for name, value in figures.items()}
     violations = to_builtins(verdict.violations)
     found, *others = all_fingerprints(directory.path.parent.name, violations) or [NOTHING]
-    planned = {  # as `RunSpec.faults`
+    planned = {  # all faults that the run was meant to have, as in `RunSpec.faults`
         *lasting,
         *(entry.fault for entry in spec.plan.faults),
         *("power-cut" if point.power else "kill" for point in spec.crash_points),

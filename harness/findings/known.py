@@ -1,6 +1,17 @@
-"""Applies the marks to a failure: to which finding does it belong, and is that one known today?
+"""Decides to which finding a failure belongs, and whether that finding is known today.
 
 Searches ask this of each failing run, and the catalog of each stored one, so the two always agree.
+
+A *mark* (a `Remark`) is the user's entry for one finding in `findings.toml`: known until some day, fixed, or
+the same as another. A known finding excuses only the failures within its *scope*: those with its symptom, in
+runs with the faults that it needs. IDs grow at their end as more is known about a failure:
+
+    db-lin-3f9a2c                   the symptom
+    db-lin-3f9a2c-81be              a real server's failure, with a digest of its details
+    db-lin-3f9a2c-81be-under-kill   the same after *shrinking*, which found the faults that it needs
+    db-lin-3f9a2c-without-kill      a failure outside the scope of the known `db-lin-3f9a2c`
+
+The second and third use the mark of a shorter ID, unless they have their own. The last is a separate finding.
 """
 
 from __future__ import annotations
@@ -33,7 +44,7 @@ class Marks:
     stored: Collection[str] = ()
     """The IDs of the stored failures, of which some may have been shrunk."""
     gone: Mapping[str, Night] = field(default_factory=dict)
-    """The last night on which each finding was gone."""
+    """The last night on which each finding was *gone*: its replay passed."""
 
     @staticmethod
     def of_store(store: Path) -> Marks:
@@ -51,7 +62,7 @@ class Marks:
         return replace(self, remarks={**self.remarks, **added})
 
     def mark_of(self, finding: str, former_ids: Sequence[str] = ()) -> Remark:
-        """Return the marks on a finding, or else those on an earlier or a shorter ID of it."""
+        """Return a finding's mark, or else that of an earlier or a shorter ID. A scope alone is skipped."""
         remarks = (self.remarks.get(name) for name in (finding, *former_ids, *broader_ids(finding)))
         return next((remark for remark in remarks if remark and remark.says_more_than_scope), Remark())
 
@@ -79,6 +90,7 @@ class Marks:
     def finding_of(self, failure: Failure) -> str:
         """Return the ID of the finding to which a failure belongs, before any merge."""
         finding = self._shrunk_finding(failure) or failure.finding
+        # The longer ID may be a known finding too, with a scope of its own.
         while (scope := self.scope_of(finding)) and (difference := scope.difference(failure)):
             finding += difference
         return finding
@@ -108,7 +120,11 @@ class Marks:
         return _rename(fingerprint, self.finding_of(fingerprint.failure(faults)))
 
     def _shrunk_finding(self, failure: Failure) -> str | None:
-        """Return the shrunk finding that an unshrunk failure joins, because it had the faults of that one."""
+        """Return the shrunk finding that an unshrunk failure joins, because it had the faults of that one.
+
+        For example, `X` in a run with a kill and a pause joins `X-under-kill`. If `X-under-pause` exists too,
+        the choice is unclear, and it joins the first only if both are known.
+        """
         fitting = sorted(
             name
             for name in {*self.remarks, *self.stored}
@@ -124,7 +140,7 @@ NO_MARKS = Marks()
 
 
 def has_lapsed(mark: Remark, gone: Night | None) -> bool:
-    """Return whether a finding was `gone` after it was marked. If it shows again, it has returned."""
+    """Return whether a finding was `gone` after it was declared known, which ends its being known."""
     if gone is None or mark.known_at is None:
         return gone is not None
     marked_at = mark.known_at.replace(tzinfo=mark.known_at.tzinfo or dt.UTC)
@@ -136,7 +152,7 @@ def _rename(fingerprint: Fingerprint, finding: str) -> Fingerprint:
 
 
 def _shrunk_to(finding: str) -> list[str]:
-    """Return the faults that the ID of a shrunk real failure names."""
+    """Return the faults that a shrunk ID names: kill and pause for `...-under-kill+pause`."""
     return finding.rpartition(UNDER)[2].split("+") if len(broader_ids(finding)) > 1 else []
 
 

@@ -3,6 +3,13 @@
 The violation that decides a run's finding leads (`fingerprint.nearest`): of a real server the first in time,
 and else the one nearest to the cause. Among the witnesses of that same finding, the easiest to follow leads,
 so this order never changes a finding's ID. A file has no finding, so there the shortest cycle may lead too.
+
+A *check* is the result of one checker, with its violations. A *witness* is the few operations that prove a
+violation. `put_clearest_first` replaces the leading violation by an equivalent one in two cases:
+
+- A *missed write*, such as a stale read, has a `SYMPTOM` in its evidence. Unless it is a real server's, which
+  has a `SIGNATURE`, the witness with ordinary values and the fewest operations leads.
+- For an anomaly of isolation in a history file, the shortest cycle (`circle`) of the same class leads.
 """
 
 from __future__ import annotations
@@ -72,12 +79,13 @@ def _finding(violation: Violation) -> tuple[str, str, set[str]]:
 
 
 def _difficulty(violation: Violation) -> tuple[bool, int]:
+    """Return a sort key: witnesses without unusual values first, and then those with fewer operations."""
     operations = violation.evidence["operations"]
     values = ascii([violation.evidence.get("key"), *((op["value"], op["result"]) for op in operations)])
     return bool(UNUSUAL_VALUE.search(values)), len(operations)
 
 
 def _anomaly(violation: Violation) -> str:
-    """Return the class of an anomaly of isolation, whether sessions or real time show it."""
+    """Return an anomaly's class, such as `G-single` for `G-single-realtime`. Other violations have ""."""
     name = str(violation.evidence.get("anomaly", ""))
     return name.removesuffix(levels.PROCESS).removesuffix(levels.REALTIME)

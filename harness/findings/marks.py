@@ -1,12 +1,13 @@
-"""Marks on findings (known, fixed, merged, split), kept in the store's `findings.toml`.
+"""Reads and writes `findings.toml`, in which the user declares findings known, fixed, merged or split.
 
-`splitbrain findings` writes it, and so may you:
+The entry of one finding is its *mark*, and is read into a `Remark`. `splitbrain findings` writes the file,
+which is in the store, and so may you:
 
     version = 1
 
     [raft-lc-3f9a2c]
     known-until = 2027-01-31        # expected until then, that day included
-    known-at = 2026-12-20T08:00:00Z # if the finding is gone after that, the mark holds no longer
+    known-at = 2026-12-20T08:00:00Z # if the finding is gone after that, it is no longer known
     why = "ticket 12"
     needs = [["kill"], ["partition", "pause"]]   # only in runs with a kill, and a partition or a pause
     consequences = ["raft-lin-6c137d"]           # further violations that it excuses in those runs
@@ -52,7 +53,7 @@ IN_REPOSITORY = "splitbrain-findings.toml"
 class Remark(
     Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True, rename="kebab"
 ):
-    """The marks on one finding."""
+    """One finding's entry in the file. The module's heading shows the fields."""
 
     known_until: dt.date | None = None
     known_at: dt.datetime | None = None
@@ -65,12 +66,12 @@ class Remark(
     """Runs that are this finding, whatever they look like; paths within the store."""
     symptoms: tuple[str, ...] = ()
     needs: tuple[tuple[str, ...], ...] | None = None
-    """With `symptoms`, the scope of its mark (`scope.py`). None if that has yet to be found out."""
+    """With `symptoms`, its *scope*: which failures it excuses (`scope.py`). None if not yet found out."""
     consequences: tuple[str, ...] | None = None
 
     @property
     def says_more_than_scope(self) -> bool:
-        """A scope alone only narrows a mark that stands elsewhere, such as in a campaign file."""
+        """Whether it has any field but its scope, which alone only narrows a finding known elsewhere."""
         return replace(self, symptoms=(), needs=None, consequences=None) != Remark()
 
 
@@ -89,6 +90,7 @@ def read_remarks(store: Path) -> dict[str, Remark]:
         UsageError: the file can't be read, or says what can't be understood; the sentence tells where.
     """
     remarks = _read(store / REMARKS)
+    # The checkout's file wins in each part that it has. Runs are paths in the store, so they come from there.
     for name, shared in _read(repository_file()).items():
         own = remarks.get(name, shared)
         state = shared if shared.known_until or shared.fixed_by else own
@@ -132,9 +134,9 @@ def _read(path: Path) -> dict[str, Remark]:
 
 
 def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
-    """Combine the marks of old IDs that are one finding today.
+    """Combine the entries of IDs from earlier releases that are one finding today.
 
-    A mark on today's ID counts first. Then comes a known one: the finding is not fixed while a part is open.
+    The entry of today's ID counts first. Then comes a known one: a finding is not fixed while a part is open.
     """
     combined: dict[str, Remark] = {}
     for name in sorted(remarks, key=lambda name: (current_id(name) != name, not remarks[name].known_until)):
@@ -151,13 +153,18 @@ def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
         chain = [finding]
         while (target := combined.get(chain[-1], Remark()).same_as) and target not in chain:
             chain.append(target)
+        # A `target` is left only if the chain runs into a cycle, whose smallest ID then stands for all.
         end = min(chain[chain.index(target) :]) if target else chain[-1]
         combined[finding] = replace(remark, same_as="" if end == finding else end)
     return combined
 
 
 def _excusing_both(one: Remark, other: Remark) -> Remark:
-    """Return a mark that excuses all that two known marks did, unless one has expired."""
+    """Combine two known findings into one with both scopes, which lasts until the later of their days.
+
+    An expired one adds nothing. The needs [["kill"]] and [["pause"]] become [["kill", "pause"]], which either
+    fault meets.
+    """
     one, other = sorted((one, other), key=lambda mark: mark.known_until or dt.date.min, reverse=True)
     if other.known_until and other.known_until < dt.datetime.now(dt.UTC).date():
         return one
@@ -169,7 +176,7 @@ def _excusing_both(one: Remark, other: Remark) -> Remark:
 
 
 def change_remark(store: Path, finding: str, **said: Any) -> None:
-    """Set marks on a finding; None removes one. The rest of the file stays as it is.
+    """Set fields of a finding's entry; None removes one. The rest of the file stays as it is.
 
     Raises:
         UsageError: the file can't be read or written.
@@ -178,7 +185,7 @@ def change_remark(store: Path, finding: str, **said: Any) -> None:
 
 
 def change_remark_in(path: Path, finding: str, **said: Any) -> None:
-    """Set marks on a finding in a file, as `change_remark` does."""
+    """Set fields of a finding's entry in a file, as `change_remark` does."""
     import tomlkit
 
     marked = _read(path).get(finding, Remark())
@@ -186,6 +193,7 @@ def change_remark_in(path: Path, finding: str, **said: Any) -> None:
         document = tomlkit.parse(
             path.read_text(encoding="utf-8-sig") if path.exists() else f"version = {VERSION}\n"
         )
+        # Entries under the finding's old IDs are replaced by one under today's.
         for old in [each for each in document if current_id(each) == finding != each]:
             del document[old]
             said = asdict(marked) | said
@@ -193,7 +201,8 @@ def change_remark_in(path: Path, finding: str, **said: Any) -> None:
         for name, value in said.items():
             key = name.replace("_", "-")
             entry.pop(key, None)
-            if value or (name in ("needs", "consequences") and value is not None):  # none is worth saying
+            # For these two, an empty list means "none", and a missing key "not yet found out".
+            if value or (name in ("needs", "consequences") and value is not None):
                 entry[key] = to_builtins(value, builtin_types=(dt.date, dt.datetime))
         if not entry:
             del document[finding]

@@ -1,5 +1,6 @@
 """What became of each finding from night to night, kept in the store's `findings/nights.jsonl`.
 
+A *campaign* is a long series of test runs, usually one each night. A `Night` is what it saw of one finding.
 A campaign appends a line when it has replayed a finding, and another when it ends. The later line replaces
 the earlier. `splitbrain findings replay` appends lines that belong to no campaign.
 """
@@ -88,6 +89,7 @@ def record_nights(store: Path, nights: Iterable[Night]) -> None:
         with writing(path):
             path.parent.mkdir(parents=True, exist_ok=True)
             with path.open("a+b", buffering=0) as file:
+                # If a crash has left half a line, end that first, so that it doesn't spoil the next one.
                 file.seek(max(0, file.tell() - 1))
                 is_torn = file.read(1) not in (b"", b"\n")
                 file.write(b"\n" * is_torn + lines)

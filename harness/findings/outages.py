@@ -1,8 +1,11 @@
 """The finding of a system's outages that no run has proved, and that nothing explains.
 
-One such outage is only named. If a night or a search has a second, it can't pass, and records this finding in
-the store's nights, so that it can be marked as known. It has no violation, so it is neither replayed nor
-shrunk. Nothing tells two such outages apart, so a system has only one such finding.
+An outage is *unproved* if the system did not serve, but the run could not show that this was a violation.
+A campaign or a search only mentions one such outage. With a second it can't pass. It then records this
+finding as a `Night`, a line in the store's log of findings, so that the user can declare it known.
+
+The finding has no violation, so it is neither replayed nor shrunk. Nothing tells two such outages apart, so a
+system has only one such finding.
 """
 
 from __future__ import annotations

@@ -1,4 +1,9 @@
-"""Finds the run that goes with a replay file."""
+"""Finds the run that goes with a replay file.
+
+A *replay file* is the JSON from which a failure is repeated. Its run is a directory, which is looked for
+beside the file under the file's name, and then around the file. A file `STORE/findings/ID.json` of an earlier
+release has neither, so it gets the store's first run with that finding and a copy of the system's `code`.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +22,7 @@ def run_of_replay(file: Path) -> Path | None:
 
 
 def _run_of_finding(file: Path) -> Path | None:
-    """Return a store's first run with the finding of a replay file, to which earlier releases gave none."""
+    """Return the store's first run that shows the finding after which the file is named."""
     store = file.parent.parent if file.parent.name else Path("..")
     runs = sorted(code.parent for code in store.glob("*/*/code") if not code.parent.is_symlink())
     finding = current_id(file.stem)

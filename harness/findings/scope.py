@@ -1,7 +1,8 @@
-"""The scope of a known mark: the symptoms and the faults of the bug that it was made for.
+"""The scope of a known finding: the symptoms and the faults of the bug that the user has accepted.
 
-Findings are grouped coarsely, so that one bug seldom has two. A mark has to be narrower, or else a lost write
-after a kill would excuse every other lost write. A failure outside the scope is a finding of its own:
+A known finding *excuses* a failure, which then doesn't fail a test. Failures are grouped coarsely, so that
+one bug seldom has two findings. What is excused has to be narrower, or else a lost write after a kill would
+excuse every other lost write. A failure outside the scope is a finding of its own:
 
     mydb-lin-3f9a2c                         known: it needs a kill
     mydb-lin-3f9a2c-without-kill            the same symptom, in a run that had no kill
@@ -11,8 +12,8 @@ One fault can often take the place of another. A power cut also kills, and a los
 from a node. So a bug needs a *group* of faults, which is named after its plainest member. A fault
 names its groups in `acts_like`, or else is a group by itself.
 
-A mark excuses a violation, never a run. It also excuses the *consequences* that the finding's runs had when
-the mark was made, such as the stale read after a second leader, but only in runs that have the finding too.
+A known finding excuses a violation, never a run. It also excuses the *consequences* that its runs had when it
+was declared known, such as the stale read after a second leader, but only in runs that have the finding too.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ Need = tuple[str, ...]
 
 
 def groups_of(faults: Iterable[str]) -> frozenset[str]:
-    """Return the groups to which some faults belong. A fault may be named with its file or its role."""
+    """Return the groups to which some faults belong. Of `file.py:name@role`, only the name counts."""
     groups: set[str] = set()
     for fault in faults:
         name = slug(fault.rpartition(":")[2].partition("@")[0])
@@ -58,11 +59,12 @@ def _acts_like(name: str) -> tuple[str, ...]:
 
 
 class Failure(NamedTuple):
-    """What a mark asks of one violation of a run."""
+    """The facts about one violation of a run that are compared with a `Scope`."""
 
     finding: str
     """The ID of its fingerprint."""
     symptom: str
+    """`WRONG_ORDER` or `UNWRITTEN_VALUE` for a violation of linearizability, and otherwise empty."""
     faults: tuple[str, ...]
     """The faults that can have caused it."""
     may_follow: bool = False
@@ -75,7 +77,11 @@ class Failure(NamedTuple):
 
 
 class Scope(NamedTuple):
-    """A failure is within it if it has one of the `symptoms`, and meets each of the `needs`."""
+    """A failure is within it if it has one of the `symptoms`, and meets each of the `needs`.
+
+    The needs (("kill",), ("partition", "pause")) ask for a kill, and for a partition or a pause. Without
+    `symptoms`, any symptom will do.
+    """
 
     symptoms: tuple[str, ...] = ()
     needs: tuple[Need, ...] = ()
@@ -90,13 +96,13 @@ class Scope(NamedTuple):
         """Return what is added to the ID of a failure outside the scope, or "" for one within it."""
         if self.symptoms and failure.symptom and failure.symptom not in self.symptoms:
             return f"{WITH}{failure.symptom}"
-        groups = groups_of(failure.faults).union(failure.faults)  # a mark by hand may name any fault
+        groups = groups_of(failure.faults).union(failure.faults)  # a user's `needs` may name any fault
         lacking = next(filter(groups.isdisjoint, self.needs), None)
         return f"{WITHOUT}{'-or-'.join(map(slug, lacking))}" if lacking else ""
 
     @property
     def sentence(self) -> str:
-        """Say which runs a mark with this scope excuses."""
+        """Say in which runs a known finding with this scope is excused."""
         also = f" In those runs, the same goes for {listed(self.consequences)}." if self.consequences else ""
         if not self.needs:
             return f"No fault was shown to be needed, so this symptom is excused in every run.{also}"

@@ -2,6 +2,20 @@
 
 A title names a fault only once shrinking has shown that the violation needs it. Titles are derived from the
 stored evidence, so the runs of earlier releases have them too.
+
+A violation is a dict with a `kind` and `evidence`. Its title is the first of these that exists: a symptom
+read from the evidence (`_symptom`), the words for its kind (`BY_KIND`), and the kind itself. A wrong answer
+(the kind LIN) has a *witness*, a few operations that no order explains, in these fields of the evidence:
+
+    operations   the witness. Each has the `position` of its request in the history, and of its answer
+                 (`complete`)
+    stuck        the position of the *blamed* operation, whose result can't be explained
+    start        the position of the operation at which the witness begins, or None for the initial state
+    symptom      "lost write" or "stale read", if later operations show which it was
+    value_from   where a value that nobody wrote to this key came from, if that is known
+    title        the checker's own title, if it has one
+
+One finding has many witnesses, so each title has a *rank*, and the one that says most is shown.
 """
 
 from __future__ import annotations
@@ -28,6 +42,7 @@ NO_ORDER = "answers that contradict each other"
 VAGUE = {NO_ORDER: 0, MISSED_WRITE: 1}
 """The ranks of the symptoms that say less than all others."""
 PRECISE, SEEN_BY_CLIENTS, SHRUNK = 2, 4, 8
+"""The rank of all other symptoms, and what is added if a title says what clients saw, or names faults."""
 CLIENTS_SAW, UNNOTICED = "; clients saw: ", "; no effect on clients was found"
 INTERNAL = ("AGR", "BALLOT", "ES", "LC", "LM", "SMS", "VALIDITY")
 """Kinds of violation inside a protocol, which clients need not notice."""
@@ -114,6 +129,7 @@ def capitalized(title: str) -> str:
 
 
 def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
+    """Return the symptom that the evidence shows, or "" if it says no more than the kind."""
     if kind == "CRASH":
         return _crash(evidence)
     if kind == "ES":
@@ -137,6 +153,7 @@ def _crash(evidence: Mapping[str, Any]) -> str:
 
 
 def _anomaly(name: str) -> str:
+    """Title an anomaly of isolation. A suffix, as in `G-single-realtime`, names the order that it breaks."""
     plain = name.removesuffix(levels.PROCESS).removesuffix(levels.REALTIME)
     if plain != name:
         return f"{'stale read' if plain == 'G-single' else 'transactions out of order'} ({name})"
@@ -192,6 +209,6 @@ def has_repeated_value(evidence: Mapping[str, Any]) -> bool:
         written = {
             value for op in evidence["operations"] if isinstance(value := op.get("value"), str) and value
         }
-        # The longest first: "v1" is no part of "v10".
+        # Split a text of appends into the written values. Try the longest first: "v1" is no part of "v10".
         found = re.findall("|".join(map(re.escape, sorted(written, key=len, reverse=True))) or "$^", found)
     return isinstance(found, list) and len(found) > len({repr(element) for element in found})
