@@ -11,6 +11,9 @@ generator. Both are pure: the same value in the same context gives the same answ
 choice among them come with the context. Any further randomness is a stream inside the value
 (`splitbrain.support.random_streams`).
 
+A *thread* is a client with at most one open operation. It appears in the history as a *process*, and gets a
+new process number after an operation with an unknown outcome. Of 5 threads, thread 2 is process 2, 7, 12, ...
+
 Plain values are generators too (`lift`): a dict is one operation, a list is its members in order, a function
 of the context is called for a new generator until it returns None, and None is the exhausted generator.
 
@@ -172,7 +175,7 @@ EXHAUSTED: Answer = (None, NOTHING)
 
 @dataclass(frozen=True, slots=True)
 class Wrapper(Generator):
-    """A generator around `inner`, which gets every event and whose end is its own."""
+    """A generator that passes every event on to `inner`, and is exhausted when `inner` is."""
 
     inner: Generator
 
@@ -220,7 +223,7 @@ class OneOperation(Generator):
 
 @dataclass(frozen=True, slots=True)
 class InOrder(Wrapper):
-    """The members of `items` from `position` on, each when the one before is exhausted."""
+    """The members of `items`, each when the one before is exhausted. `inner` is that at `position`."""
 
     items: tuple[Any, ...]
     position: int
@@ -309,7 +312,7 @@ def first_ready(
     """Ask the generators at these positions, each in its context, until one has an operation.
 
     Return the answer, the position that gave it, and all updated generators. If none has an operation, the
-    answer is the pending that ends first.
+    position is -1, and the answer is the `Pending` that ends first, `waiting` included, or else None.
     """
     for position, context in turns:
         answer, following = generators[position].op(context)

@@ -11,7 +11,19 @@ Each phase runs the loop until a condition holds. This module decides nothing ab
 go on or to stop. Meanwhile `_watch` looks for crashes. Once the verdict can't change, the run is *stopped*,
 and what remains is left out. The times at which the phases ended go into an `Ending`, which the judge reads.
 
-A shrunk run lists its operations, final ones too. It has no phase after its faults but to send the rest.
+A *shrunk* run, which was reduced from a failing one, lists its operations, final ones too. It has no phase
+after its faults but to send the rest.
+
+Times are nanoseconds since the run began. The judge's `Facts` supply the bounds of the waits:
+
+    recovery       the time within which the system claims to serve again after a fault
+    patience       how long it may fail to serve without a fault, before that is a violation
+    job_patience   how long a queue may hold a job back; 0 if the workload has no jobs
+    horizon        with `--skip-idle`, the time up to which the nodes' clocks may jump ahead while all sleep
+
+`SETTLE` (2 s) is the time that a process gets to show a problem. While the system is late, the run measures
+the `Machine`, since an outage on an overloaded machine proves nothing. A `safety_only` plan has a load under
+which the system need not serve. A `brief` run waits only for what has failed.
 """
 
 from __future__ import annotations
@@ -63,7 +75,7 @@ ASK_INTERVAL = SECOND // 50
 WATCH_INTERVAL = SECOND // 2
 """How often the run looks for crashes."""
 REST_FACTOR = 10
-"""The controller also sends the requests, so it rests this many times as long as an answer took."""
+"""No requests are sent while the judge is asked. So the next question waits this many times as long."""
 
 HAD_A_VIOLATION = "the run had a violation already"
 
@@ -130,7 +142,7 @@ class Driver:
         if self._spec.operations is not None:
             return self._follow_script()
         final = self._final_operations()
-        if self._spec.plan.trials:  # they have run, and each has waited for what it struck
+        if self._spec.plan.trials:  # faults at single messages, which the caller has already carried out
             self._record(warm=0)
         else:
             self._inject_faults()
@@ -189,6 +201,13 @@ class Driver:
     # Facts.
 
     def _record(self, **fields: Any) -> None:
+        """Set fields of the run's `Ending`.
+
+        `warm`, `healed`, `final` and `read_back` are the times at which the faults could begin, the system
+        had to serve again, and the last two phases began. `stuck` says that it did not recover, and
+        `insisted` that clients asked until the judge could decide. `cut` says why the final operations were
+        cut short.
+        """
         self._ending = replace(self._ending, **fields)
 
     def _ending_so_far(self) -> Ending:
@@ -211,6 +230,7 @@ class Driver:
         if now < self._next_watch or self._stopped:
             return bool(self._stopped)
         self._next_watch = now + WATCH_INTERVAL
+        # A *life* is one process of a node, from its start to its end.
         lives = [life for node in self._faults.recent_lives(self._nodes).values() for life in node.lives]
         is_slow_to_start = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
         if is_slow_to_start or self._is_refusing_without_a_fault(now):
@@ -241,7 +261,7 @@ class Driver:
     def _wait(self, phase: str, question: Callable[[Facts], Next], *, may_skip: bool = True) -> Next:
         """Go on until the judge says anything but to wait, and return that."""
         began = self._now()
-        ask_at = [began]  # the loop wakes up for it, even if nothing else happens
+        ask_at = [began]  # when to ask next. The loop holds this list, and wakes up for the time in it
         facts = self._recent_facts()
         answer = Next.WAIT
         measure_from = began + stay_up_time(facts)
@@ -258,7 +278,7 @@ class Driver:
                     answer = question(self._facts())
                 took = self._now() - asked
                 ask_at[0] = asked + _time_until_next_question(facts, waited=asked - began, took=took)
-            if now > measure_from:  # to measure delays the clients, so an ordinary wait goes without
+            if now > measure_from:  # measuring delays the clients, so only a long wait does it
                 self._measure_machine(now)
             if answer is Next.WAIT:
                 self._idle.turn(began, horizon)
@@ -277,6 +297,10 @@ class Driver:
     # Faults.
 
     def _inject_faults(self) -> None:
+        """Run the warm-up, and then the plan slot by slot, with a wait for recovery between two slots.
+
+        A *slot* is a group of overlapping faults. A plan that is not paced is a single slot.
+        """
         phases = self._phases
         pacer = Pacer(self._spec.plan, phases.nemesis, {name: role for name, role, _ in self._spec.members})
 
@@ -317,6 +341,11 @@ class Driver:
         self._idle.stop()
 
     def _await_recovery(self, *, has_final_read: bool) -> None:
+        """Wait until the system serves again after the last fault, and record whether it did.
+
+        It waits for the plan's `recovery` time, for a first success, and until the judge says to go on. After
+        faults, the clients may then reconnect, and the judge is asked once more.
+        """
         phases = self._phases
         plan = self._spec.plan
         began = self._now()
@@ -346,14 +375,17 @@ class Driver:
             return step is Next.GO_ON
 
         if not self._facts().had_faults:
-            has_recovered(max(0, self._now() - SETTLE))
+            has_recovered(max(0, self._now() - SETTLE))  # it must have served in the last moments
         elif has_recovered(began) and not self._spec.brief:
             # It must serve now, and not only have served: a node may come back and hang a moment later.
             self._reconnect()
             has_recovered(self._now())
 
     def _await_first_success(self, since: int) -> None:
-        """Wait for the case's `patience`, even if no service is due: final reads that fail test nothing."""
+        """Wait up to the spec's `patience` seconds for an operation to succeed.
+
+        This holds even if the system need not serve, since final reads that fail test nothing.
+        """
         end = since + round(self._spec.patience * SECOND)
         attempts = self._recorder.attempts.all
 
@@ -383,6 +415,7 @@ class Driver:
             self._final_reads_until = self._now() + self._facts().patience
 
     def _is_over(self) -> bool:
+        """Return whether the run has stopped, and no time is left for final reads after a crash."""
         return bool(self._stopped) and self._now() >= self._final_reads_until
 
     def _reconnect(self) -> None:
@@ -414,7 +447,8 @@ class Driver:
     def _send_final(self, operations: Liftable, waiting_since: Callable[[], int] | None) -> None:
         """Run final operations while they bring new results, and record why they were cut short, if so.
 
-        Idle time is skipped only if `waiting_since` says since when they have been waiting for the system.
+        Idle time is skipped only if `waiting_since` is given. It returns since when the operations have been
+        waiting for the system, where 0 means from their start.
         """
         if self._is_over():
             return
@@ -426,7 +460,8 @@ class Driver:
         slow_timeout = round(max(MIN_SLOW_TIMEOUT_SECONDS, duration) * SECOND)
         interpreter.longer_timeouts = dict.fromkeys(self._workload.slow_functions, slow_timeout)
 
-        # The phase ends after `silence` without a new result, or after `limit` in all.
+        # The phase ends after `silence` without a new result, or after `limit` in all. With a silence of
+        # 35 s and the last new result at 50 s, that is at 85 s. Time that may be skipped counts for neither.
         silence = max(round(self._workload.longest_silence * SECOND), WAIT_FACTOR * facts.longest_patience)
         silence += max([interpreter.timeout, *interpreter.longer_timeouts.values()])
         horizon = began if waiting_since is None else max(began, facts.horizon)
@@ -456,6 +491,7 @@ class Driver:
             self._record(cut=f"none of them had a new result for {silence // SECOND} s")
 
     def _read_back(self) -> None:
+        """Read the keys once more through each node, unless the run is over or nothing ever succeeded."""
         has_ever_served = self._recorder.attempts.all.last_served() is not None
         if self._is_over() or self._phases.cut_short or not has_ever_served:
             return
@@ -469,7 +505,7 @@ class Driver:
 
 def _time_until_next_question(facts: Facts, *, waited: int, took: int) -> int:
     """Return how long to go on before the judge is asked again, whose last answer `took` some time."""
-    if facts.timing.is_exact:  # there it takes none, but costs as much as many steps of the nodes
+    if facts.timing.is_exact:  # a simulation: asking takes no virtual time, but is expensive
         return min(max(2 * ASK_INTERVAL, waited // 2), WATCH_INTERVAL)
     return max(ASK_INTERVAL, REST_FACTOR * took)
 

@@ -1,7 +1,15 @@
 """Runs a generator against clients and records the history, without sockets, clocks or threads.
 
 The caller supplies the time and incoming events, and gets back the messages to send. The same code drives
-real and simulated clusters. These rules make the recorded history sound:
+real and simulated clusters.
+
+A *thread* is a slot for one open operation, not a thread of the OS. A *process* is the number under which it
+appears in the history, and its *session* is its current `Client` with that client's timers. An operation
+goes from the generator (`_ask`) into the history (`_begin`) and to the client (`_step`). Replies and timers
+step the client until it returns `Complete`, which `_complete` records. The outcome is ok, fail (it did not
+happen) or info (unknown).
+
+These rules make the recorded history sound:
 
 1. An invocation is journaled before its request is handed out, and a completion after its reply has
    arrived. So the interval between the two lines contains the operation's effect, and two operations
@@ -126,7 +134,7 @@ class Interpreter:
         self._append = journal.append
         self._index = 0
         self._everyone = self._free = (1 << concurrency) - 1
-        self._stream = seed & WORD
+        self._stream = seed & WORD  # the state of the random numbers from which each `Context.draw` comes
         self._exhausted = False
         self._ask_at = 0
         self._timer_at = NEVER  # never later than the first timer or deadline; it may be earlier

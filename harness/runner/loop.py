@@ -6,6 +6,11 @@
     drain      no new operations; the open ones run to their deadlines
     final      the workload's final operations, such as last reads
 
+The *interpreter* runs the clients and records the history, the *nemesis* injects the faults, and the
+*backend* is the cluster. Each turn of `Phases.phase` asks whether the phase has ended, and lets the nemesis
+and the interpreter do what is due. It then polls the backend until their next deadline, and passes each event
+to one of them. Times are nanoseconds since the run began.
+
 The loop waits only through the backend's `now` and `poll`, so it drives real and simulated clusters alike.
 
 This module is compiled: its plain classes can't be patched or given other attributes (CONTRIBUTING.md).
@@ -143,11 +148,11 @@ class Phases:
         self.fail_fast = fail_fast
         self.exits: list[NodeExited] = []
         self.remarks: list[str] = []
-        self.lost = ""
+        self.lost = ""  # why the run can't go on, such as a lost host
         self.lost_hosts: tuple[str, ...] = ()
         self.next_progress = 0
         self.longest_stall = self._last_turn = 0
-        """The longest time between two turns of the loop."""
+        """The longest time between two turns of the loop. A long one shows that this machine was too busy."""
         longest: int | None = getattr(self.backend, "longest_sleep", MAX_SLEEP_NS)
         self.longest_sleep = NEVER if longest is None else longest
 
@@ -161,7 +166,8 @@ class Phases:
     ) -> None:
         """Go on until `ended(now)`, or until an interrupt where the phase may be cut short.
 
-        `by` are the instants, in order, at which time alone may end it. `ended` may change them.
+        `by` lists the times at which `ended` may become true without any event, so the loop wakes up for
+        them. `ended` may change that list.
         """
         backend = self.backend
         interpreter = self.interpreter
@@ -172,7 +178,7 @@ class Phases:
             skipped = interpreter.skipped
             if ended(now):
                 return
-            # `ended` may have skipped idle time. It is then asked again without a wait.
+            # With `--skip-idle`, `ended` may have moved the clock ahead. It is then asked again at once.
             has_skipped = interpreter.skipped != skipped
             if has_skipped:
                 now = backend.now()
@@ -192,7 +198,7 @@ class Phases:
         self.interpreter.skipped += skipped
 
     def heal(self, timeout: int, during: Callable[[int], object] = id) -> None:
-        """End every fault, also after an interrupt."""
+        """End every fault, also after an interrupt. `during(now)` is called each turn; `id` does nothing."""
         nemesis = self.nemesis
         heal_by = self.backend.now() + timeout
         nemesis.deliver(EndAll(), self.backend.now())

@@ -107,6 +107,7 @@ def execute(
     gc.collect()  # the parts of the session refer to each other, and hold every operation of the run
     verdict = judge_and_keep(directory)
     keep_what_matters(directory, verdict)
+    # The nodes' data was copied here from hosts or namespaces, and is of no use after a pass.
     has_fetched_data = prepared.spec.hosts or has(prepared.spec.on, NAMESPACES)
     if has_fetched_data and verdict.valid is True:
         drop_fetched_data(directory)
@@ -193,7 +194,9 @@ class _Session:
         self._interrupted = interrupted
         self._fail_fast = fail_fast
         self.backend = cluster_for(self._resolved, self._spec, directory.nodes)
+        # Returns a sentence if the nodes run other code than the user means to test.
         self._wrong_program = source_of_launches(self._resolved, self._spec).program_check(self.backend)
+        # A plan with *trials* strikes single messages, one after another, in place of the usual load.
         self._trials = parts.TrialDriver(prepared, self.backend) if self._spec.plan.trials else None
         self._history = Journal(directory.history)
         self._faults = Journal(directory.faults)
@@ -292,6 +295,8 @@ class _Session:
         resolved = self._resolved
         backend = self.backend
         trials = self._trials
+        # The wrappers vary the workload's operations: some go out in pairs, a node that hangs on reads also
+        # gets writes, and each kind of operation is sent during and after each fault.
         stalled = StalledClients(spec, resolved, recorder.attempts)
         operations = stalled.with_writes(with_pairs(PAIR_PERIOD, paced_operations(spec, workload)))
         interpreter = interpreter_for(
@@ -300,7 +305,8 @@ class _Session:
             with_every_kind(operations, spec, resolved, lambda: nemesis.status.last_change),
             trials.recording(recorder) if trials else recorder,
         )
-        without_faults = replace(spec, plan=replace(spec.plan, faults=()))  # until the nodes are at work
+        # The nemesis starts with no faults. The driver hands them over once the nodes are at work.
+        without_faults = replace(spec, plan=replace(spec.plan, faults=()))
         nemesis = nemesis_for(
             without_faults,
             resolved,
@@ -322,6 +328,7 @@ class _Session:
 
     @cached_property
     def _live_check(self) -> LiveCheckProcess:
+        """The process that checks the history while it grows. It is started on first use."""
         process = LiveCheckProcess(self._directory, self.backend.origin, self.backend.clocks)
         return self._helpers.enter_context(process)
 
@@ -329,6 +336,7 @@ class _Session:
         return self._live_check.violation()
 
     def _reason_to_stop(self) -> str | None:
+        """With `fail_fast`, return the first crash or violation as a sentence."""
         if not self._fail_fast:
             return None
         return self._driver.crash.summary if self._driver and self._driver.crash else self._violation()
@@ -348,6 +356,7 @@ def _outcome_of_early_crash(backend: ProcessCluster) -> Outcome | None:
 
     An exit before it listens may be a server's answer to a setting that a search has chosen.
     """
+    # Only a node's last process counts. One that is up as soon as it runs has not shown that it listens.
     nodes = tuple(
         node
         for node in backend.records.values()

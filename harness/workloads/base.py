@@ -18,6 +18,13 @@ The generator should go on for ever; the run limits its time and its rate. Every
 comes from `random` when it is built, so that a seed repeats it. Values that are written should be
 unique over the whole run: then a stale read shows which write it saw, crashed operations are
 free to check, and checking is nearly linear.
+
+A run uses a workload in this order. `settle` completes the options. `generator` supplies the operations
+during the faults and the recovery, and `final_generator` those after it. Then `read_back` and `write_back`
+give the operations that try each key once more. Last, the history is checked against `model` and `promises`.
+
+A *function* is the name of an operation, such as "read". A *note* is a node's report of its own state. An
+*adapter* is the class that connects an unmodified server to the harness.
 """
 
 from __future__ import annotations
