@@ -12,17 +12,24 @@ phases of `occurrence.Phase`:
     waiting -> beginning -> on -> ending -> ended -> over          (at its time)
     waiting -> armed -> beginning -> ...                           (when its trigger fires)
 
+`_begin`, `_enter_on`, `_end`, `_enter_ended` and `_conclude` enter the phases from `beginning` to `over`. In
+`beginning` and `ending`, the fault's actions are being carried out. In `ended` its changes are undone, and
+the nemesis looks for evidence of that. Each action goes to the `Executor`, which merges those of overlapping
+faults, and then to the `Performer`, which hands those of one node to the backend in order.
+
 An `Occurrence` is one such fault with its phase. A *trigger* is set in a node, which stops right after a
 chosen effect, such as sending a vote, until the fault has struck. Two kinds of entry make new occurrences as
 the run goes on, each of which is a *strike*: a *series* crashes a server at one disk call after another
-(`crash_points.py`), and a *chase* follows the node that serves the clients (`chase.py`).
+(`crash_points.py`), and a *chase* follows the node that serves the clients (`chase.py`). A *companion* is a
+further fault that strikes when a chase moves.
 
 Three rules make it safe. Every action is journaled before it is performed. A fault that failed to begin, in
 part or altogether, is ended like any other. `EndAll` ends every fault in any phase, so the cluster is intact
 once the nemesis has settled, but for the nodes that a fault has left dead on purpose.
 
-Evidence is gathered during a fault and after its end (`observation.Watch`). Whether it took effect is judged
-once more at the very end, since some evidence appears only then, such as the new pid of a killed process.
+Evidence is gathered during a fault and after its end (`observation.Watch`), as by *probes*: test messages
+over the links that it cuts. Whether it took effect is judged once more at the very end, since some evidence
+appears only then, such as the new pid of a killed process.
 The actions that end a fault also report whether it was still in place (`FaultRecord.lapsed`).
 """
 
@@ -68,7 +75,7 @@ END_EVIDENCE_TIMEOUT_NS = 10 * SECOND
 """How long it may take to show that a fault has ended."""
 
 EVIDENCE_SHARE = 0.8
-"""Evidence of a fault must come within this share of its remaining time, so that it comes while it is on."""
+"""A probe may take this share of a fault's remaining time at most, so that it ends while the fault is on."""
 
 NEVER = 1 << 63
 
@@ -207,7 +214,7 @@ class Nemesis:
     def _refresh(self) -> None:
         """Work out `next_wake` and the flags of `status` after a change."""
         status = self.status
-        status.put_away()
+        status.put_away()  # takes the faults that are over out of `current`
         wakes = [occurrence.next_wake() for occurrence in status.current]
         wakes += [status.next_planned, self._performer.next_wake(), self._executor.next_wake()]
         wakes += [series.next_wake() for series in self.status.series]
@@ -221,6 +228,7 @@ class Nemesis:
     # The plan.
 
     def _plan_entry(self, entry: PlannedFault) -> None:
+        """Plan an entry as one fault. If its trigger repeats, it is a chase, a companion or a series."""
         if entry.when is None or entry.when.until is UNSET:
             self._add(entry)
         elif entry.when.effect == SERVED:
@@ -249,9 +257,13 @@ class Nemesis:
         return next(iter(self._nodes.leading().values()), ())
 
     def _end_all(self, now: int) -> None:
+        """End the faults that are on, and give up those that have not begun.
+
+        One that is still beginning is ended by `_enter_on`, which sees `_closing`.
+        """
         self._executor.close(now)
         self._closing = True
-        self.status.take_up(NEVER)
+        self.status.take_up(NEVER)  # makes all future faults `current`
         for chase in self._chases:
             chase.close()
         for series in self.status.series:
@@ -272,6 +284,7 @@ class Nemesis:
                 self._wake = now
 
     def _plan_strikes(self, now: int) -> None:
+        """Make the faults that are due `current`, also those that series and chases plan right now."""
         self.status.take_up(now)
         for series in self.status.series:
             self._advance_series(series, now)
@@ -316,6 +329,7 @@ class Nemesis:
                 self._arm_on(node, occurrence, now)
 
     def _arm_on(self, node: str, occurrence: Occurrence, now: int, *, again: bool = False) -> None:
+        """Set a trigger in one node. If it is set `again` after a match, it skips no further matches."""
         when = occurrence.entry.when
         assert when is not None
         self._submit(Arm(node, occurrence.entry.id, when.effect, when.where, 0 if again else when.skip), now)
@@ -346,6 +360,7 @@ class Nemesis:
         if occurrence is None or occurrence.phase is not Phase.ARMED or occurrence.entry.when is None:
             self._release(event.node, now, on_disk=event.where is not None)
             return
+        # A trigger for a leader is armed on all candidates, and counts only in one that leads right now.
         aim = read_aim(occurrence.entry.when.node, self._cluster)
         leader_kind = aim.kind if aim else None
         if leader_kind and event.node not in self._nodes.leading()[leader_kind]:
@@ -380,6 +395,10 @@ class Nemesis:
         )
 
     def _begin(self, occurrence: Occurrence, now: int) -> None:
+        """Choose a fault's nodes and actions, which make its `Injection`, and start those actions.
+
+        If its target doesn't exist now, as without a leader, a timed fault is retried until its planned end.
+        """
         entry = occurrence.entry
         view = self._view_of_cluster(occurrence)
         try:
@@ -498,7 +517,7 @@ class Nemesis:
     def _carry_out(
         self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int
     ) -> None:
-        """Execute a fault's actions. `_record_outcome` is called once for each."""
+        """Execute a fault's actions, at once unless they are `in_order`. Each ends in `_record_outcome`."""
         assert occurrence.injection is not None
         occurrence.pending = len(actions)
         if not actions:
@@ -546,6 +565,7 @@ class Nemesis:
     # Helpers.
 
     def _sight(self, occurrence: Occurrence, *, ended: bool = False) -> Sight:
+        """Return which links can be probed for a fault, given the nodes' states and the other faults."""
         return sight_over(self._nodes, lambda: self._other_active_faults(occurrence), ended=ended)
 
     def _other_active_faults(self, occurrence: Occurrence) -> list[Occurrence]:

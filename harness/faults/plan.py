@@ -94,7 +94,17 @@ class CompanionConditions(Struct, forbid_unknown_fields=True):
 
 
 class _DiskConditions(Struct, forbid_unknown_fields=True):
-    """What `where` may hold in a trigger on the disk."""
+    """What `where` may hold in a trigger on the disk.
+
+    phase      whether to strike before or after the call
+    follows    the previous call on the file
+    recovery   count only the calls after the node's next restart
+    failing    count only the calls that `disk-error` can fail
+    prefer     pairs of `effect` and `follows` that strike as soon as they come
+    besides    patterns of files whose calls don't count
+    watch      seconds for which calls are only observed, before any may strike
+    stall      seconds from holding the call to the strike
+    """
 
     phase: Literal["before", "after"] = "before"
     follows: str = "*"
@@ -228,6 +238,7 @@ def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> 
                 f"{entry.id}: it would begin {entry.instant:g} s into a run of {plan.duration:g} s; "
                 "move it, or let the run last longer (--time-limit, or `duration` in the plan)."
             )
+        # A fault with a link `policy`, such as a delay, may target the links between nodes instead of nodes.
         is_aimed_at_links = hasattr(fault, "policy") and links_between(entry.target, cluster)
         if not is_aimed_at_links:
             check_target(entry, cluster)
@@ -239,6 +250,7 @@ def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> 
 
 
 def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
+    """Check an entry that waits for `served` or `moved`. It needs an end, and may not choose its nodes."""
     if when.until is UNSET or when.until <= when.after:
         raise UsageError(
             f"{entry.id}: the trigger `{when.effect}` needs an `until` that is later than `after`."
@@ -259,6 +271,7 @@ def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
 
 
 def _check_trigger(name: str, when: Trigger, cluster: Cluster) -> None:
+    """Check that a trigger names existing nodes, and an effect of a node or a call on a disk."""
     names_a_node = when.node == "any" or when.node in cluster.nodes
     if not names_a_node and read_aim(when.node, cluster) is None:
         known = ", ".join(("any", *cluster.leaders, *cluster.sets, *cluster.nodes))

@@ -2,6 +2,13 @@
 
 Each shape is a pure function from nodes to the set of directed links that are cut. A node that sends to
 itself uses no link, so "sees a majority" counts the node itself.
+
+`draw` picks a shape for a random plan, and `check` validates a plan's entry. When its time has come, `begin`
+returns the actions that cut and restore the links, and the evidence to look for: test messages (*probes*)
+must vanish on cut links, and arrive again afterwards.
+
+The `Room` limits a draw. `spare` nodes may be lost while the system must serve, unless the draw is `wild`.
+`aim` is the role to hit, if there are several. `turn` counts this fault's occurrences in the plan.
 """
 
 from __future__ import annotations
@@ -36,6 +43,7 @@ HALVES = "halves"
 """The default shape."""
 
 UNTARGETED = ("leader-alone", "bridge", "majorities-ring")
+"""The shapes that choose their nodes by themselves."""
 
 
 @dataclass(frozen=True)
@@ -189,6 +197,7 @@ class Partition(Fault):
 
 
 def _side(entry: PlannedFault, shape: str, view: ClusterView, random: Random) -> tuple[str, ...]:
+    """Return the nodes that a shape cuts off: the leader, the entry's target, or random ones."""
     if shape == "leader-alone":
         return (leader(view, random),)
     size = len(view.nodes)
@@ -222,7 +231,7 @@ def majorities_ring(order: Sequence[str]) -> frozenset[Link]:
     that is symmetric is everyone. The idea is Jepsen's (`nemesis/majorities-ring`).
     """
     size = len(order)
-    reach = (size // 2 + 1) // 2
+    reach = (size // 2 + 1) // 2  # neighbours on each side: of 5 nodes 1, so each sees 3; of 7 nodes 2
     return frozenset(
         (order[i], order[j])
         for i, j in permutations(range(size), 2)
@@ -252,7 +261,8 @@ def one_way(chosen: Iterable[str], direction: str, nodes: Sequence[str]) -> froz
 def outside(cut: Iterable[Link], nodes: Sequence[str]) -> tuple[str, ...]:
     """Return the nodes that are not on the larger side of a cut: those outside the largest connected group.
 
-    A group whose members are not all linked to each other both ways is no side.
+    A group whose members are not all linked to each other both ways is no side. So a bridge, a ring or a
+    one-way cut has no side at all, and every node is returned.
     """
     cut = set(cut)
     groups = []

@@ -3,6 +3,22 @@
 Each fault has two methods. `draw` picks a target for a random plan, within the `Room` that the system can
 spare. `begin` resolves that target to nodes when the time has come. It returns the actions that begin and end
 the fault, and how to see that they worked. The nemesis carries them out.
+
+In a `Room`, `nodes` are the members of the role `aim`, of which `spare` may be lost while the system must
+serve. A `wild` draw may take more. `turn` counts this fault's occurrences in the plan, so that targets can
+alternate. A target is a tuple of nodes, or a word such as "one", "minority" or "leader".
+
+The class attributes describe a fault to the rest of the harness:
+
+    search_weight     how often a search picks it, relative to the others
+    acts_like         the groups of faults for which it can stand in when a known finding needs one
+    by_hand           how a report tells a person to begin and to end it
+    makes_outage      it only keeps its nodes away from the others, so that they fall behind
+    is_final          its nodes never come back, so a random plan has it last
+    overlaps          other faults may be on at the same time
+    adds_up           repeating it could exceed what the system tolerates
+    needs_true_time   idle time may not be skipped while it is on
+    implied_by        a system that tolerates that fault must tolerate this one
 """
 
 from __future__ import annotations
@@ -132,7 +148,7 @@ def _nodes_to_lose(entry: PlannedFault, view: ClusterView, random: Random) -> tu
     wanted = len(candidates)
     target = entry.target or "one"
     aim = read_aim(target, view.cluster) if isinstance(target, str) else None
-    if aim is not None and aim.kind is None:  # any others of its nodes will do too
+    if aim is not None and aim.kind is None:  # no leader is asked for, so any node of that set will do
         candidates += tuple(random.sample(aim.names, len(aim.names)))
     lost: list[str] = []
     for node in dict.fromkeys(candidates):
