@@ -23,7 +23,12 @@ timers, and reaps children. When a process ends, `_handle_state_change` tells a 
 exit of the node's own, reports it, and applies the node's restart policy. `actions.py` carries out the `do`
 commands. What differs between the protocols of nodes is in their subclass of `NodeProcess`.
 
-It is a session leader, so that a terminal's Ctrl-C reaches the controller alone, which then decides.
+The *controller* is the process that runs the test. The *site* is what it sends with `open`: a *launch* for
+each node of this host, which says how to start it. The *guard* is a watchdog process. A node's `devices` are
+its faulty disk and its clock. The cluster is `_opened` once all nodes are up together. Before that, an exit
+that no restart policy covers refuses the whole start.
+
+The supervisor is a session leader, so that a terminal's Ctrl-C reaches only the controller, which decides.
 It has one thread. Code that has to wait for a child or a message registers a callback, and returns.
 """
 
@@ -95,6 +100,7 @@ class Supervisor:
     def run(self) -> None:
         """Serve until the cluster is closed or the controller is gone; nothing of it is left then."""
         ending = dict.fromkeys((signal.SIGTERM, signal.SIGINT, signal.SIGHUP), self._kill_all_and_close)
+        # SIGCHLD only has to wake the loop, which then reaps.
         self.loop.catch({signal.SIGCHLD: lambda: None, **ending})
         try:
             while not (self._closing and all(node.incarnation is None for node in self.nodes.values())):
@@ -175,6 +181,7 @@ class Supervisor:
         self._allow_startup(node, incarnation)
 
     def _allow_startup(self, node: NodeProcess, incarnation: Incarnation) -> None:
+        """Give a process its `startup` seconds to come up. `skipped` is the idle time skipped so far."""
         skipped = node.devices.skipped
         self.loop.after(node.launch["startup"], lambda: self._kill_if_not_up(node, incarnation, skipped))
 
@@ -248,6 +255,10 @@ class Supervisor:
                     self._handle_state_change(node, node.incarnation, status)
 
     def _handle_state_change(self, node: NodeProcess, incarnation: Incarnation, status: int) -> None:
+        """Handle a status from `waitpid`: a pause, a resume, an end that was ordered, or the node's own exit.
+
+        `incarnation.ending` is set if the process was told to end. `_actions` completes the waiting tickets.
+        """
         if os.WIFSTOPPED(status) or os.WIFCONTINUED(status):
             incarnation.stopped = os.WIFSTOPPED(status)
             self._actions.advance_pauses(node)
@@ -280,7 +291,11 @@ class Supervisor:
         self._actions.died(node, incarnation)
 
     def _apply_restart_policy(self, node: NodeProcess, incarnation: Incarnation, status: int) -> bool:
-        """Apply a node's restart policy, and tell whether that covers this exit."""
+        """Schedule a restart if the node's policy covers this exit, and return whether it does.
+
+        It doesn't if the cluster has failed to open within the node's `startup`, or if the cause lies outside
+        the node's code.
+        """
         policy = node.launch.get("restart", "no")
         is_covered = policy == "always" or (policy == "on-failure" and status != 0)
         is_startup_over = self.loop.clock() - node.first_started > node.launch["startup"] * SECOND
@@ -288,6 +303,7 @@ class Supervisor:
         has_outside_cause = incarnation.failure or self._disk_failure
         if not is_covered or is_late or has_outside_cause:
             return False
+        # A fault that ends the node keeps it down. One that comes during the pause clears `is_due` too.
         node.is_due = incarnation.ending is None
         self.loop.after(
             RESTART_SECONDS, lambda: self.start(node) if node.is_due and not self._closing else None
@@ -295,7 +311,11 @@ class Supervisor:
         return True
 
     def _report_exit(self, node: NodeProcess, status: str, log: str, error: str, **how: bool) -> None:
-        """Report a node that exited by itself, or could not be started."""
+        """Report a node that exited by itself, or could not be started.
+
+        That refuses the start if the cluster is not open yet, unless the node restarts. It aborts the run if
+        it shows that the run tests nothing (`breach`). Otherwise it is reported as `ended`.
+        """
         if node.devices.disk is not None:
             node.devices.disk.catch_up()
         if self._disk_failure:

@@ -7,6 +7,13 @@ over which operations are sent.
 This class starts the roles in their order. Then `perform` turns each action into orders for the agents, and
 `heard` turns their messages into events, which `poll` hands to the runner. All pipes and sockets share one
 selector, which `turn` serves. Only `open`, `poll` and `close` block.
+
+For example, `perform(Kill("n1"))` returns a *ticket*, a number, and sends an order with it to the agent of
+n1. The agent's `done` comes to `heard`. Once every host that got a part of the order has reported, `Orders`
+queues an `ActionDone` with that ticket, which the next `poll` returns.
+
+The optional `skipper` moves the nodes' clocks ahead while all of them sleep (`--skip-idle`). A *tap* holds a
+server's single messages until the controller decides on them.
 """
 
 from __future__ import annotations
@@ -78,7 +85,10 @@ def stepped(
     clients: int = 0,
     omits_repeats: bool = False,
 ) -> Setup:
-    """Return the setup of nodes that our runtime steps. `watch` lists the note kinds that `poll` forwards."""
+    """Return the setup of sans-IO nodes, whose `step` method our runtime calls with each event.
+
+    `watch` lists the kinds of *notes*, the nodes' reports of their own state, that `poll` forwards.
+    """
     launches: dict[str, Launch] = {
         name: {
             "name": name,
@@ -202,13 +212,19 @@ class ProcessCluster:
         except BaseException:
             self.close()
             raise
+        # The run's time starts now. What was recorded during the start is shifted to before 0.
         began = self.now()
         self.origin += began
         for record in self.records.values():
             record.count_from(began)
 
     def _start_roles(self) -> None:
-        """Start each node once the roles that it waits for are that far, until all roles serve."""
+        """Start the nodes that wait for other roles, and return when all roles serve.
+
+        The agents start all other nodes at once. A launch's `after` maps a role to the state that it awaits:
+        "started" once none of that role's nodes is waiting, or "ready" once the role serves. `clients.form`
+        says which roles serve, of those whose nodes are all up.
+        """
         roles: dict[str, set[str]] = defaultdict(set)
         for node, launch in self.launches.items():
             roles[launch["role"]].add(node)
@@ -244,6 +260,7 @@ class ProcessCluster:
         return self.clock() + round((self.startup + SILENCE_SECONDS) * SECOND)
 
     def _check_start(self) -> None:
+        """Raise the error with which an agent has given up, or for a host that was lost."""
         # An abort once all nodes are up belongs to the run, which records it.
         is_of_run = isinstance(self._failure, UndecidedError) and self._came_up.issuperset(self.nodes)
         if self._failure is not None and not is_of_run:
@@ -299,12 +316,13 @@ class ProcessCluster:
         Raises:
             HarnessError: the cluster is gone.
         """
-        has_looked = False  # it looks at least once, even if events are waiting or the time is up
+        has_looked = False  # the sockets are served at least once, even if events wait or the time is up
         while not (has_looked and self.events):
             wait = until - self.now()
             if has_looked and wait <= 0:
                 break
             has_looked = True
+            # Each part says when it next has work, by `clock`. The wait must end by then.
             for due in (self.clients.pump(), self.probes.due(), self.placement.pump()):
                 if due is not None:
                     wait = min(wait, due - self.clock())
@@ -374,7 +392,11 @@ class ProcessCluster:
             placement.agents[source].write({"probe": {"id": ticket, "source": ends[0], "dest": ends[1]}})
 
     def _perform_on_links(self, ticket: int, action: SetLinks | ClearLinks | LinkCounters) -> None:
-        """Have the hosts at both ends of each link apply its policy, or else the clients."""
+        """Set, clear or count link policies.
+
+        A policy goes to the hosts at both ends of its link. `CLIENTS` as an end stands for all clients, which
+        may apply such a policy themselves (`lay`, `lift`).
+        """
         hosts, homes = self.placement.agents, self.placement.homes
         match action:
             case SetLinks(fault, links):
@@ -388,8 +410,8 @@ class ProcessCluster:
                             command["links"].append([*ends, asdict(policy)])
                 self._order(ticket, action, commands, {"links": len(links)})
             case ClearLinks(fault):
-                struck = dated(self.clients.lift(fault), self.now())
-                cleared = {"links": len(self._links_by_fault.pop(fault, ())), **struck}
+                outcome_of_clients = dated(self.clients.lift(fault), self.now())
+                cleared = {"links": len(self._links_by_fault.pop(fault, ())), **outcome_of_clients}
                 self._order(ticket, action, {host: {"fault": fault} for host in hosts}, cleared)
             case LinkCounters():
                 self._order(ticket, action, {host: {} for host in hosts}, self.clients.counts())
@@ -411,7 +433,7 @@ class ProcessCluster:
 
     def heard(self, host: str, message: Mapping[str, Any]) -> None:
         """Handle a message of a host's supervisor (`agent/supervisor.py`)."""
-        (kind, fields), *_ = message.items()
+        (kind, fields), *_ = message.items()  # a message is {kind: fields}
         if self.clients.heard(kind, fields):
             return
         match kind:
@@ -440,6 +462,7 @@ class ProcessCluster:
                 self._handle_process_message(host, kind, fields)
 
     def _handle_process_message(self, host: str, kind: str, fields: Any) -> None:
+        """Record a step in the life of a node's process: `started`, `up`, `down`, and then how it `ended`."""
         match kind:
             case "up":
                 self._came_up.add(fields["node"])
@@ -464,6 +487,7 @@ class ProcessCluster:
                 self.records[fields["node"]].has_hidden_children = True
 
     def _record_exit(self, node: str, how: Mapping[str, Any]) -> None:
+        """Record how a process ended. If its restart policy covers that, it is only noted."""
         life = self.records[node].update({**how, "ended": self.now()})
         if life is not None and life.restarts:
             self.note(node, RESTARTED, {"status": life.status, "reason": exits.reason(life.log)})
@@ -477,7 +501,7 @@ class ProcessCluster:
             return
         sentence = fields["sentence"]
         blame = fields.get("blame")
-        if blame is None:
+        if blame is None:  # `aborted` during the run. Only a `refused` start says who is to blame
             log_tail = " | ".join(
                 line.strip()[:200] for line in fields["log"].splitlines()[-ABORT_LOG_LINES:]
             )

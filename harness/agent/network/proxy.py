@@ -11,6 +11,11 @@ sender's socket fill up, as without a proxy.
 
 Bytes from j to i on i's connection have no meaning in the protocol (j sends on its own connection). They are
 read to detect EOF, and dropped.
+
+Each connection of i gets a `_Relay`, whose *upstream* is i and whose *downstream* is j. The policies are in
+the `LinkState`, which all relays of the link share. `admit` gives it a line and a *sink*, the function that
+delivers that line. `take` returns the lines that are due, each with its sink. While the link is `plain`, it
+has no policy and no backlog, and lines bypass it.
 """
 
 from __future__ import annotations
@@ -106,6 +111,7 @@ class _Relay:
         self._forget(self)
 
     def _forward(self, data: bytes) -> None:
+        """Pass the sender's complete lines to the link, and keep the rest until its newline arrives."""
         end = data.rfind(b"\n") + 1
         if not end:
             self._partial_line += data
@@ -134,6 +140,7 @@ class _Relay:
             sink(lines)
 
     def _deliver(self, lines: bytes) -> None:
+        """Write to the receiver. If too much waits for it, stop reading from the sender until it drains."""
         downstream = self._downstream
         downstream.write(lines)
         if downstream.buffered > MAX_BUFFERED_BYTES and not self._paused:
@@ -146,6 +153,7 @@ class _Relay:
         self._upstream.reading(on=True)
 
     def _handle_sender_close(self) -> None:
+        """Queue the close behind the lines that the link still holds."""
         now = self._clock()
         self._link.end(self._finish, now)
         self._deliver_due_lines(now)

@@ -9,6 +9,10 @@ a reading of its clock, by which the times of its notes are converted. A host th
 
 Nodes work in a temporary folder on their host. At the end the agent sends their notes and logs in chunks, and
 deletes the folder.
+
+The *controller* is this process. Its `cluster` calls `start_agents` once, `pump` and `check` while it polls,
+and `close` at the end. `homes` maps each node to its host, and `agents` has the pipe to each host that is not
+lost. `stretched` multiplies a timeout by the user's factor for slow hosts.
 """
 
 from __future__ import annotations
@@ -53,7 +57,7 @@ LATENCY_SAMPLES = 10
 RECORDED_CLOCK_READINGS = 20
 """How many readings of each host's clock are recorded."""
 NEED_PRIVILEGES = frozenset({"disks", "full-disk", "delay", "hold", "strike", "messages"})
-"""For these, an agent may need rights of its own. For all others it runs single commands with sudo."""
+"""Capabilities for which the whole agent may need sudo. For all others it runs single commands with sudo."""
 
 
 class Hosts(Placement):
@@ -78,6 +82,7 @@ class Hosts(Placement):
         self._closing: set[str] = set()
         """The hosts whose agents were told to end, and have not said that they are done."""
         self._deploying: set[str] = set()
+        """The hosts that are setting up their nodes, and may be silent for longer."""
         self._lease_began: dict[str, int] = {}
         """By host, when its agent last said that it had renewed its lease."""
         self._renewed_at = self._last_chunk_at = 0
@@ -96,6 +101,10 @@ class Hosts(Placement):
     # Opening and closing
 
     def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
+        """Log in to all hosts, start their agents, and return the nodes' addresses.
+
+        `shipment` is the system's code. `supplies` are further files and packages that servers need.
+        """
         cluster = self.cluster
         if self.supplies is not None:
             from .supplier import Supplier
@@ -139,7 +148,7 @@ class Hosts(Placement):
             raise refuse_lacking(lacks)
         supplier.upload()
         self.remarks = tuple(supplier.remarks())
-        # An agent that is busy renews its own lease.
+        # The silence during the upload doesn't count: an agent that is busy renews its own lease.
         self._lease_began = dict.fromkeys(self._lease_began, self.cluster.clock())
 
     def site_of(self, host: str) -> Mapping[str, Any]:
@@ -153,6 +162,7 @@ class Hosts(Placement):
         return self._hosts[host].address
 
     def close(self) -> None:
+        """Tell the agents to end, and collect the nodes' files for as long as chunks keep arriving."""
         clock = self.cluster.clock
         self._renew(clock())  # one more reading of each clock
         for pipe in self.agents.values():
@@ -161,6 +171,7 @@ class Hosts(Placement):
         self._closing = set(self.agents)
         while self.agents and clock() < self._last_chunk_at + stretched(CLOSE_SECONDS) * SECOND:
             self.cluster.turn(0.1)
+        # A host still in `_closing` never said that it was done. Its agent has exited, or hangs.
         self.errors += tuple(map(self._describe_crash, sorted(self._closing - self.agents.keys())))
         self.errors += tuple(
             f"splitbrain's helper process on {host} stopped answering before it had sent all logs and notes."
@@ -176,10 +187,12 @@ class Hosts(Placement):
     # Messages from agents
 
     def lag(self, source: str, destination: str) -> int:
+        """Return the sum of the latencies to both hosts, each half of the best recent round trip."""
         recent = (self._answers[source][-LATENCY_SAMPLES:], self._answers[destination][-LATENCY_SAMPLES:])
         return sum(min((answer.margin for answer in answers), default=0) for answers in recent)
 
     def pump(self) -> int:
+        """Renew the leases if that is due, and return when it is due next."""
         now = self.cluster.clock()
         if now - self._renewed_at >= RENEW:
             self._renew(now)
@@ -261,6 +274,7 @@ class Hosts(Placement):
             return
         nodes = tuple(self.nodes_of(host))
         why = why or self._remotes[host].last_words() or "splitbrain's helper process on it exited"
+        # If the controller has just been suspended, the leases ran out through no fault of the host.
         self._note_stall(now := self.cluster.clock())
         ended, stall = self._last_stall
         if stall and now < ended + stretched(HOST_TIMEOUT_NS):
@@ -296,6 +310,7 @@ class Hosts(Placement):
         return [self._clock_of(name, answers) for name, answers in self._answers.items() if answers]
 
     def _clock_of(self, host: str, answers: list[Answer]) -> HostClock:
+        """Return when the run began by a host's monotonic clock, and a sample of its wall clock's offsets."""
         offset = whole_run(answers)
         origin = self.cluster.origin
         sample = answers[:: max(1, len(answers) // RECORDED_CLOCK_READINGS)]

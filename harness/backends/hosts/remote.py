@@ -11,7 +11,9 @@ JSON over its standard input and output. The host's messages drive these steps:
     unfit              a step has failed
 
 `Remote.step` is the step that is pending. Each has a timeout, and a failure names the step that it ended.
-Other messages are passed on to `Logins`.
+Other messages are passed on to `Logins`, which owns the `Remote` of each host and calls its `look` regularly.
+After the start, `ask` can order packages and files. The host then says `supplying` while it works, and
+`supplied` with its answer. `stretched` multiplies a timeout by the user's factor for slow hosts.
 """
 
 from __future__ import annotations
@@ -141,7 +143,7 @@ class Remote:
         with self._log.open("ab") as errors:
             read, write = host.transport.run(["/bin/sh", "-c", FIND_PYTHON, LOADER, str(timeout)], errors)
         self.pipe = JsonPipe(logins.selector, read, write, self._receive, self._handle_end)
-        self._order = {
+        self._order = {  # what the bootstrap needs in order to receive and start the agent
             "run": f"{logins.run}-{name}",
             "mode": logins.mode,
             "digest": logins.digest,
@@ -152,7 +154,7 @@ class Remote:
         }
 
     def ask(self, step: str, order: Mapping[str, Any]) -> None:
-        """Give the agent's depot an order. `step` is pending until `answer` has come."""
+        """Give the agent an order about packages or files. `step` is pending until `answer` has come."""
         self._begin_step(step)
         self._was_asked = True
         self.pipe.write({"supply": order})
@@ -160,6 +162,7 @@ class Remote:
             self._handle_end()
 
     def _send_bootstrap(self, **more: object) -> None:
+        """Send the source of the bootstrap as one line, which `LOADER` runs, and then its order."""
         text = Path(bootstrap.__file__).read_text(encoding="utf-8") + "\nmain()\n"
         self.pipe.send(repr(text).encode() + b"\n")
         self.pipe.write({**self._order, **more})
@@ -169,7 +172,7 @@ class Remote:
             self._start_python(message)
         elif message.keys() & {"supplying", "supplied"}:
             self.answer = message.get("supplied", self.answer)
-            self._begin_step("" if "supplied" in message else self.step)
+            self._begin_step("" if "supplied" in message else self.step)  # progress restarts the timeout
         elif "booted" in message:
             self._begin_step("upload")
             if not message["booted"]["have"]:
@@ -202,11 +205,12 @@ class Remote:
                 self._python_pieces = iter(pieces)
             self.pipe.send(next(self._python_pieces, b""))
         elif message["bare"] == (here := f"{platform.system()} {platform.machine()}"):
-            self._awaits_python = True
+            self._awaits_python = True  # our Python fits this host. `look` offers it once it is packed
         else:
             self._fail_for_lack_of_python(f"it is for {here}, and the host is {message['bare'] or 'unknown'}")
 
     def _offer_python(self) -> None:
+        """Once our Python is packed, send the shell script that receives it, after a line with its size."""
         self._begin_step("python")  # it is not the host that takes long
         if self._logins.python.done():
             self._awaits_python = False
@@ -237,6 +241,7 @@ class Remote:
             self.failure = no_response(self.step, patience)
 
     def _handle_end(self) -> None:
+        """Handle the end of the connection. If a step was pending, that is the host's failure."""
         self.ended = True
         is_deploying = self._was_asked or (self.step == "python" and self._python_pieces is not None)
         has_failed_in_a_step = self.step and self.failure is None
