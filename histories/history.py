@@ -5,6 +5,14 @@ without touching Python objects. An `Operation` is built on demand, which costs 
 
 `Draft` is a history that is still being read. Functions and keys are interned: stored once and numbered in
 order of first appearance.
+
+A *position* counts all entries of the file from 0, an *index* only the operations, and a *line* is a line of
+the file, from 1. For example:
+
+    position 0   process 0 invokes write 1      the operation with index 0: invoke 0, complete 3
+    position 1   the nemesis kills a node       no operation; it is kept in `nemesis`
+    position 2   process 1 invokes read         the operation with index 1: invoke 2, complete `NEVER`
+    position 3   process 0 completes ok
 """
 
 from __future__ import annotations
@@ -313,7 +321,10 @@ INTEGER_RANGE = range(-(2**63), 2**63)
 
 
 class Lines:
-    """Maps entry positions to line numbers, stored as runs of consecutive lines."""
+    """Maps entry positions to line numbers, stored as runs of consecutive lines.
+
+    Entries on the lines 1, 2, 3, 7 and 8 are two runs: `_positions` is [0, 3], and `_lines` is [1, 7].
+    """
 
     def __init__(self) -> None:
         self.count = 0
@@ -359,6 +370,7 @@ class Keys:
         self._numbers: dict[Any, int] = {}
 
     def number(self, key: Any) -> int:
+        """Return a key's number, and give it the next one if it is new."""
         number = self._numbers.setdefault(identity(key), len(self.table))
         if number == len(self.table):
             self.table.append(key)
@@ -414,6 +426,7 @@ class Draft:
         self.end_time.append(NO_TIME)
 
     def rekey(self, keys: Iterable[Any]) -> None:
+        """Replace the key of every operation. `keys` has one for each, in order."""
         self.keys = Keys()
         self.key = array("q", map(self.keys.number, keys))
 

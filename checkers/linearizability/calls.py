@@ -15,7 +15,15 @@
 
 `normalise` drops those operations, numbers the values, gives equal rows of numbers one kind, asks the model
 about each kind once, and groups the calls by key. A function marked `@kernel` is a loop over integer columns
-that is compiled.
+that is compiled. For example, these operations on one key become three calls of two kinds:
+
+    write 1, ok       kind 0
+    write 2, failed   dropped
+    read -> 1         kind 1
+    read, crashed     dropped
+    read -> 1         kind 1
+
+`Kinds` then has two rows, which all keys share, and the key's `Calls` has the column `kinds` = [0, 1, 1].
 """
 
 from __future__ import annotations
@@ -74,7 +82,11 @@ COLUMNS_MIN_CALLS = 20_000
 """At least this many calls stay in arrays. Python indexes lists faster, but they are slow to build."""
 
 APPLIED, KNOWN, SHAPES = 1, 2, 4
-"""The *shape* of a call is its function times `SHAPES`, plus these bits."""
+"""The *shape* of a call is its function's number times `SHAPES`, plus these bits.
+
+`KNOWN` says that it returned, and `APPLIED` that it was not declined, as a cas may be. So a call of function
+1 has the shape 7 if it succeeded, 6 if it was declined, and 5 if it crashed.
+"""
 _NO_ACCESS = Access()
 
 
@@ -83,6 +95,7 @@ class Kinds(NamedTuple):
 
     `flat` is true if the model described the call as an access to one register (an access that excludes a
     value must do nothing else). Then `reads`, `writes` and `differs` hold value ids (`NONE`: no such access).
+    They are the value that the call must find, that it leaves, and that it must not find.
     `values` holds the values by id, and `initial` is the id of the initial state.
     """
 
@@ -210,6 +223,7 @@ def normalise(
     fields = Fields._make(picked(column, first_of_kind) for column in (shapes, values, results))
     is_loose = nil_reads == "any"
     is_large = len(operations) >= COLUMNS_MIN_CALLS
+    # A data type's own algorithm (`model.fast`) reads the numbers, and so needs few `Call` objects.
     numeric_form = _Numbered(fields, history.functions, numbering) if model.fast and not is_loose else None
     examples = picked(operations, first_of_kind)
     lazy_calls = _Described(history, model, examples, fields.shapes, is_loose, calls_name_keys, numeric_form)
@@ -223,6 +237,7 @@ def normalise(
     else:
         kinds, observers, parts = _ask_by_kind(lazy_calls, initial, budget)
 
+    # Make a row for each call, drop the crashed observers, and split the rows by key and part.
     key = history.key if keyed else zeros(len(history))
     size = len(kind_of)
     rows = _Rows(kind_of, filled(size, 0), filled(size, 0), operations, zeros(size), zeros(size))
@@ -272,7 +287,8 @@ def _ask_by_pattern(
     """
     patterns = find_patterns(*fields, numbering)
     examples = calls.table(patterns.firsts, initial, budget).build()
-    numbers = [*map(numbering.of, examples.values), NONE]  # the last is found at the index `NONE`
+    # Translates the examples' value ids to the history's numbers. `NONE` is -1, so it maps to itself.
+    numbers = [*map(numbering.of, examples.values), NONE]
     accesses_of_examples = (
         [numbers[value] for value in access] for access in (examples.reads, examples.writes, examples.differs)
     )
@@ -310,6 +326,10 @@ def _select_operations(history: History, among: Iterable[int], failed_cas: str) 
 def _drop_fails(  # noqa: PLR0917 - a kernel takes positional arguments
     f: Column, status: Column, observed: Column, unapplied: Column, operations: Column, shapes: Column
 ) -> int:
+    """Move the operations that count to the front, fill in their shapes, and return how many there are.
+
+    `observed` says by function whether a failure is an observation, and `unapplied` is 1 for a declined call.
+    """
     count = 0
     for index in operations:
         if status[index] == OK:
@@ -328,7 +348,10 @@ def _drop_fails(  # noqa: PLR0917 - a kernel takes positional arguments
 
 @dataclass(eq=False, repr=False)
 class _Described(Sequence[Call]):
-    """The call of each kind, built on demand from the kind's first operation."""
+    """The call of each kind, built on demand from the kind's first operation.
+
+    With `loose`, a read of null is legal in any state. With `named`, each call carries its key.
+    """
 
     history: History
     model: Model
@@ -497,8 +520,8 @@ class KindTable:
         self.observer.append(model.is_observer(call))
         self.parts.append(model.partition(call))
         reads, writes, differs = access or _NO_ACCESS
-        alone = differs is NOTHING or (reads is NOTHING and writes is NOTHING)
-        self._flat.append(access is not None and alone)
+        is_differs_unmixed = differs is NOTHING or (reads is NOTHING and writes is NOTHING)
+        self._flat.append(access is not None and is_differs_unmixed)
         self._reads.append(NONE if reads is NOTHING else self._identify(reads))
         self._writes.append(NONE if writes is NOTHING else self._identify(writes))
         self._differs.append(NONE if differs is NOTHING else self._identify(differs))

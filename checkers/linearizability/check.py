@@ -10,6 +10,12 @@ A check has three steps:
 2. `_KeyScheduler` has each key decided. Its outcome is a linearization, a refutation, or undecided.
 3. `_conclude` makes the verdict. A refuted key gets a *witness*: a few of its calls that no order explains.
    What a fast algorithm has refuted is confirmed by a general search (`explain/second_opinion.py`).
+
+A *call* is an operation of one key, and calls that the model can't tell apart share a *kind*. The *budget* is
+the limit on time and memory. The *certificate* is the proof that `splitbrain verify` checks: an order for
+each key, or the first witness. "zones" and "necessary-conditions" are the fast algorithms for registers. The
+`GENERAL` searches fit any model, and need no confirmation. A *view* is what transactions over several keys do
+to a single key, which may be enough to refute them.
 """
 
 from __future__ import annotations
@@ -198,7 +204,10 @@ class _KeyScheduler:
             self._first_turn = min(FIRST_TURN_SECONDS, budget.timeout / (2 * len(self._keys) + 1))
 
     def decide_all(self) -> list[KeyOutcome]:
-        """Return the outcome of each key. A budget that limits the witnesses ends at the first refutation."""
+        """Return the outcome of each key. A budget that limits the witnesses ends at the first refutation.
+
+        A hard key gets turns of about 1 s, 4 s, 16 s and so on. The last one left gets all remaining time.
+        """
         self._budget.progress.keys = len(self._keys)
         outcomes = []
         is_invalid = False
@@ -220,6 +229,7 @@ class _KeyScheduler:
         return outcomes
 
     def _first_round(self) -> Iterator[KeyOutcome]:
+        """Give each key its first turn, unless its batch has linearized it already."""
         for first in range(0, len(self._keys), KEYS_PER_BATCH):
             batch = self._keys[first : first + KEYS_PER_BATCH]
             orders = self._orders_of_short_keys(batch)
@@ -283,7 +293,7 @@ def _conclude(
         seconds=seconds,
     )
     refuted = [outcome for outcome in outcomes if isinstance(outcome.outcome, Refutation)]
-    if refuted and budget.witnesses == 0:
+    if refuted and budget.witnesses == 0:  # the caller wants only the verdict
         return replace(
             result, valid=False, reason="No order of the history's operations explains their results."
         )
@@ -386,7 +396,10 @@ def _earliest_first(
 def _witness(
     question: Question, examined: _Examined, key: KeyOutcome, budget: Budget, *, is_first: bool, large: int
 ) -> tuple[Witness, bool | None]:
-    """Return a small witness of a refuted key, and whether a general search confirms it."""
+    """Return a small witness of a refuted key, and a second opinion on it.
+
+    The opinion is True if it is confirmed, False if it is disproved, and None if that stayed undecided.
+    """
     from .certificates import of_witness
     from .explain.minimize import MAX_VISITED_CALLS, Reduction
     from .explain.second_opinion import GENERAL, is_confirmed, is_verified
@@ -406,7 +419,7 @@ def _witness(
         witness = Reduction(key.calls, kinds, model, state, budget, work=work).reduce(
             key.outcome, key.algorithm
         )
-    if witness.refutation.argument is not None:
+    if witness.refutation.argument is not None:  # a data type's own proof, which the verifier checks
         proof = _assumptions(question, examined.openings) | of_witness(question.history, model, witness)
         return witness, is_verified(proof, question.history, budget)
     opinion = key.algorithm in GENERAL or is_confirmed(witness, model, state, with_grace(budget))
@@ -425,6 +438,11 @@ def _decide(
 def _first_outcome(
     calls: Calls, kinds: Kinds, initial: Any, model: Model, budget: Budget, *, method: str
 ) -> KeyOutcome:
+    """Run the algorithms on a key until one decides it.
+
+    Transactions first get a quick search for an order, and then a check of each key's view. All else, and
+    what those two leave open, goes to `dispatch.decide`.
+    """
     algorithm = ""
     searches = None
     try:

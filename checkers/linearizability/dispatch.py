@@ -9,7 +9,12 @@ These are tried in order, until one decides it:
    written once.
 3. The general searches (`search/choose.py`), which fit any model but may take exponential time.
 
-An algorithm that doesn't apply returns `Undecided`. `method` can select a single step or search.
+An algorithm that doesn't apply returns `Undecided`, and the next is tried. If it has spent the `Budget` of
+time and memory, none follows. A `Watch` checks that budget and keeps the progress for the message.
+
+`calls` are the key's operations, and `kinds` has what the model says about each distinct one. `method` is
+"auto" for all steps, "fast" for step 1 (or step 2, for a model without an algorithm of its own),
+"configurations" for step 3, or the name of one of the `SEARCHES`.
 """
 
 from __future__ import annotations
@@ -107,7 +112,7 @@ def _try_register_algorithms(
     calls: Calls, kinds: Kinds, watch: Watch, tried: list[Tried], *, is_last_step: bool
 ) -> Decided | None:
     """Return the outcome if no general search is to follow. Otherwise add the attempt to `tried`."""
-    accesses = registers.accesses_of(calls, kinds)
+    accesses = registers.accesses_of(calls, kinds)  # None if some call does more than access one value
 
     def run(algorithm: Callable[..., Outcome | None], name: str) -> Outcome | None:
         return _run_within_budget(partial(algorithm, accesses=accesses), name, calls, kinds, watch)
@@ -119,6 +124,7 @@ def _try_register_algorithms(
     assert outcome is not None
     if _is_final(outcome):
         return Decided(outcome, "zones")
+    # Zones could not decide, as when a value repeats. A stale read of a unique value still refutes the key.
     if accesses and (refutation := run(registers.refute_stale_read, "necessary-conditions")):
         return Decided(refutation, "necessary-conditions")
     if is_last_step:

@@ -3,6 +3,10 @@
 A *call* is an operation, named by its index among those of the key. It has *crashed* if it never returned.
 The *walk* is the general search, which goes from one return to the next and keeps the states that the object
 can be in (`search/configuration_graph.py`). If none is left at some return, that point is the *cut*.
+
+`Outcome` is what one algorithm returns. `Decided` adds the algorithm's name and the earlier attempts, and
+`KeyOutcome` the key's calls. `Passed`, `Known`, `Cut` and `Within` are details of a `Refutation`, from which
+the violation is explained. A *position* is the number of an invocation or a return in the history.
 """
 
 from __future__ import annotations
@@ -64,9 +68,9 @@ class Within(NamedTuple):
 class Refutation(NamedTuple):
     """Proof that there is no linearization. `core` holds the conflicting calls (indices within the key).
 
-    `rule` names the contradiction: "never-written", "read-from-the-future", "two-cas", "overwritten",
-    "zones", "cas-chain", "cas-cycle", or one of the following. The first three of those have a `cut`, and
-    `core` is everything up to it.
+    `rule` names the contradiction. The register algorithms find "never-written", "read-from-the-future",
+    "two-cas", "overwritten", "zones", "cas-chain" and "cas-cycle". The general searches find the four below.
+    All of these but "counted" have a `cut`, and `core` is everything up to it.
 
     - "configurations": the walk ran out of configurations.
     - "supply": no order exists even if crashed calls may take effect any number of times.

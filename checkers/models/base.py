@@ -18,6 +18,17 @@ States are any hashable or JSON values and are never changed in place. All other
 only make checking faster or its messages better. They can't change a verdict as long as they are accurate.
 The configuration graph raises `ModelError` if `observers` is not.
 
+A call has *crashed* if it never returned. An *observer* is a call that changes no state. The optional members
+serve these purposes:
+
+    complaint                      refuses a malformed call before the check
+    describe, describe_state       word the evidence
+    is_meant, preference, alike    guess the model of a history for which the user named none
+    partition, by_key              split a history into parts that are checked separately
+    access, fast, dependencies     let a faster algorithm replace the general search
+    is_observer, lens, merging     leave the general search fewer orders and states to try
+    state_after, places, elements  find a violation in a piece of a history: a window, a key, some elements
+
 The module ends with validation helpers that several models share.
 """
 

@@ -2,6 +2,17 @@
 
 An initial value is null unless the caller says otherwise. A cas that compared unequal is a completed
 operation that is not applied: it observed that the cell held something else.
+
+A model's `step` returns the state after a call, or `ILLEGAL`. For one cell, each call is first described as
+an `Access`, which `apply` carries out and the fast algorithms read:
+
+    read -> 1             Access(reads=1)             legal only if the cell holds 1
+    write 2               Access(writes=2)
+    cas [1, 2]            Access(reads=1, writes=2)
+    the same, unapplied   Access(differs=1)           legal only if the cell holds anything else
+
+A call that never returned is not `known`, and has no result. The result `ANYTHING` matches every value.
+A *complaint* says why a call is malformed, and an *observer* is a call that changes nothing.
 """
 
 from __future__ import annotations

@@ -105,6 +105,9 @@ class Walk:
 
     A configuration is one integer: node << width | mask. A node is an interned pair of state and use
     (the state itself where nothing crashed); the mask has the bits of open calls that are linearized.
+    Each open call holds one of `width` bits until it returns. With a width of 3, 0b10_001 is node 2 with the
+    call of bit 0 linearized. `supply` has the crashed calls, and `transitions` the model's steps between
+    numbered states. Open calls are `observers` (pruning 1) or `mutators`.
 
     After each return, every configuration in `alive` has linearized all calls that have returned so far, in
     the order of its trail. If the history can be linearized at all, it can be from one of them.
@@ -117,9 +120,9 @@ class Walk:
         self.transitions = key.transitions
         self.supply = Supply(key.calls, kinds, flat=key.flat)
         self.width = key.calls.most_open()
-        self.full = (1 << self.width) - 1
+        self.full = (1 << self.width) - 1  # selects the mask of a configuration
         self.open = OpenCalls(kinds, self.width)
-        self.returned = 0
+        self.returned = 0  # how many returns the walk has passed
         self.nodes = [StateAndUse(0, 0)]
         self._node_ids: dict[tuple[int, int], int] = {(0, 0): 0}
         self._upcoming = 0
@@ -154,6 +157,7 @@ class Walk:
             yield Configuration(self.transitions.states[state], taken, self._crashed_calls_in(used))
 
     def _invoke_until(self, position: int) -> None:
+        """Open the calls that were invoked before a position. Crashed ones join the supply instead."""
         invokes = self.calls.invokes
         returns = self.calls.returns
         kinds = self.calls.kinds
@@ -180,6 +184,7 @@ class Walk:
         for call in completed:
             self._invoke_until(returns[call])
             returning_bit = self.open.bit_of(call)
+            # A configuration that has the call survives, and frees its bit. The others must be extended.
             survivors: dict[int, Trail] = {}
             waiting: list[tuple[int, Trail]] = []
             for configuration, trail in self.alive.items():

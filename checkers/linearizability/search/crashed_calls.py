@@ -5,6 +5,11 @@ subset of them in every order would be hopeless. `Supply` narrows that down in t
 kinds that can matter to an open call. `runs` then searches breadth-first for sequences of those (*runs*), and
 keeps one only if no other reaches the same state with a subset of its calls.
 
+Calls of one *kind* have the same function and arguments, so they are interchangeable and form a `Group`. For
+example, a register holds 0, `read -> 2` is open, and `write 1`, `cas [1, 2]` and `write 3` have crashed. The
+cas is useful because it writes 2, and `write 1` because the cas needs 1. The runs are [write 1] and
+[write 1, cas].
+
 `search/configuration_graph.py` proves that this loses no linearization (symmetry, demand, unnamed values).
 """
 
@@ -41,7 +46,11 @@ class Supply:
     """The crashed calls of one key, and how many of each kind have been invoked so far.
 
     A *use* has a bit for each crashed call. Within a group it sets only the lowest bits, since the oldest
-    calls are taken first, and never more of them than have been invoked.
+    calls are taken first, and never more of them than have been invoked. With groups of 3 and 2 calls,
+    0b01_011 uses two of the first group and one of the second.
+
+    `flat` says that every call only accesses one register. `kinds` then has, by kind, the value that a call
+    must find (`reads`), must not find (`differs`), and leaves (`writes`).
     """
 
     def __init__(self, calls: Calls, kinds: Kinds, *, flat: bool) -> None:
@@ -62,6 +71,7 @@ class Supply:
         """The groups of which some call has been invoked, in the order in which the first one was."""
         self._group_of = {group.kind: number for number, group in enumerate(self.groups)}
         self._writers: dict[int, list[int]] = {}
+        """By value, the groups that write it."""
         for number, group in enumerate(self.groups):
             self._writers.setdefault(kinds.writes[group.kind], []).append(number)
 
@@ -128,7 +138,7 @@ class Supply:
                     budget.spend()
                     after = transitions.step(kind, run.state)
                     # A run that comes back to a state it started from has used up calls for nothing.
-                    if after in (run.state, state) or after < 0:
+                    if after in (run.state, state) or after < 0:  # `IMPOSSIBLE` is negative
                         continue
                     use = run.used | (1 << (offset + taken))
                     if not dominated(use, uses_by_state.setdefault(after, [])):
@@ -145,5 +155,8 @@ def dominated(used: int, others: Iterable[int]) -> bool:
 
 
 def demanded(alone: int, after_run: int) -> bool:
-    """Return whether the preceding run makes a call legal or changes its next state (pruning 5)."""
+    """Return whether a run before a call makes that call legal, or changes the state that it leaves.
+
+    `alone` is the state after the call without the run, and `after_run` the state with it.
+    """
     return after_run not in (IMPOSSIBLE, alone)
