@@ -28,6 +28,9 @@ only when the log has outgrown it (`log_length.py`).
 *A retried request is served once.* The node keeps each client's newest request with its answer. A copy of it
 gets the cached answer, or none if the first copy is still being served. An older request is ignored.
 
+An *incarnation* is one life of the node's process, from a start to a crash. A *note* reports the node's state
+to the harness, which checks properties with it.
+
 `Node` translates this to the events and effects of `contract.py`. `fields.py` reads the handlers' signatures.
 """
 
@@ -83,7 +86,11 @@ class Request(NamedTuple):
 
 
 class _LatestRequest:
-    """A client's newest request: the number of its copies that are unanswered, and the cached answer."""
+    """A client's newest request: the number of its copies that are unanswered, and the cached answer.
+
+    It is being served while `unanswered` is above 0. With neither that nor an `answer`, a retry is served
+    anew, as after a "try again".
+    """
 
     __slots__ = ("answer", "msg_id", "unanswered")
 
@@ -249,13 +256,13 @@ class Node(contract.BaseNode):
         if latest is None or msg_id > latest.msg_id:  # this process never got the request
             self._latest_requests[client] = _LatestRequest(msg_id, unanswered=0, answer=body)
             return
-        if self._replaying:
+        if self._replaying:  # only cache the answer
             if msg_id == latest.msg_id:
                 latest.answer = body
                 latest.unanswered = 0
             return
         if msg_id == latest.msg_id:
-            if not latest.unanswered:
+            if not latest.unanswered:  # no copy of the request waits for this answer
                 if latest.answer is not None or not self.once:
                     raise ContractError(f"{self.name} answers request {list(request)} twice")
                 latest.answer = body  # the client was told to retry, and may come back
@@ -263,6 +270,7 @@ class Node(contract.BaseNode):
             latest.unanswered -= 1
             # "Try again" is not cached, so that the client's retry is served.
             latest.answer = body if body.get("code") != TEMPORARILY_UNAVAILABLE else None
+        # The answer to an older request is sent too, but not cached.
         self.effects.append(_new(Reply, (client, msg_id, body, self._wait(after))))
 
     def note(self, kind: str, /, *, after: int | _Newest | None = NEWEST, **fields: Json) -> None:
@@ -348,6 +356,7 @@ class Node(contract.BaseNode):
                 self._latest_requests[client] = _LatestRequest(msg_id, 0, answer)
 
     def _wait(self, after: int | _Newest | None) -> int | None:
+        """Return the number of the record that an effect with this `after` waits for, or None."""
         if after is NEWEST:
             return self.newest
         if after is not None and (self.newest is None or after > self.newest):  # type: ignore[operator]  # a number
@@ -446,6 +455,7 @@ class Node(contract.BaseNode):
         self.refuse(request, MALFORMED_REQUEST, why, after=None)
 
     def _recover(self, event: Started) -> None:
+        """Start an incarnation: emit the effects of `setup`, replay the log, and call `started`."""
         self.effects, self._effects_of_setup = self._effects_of_setup, []
         self.random = Random(f"{event.seed} {self.name}")
         self._records_in_log = len(event.records)
@@ -479,6 +489,7 @@ class Node(contract.BaseNode):
 @cache
 def compacts_its_log(node: type) -> bool:
     """Return whether a class has a `compact_state` that was written for its present record handlers."""
+    # Going up from the class, `compact_state` must come no later than the first `wrote_` method.
     for ancestor in node.__mro__:
         if "compact_state" in vars(ancestor):
             return ancestor is not Node

@@ -8,6 +8,9 @@ Replaying the log restores both the state and the cached answers, so a client th
 answer without a second effect.
 
 When the log has grown long, a snapshot of the map takes its place.
+
+`Node` does the waiting and the replay. `persist("operation")` writes a record and calls `wrote_operation`,
+which a restart calls again for each record. `reply` holds an answer back until all records are durable.
 """
 
 from __future__ import annotations

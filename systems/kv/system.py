@@ -1,4 +1,9 @@
-"""The `System` description of KV."""
+"""Describes KV to the harness: its node, its workloads, and what it claims.
+
+`settings` are the node's defaults, and `variations` other values that a search tries. The system must survive
+the faults in `tolerates`, and serve again within `recovery` seconds. `progress` and `milestones` name the
+node's notes that show work, and the events that tests should reach. `systems/system.py` explains each field.
+"""
 
 from ..system import NotePattern, System
 from ..topology import Role

@@ -1,6 +1,9 @@
 """The acceptor role of a server (Lamport 2001, sections 2.2 and 3). One promise covers all slots.
 
 Its state is persistent. A ballot is [round, server], so no two servers share one.
+
+A *slot* is a position in the replicated log. `on_TYPE` handles a message. `persist("TYPE")` writes a record
+and calls `wrote_TYPE`, which a restart calls again. Messages wait until all earlier records are durable.
 """
 
 from typing import NamedTuple

@@ -7,6 +7,10 @@ gap waits in memory (`far_ahead`) instead.
 A command is [client, msg_id, operation, time], or null for a no-op. Its first two fields name it in notes. A
 client that gets no answer retries, so one request may be chosen for two slots. It is applied only in the
 first.
+
+`persist("chosen")` writes a record and calls `wrote_chosen`, which a restart calls again. `on_TYPE` handles a
+message, and `end_step` runs after each event. A *note* reports an event to the harness. With `after=None`, a
+message or a note doesn't wait for the disk.
 """
 
 from __future__ import annotations
@@ -56,7 +60,10 @@ class Learner(Node):
             self.far_ahead[slot] = command
 
     def fits_in_log(self, slot: int) -> bool:
-        """Write nothing about a slot far beyond a gap, since no compaction could remove that from the log."""
+        """Return whether a slot is near enough to the applied ones to be written to the log.
+
+        Compaction removes only applied slots, so records far beyond a gap would let the log grow unbounded.
+        """
         threshold = self.settings.get("compact_after")
         return type(threshold) is not int or slot <= self.done + threshold + MAX_SLOTS_AHEAD
 
@@ -94,7 +101,7 @@ class Learner(Node):
         if command is not None and command[:2] == [request.client, request.msg_id]:
             self.answer_again(request)
         else:
-            self.redirect(request)  # another leader's command took its slot, and it was proposed for no other
+            self.redirect(request)  # another leader's command took the slot, so the client may retry
 
     def was_done(self, client: str, msg_id: int) -> bool:
         return client in self.answers and msg_id <= self.answers[client][0]

@@ -11,6 +11,14 @@ hears no leader either (9.6). And a leader that hears no majority steps down (6.
 The life of a leader is: `when_no_leader` asks for pre-votes, `prepare` asks for promises, `take_over`
 proposes again what those report, and `serve_any` gives each new command a slot. A message with a higher
 ballot ends it (`before_message`).
+
+A *slot* is a position in the log, and a ballot is [round, server]. The base classes keep the acceptor's
+`promised` and `accepted`, and the learner's `chosen` commands. Slots up to `done` are applied, and those up
+to `compacted` are replaced by a snapshot. A leader proposes new commands at most `MAX_SLOTS_AHEAD` (the
+paper's alpha) beyond `done`. The setting `patience` is the shortest election timeout.
+
+`on_TYPE` handles a message and `when_NAME` a timer. `persist("TYPE")` writes a record and calls `wrote_TYPE`.
+A message waits until all earlier records are durable, unless it has `after=None`.
 """
 
 from __future__ import annotations
@@ -96,8 +104,8 @@ class Server(Snapshots):
     def is_far_behind(self, first: int) -> bool:
         """Return whether a server that knows only the slots before `first` has to catch up before it leads.
 
-        It would propose more than alpha chosen commands again (3). And a promise can't report the slots
-        that a snapshot has replaced, so it would take those for empty.
+        That server would propose more than alpha chosen commands again (3). And a promise can't report the
+        slots that a snapshot has replaced, so the server would take those for empty.
         """
         return first <= max(self.compacted, self.done - MAX_SLOTS_AHEAD)
 
@@ -247,7 +255,10 @@ class Server(Snapshots):
         ]
 
     def open_slots(self) -> list[dict[str, Json]]:
-        """Return the slots after the snapshot. Those of a backlog get a record each, so that they count."""
+        """Return the records for the slots after the snapshot.
+
+        A few slots share one record. A backlog gets one for each entry, so that it counts as log, not state.
+        """
         accepted = [(slot, *proposal) for slot, proposal in self.accepted.items()]
         chosen = list(self.chosen.items())
         if max(len(accepted), len(chosen)) <= MAX_SLOTS_AHEAD:

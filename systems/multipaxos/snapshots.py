@@ -3,6 +3,14 @@
 A server that asks for a slot which is gone gets the snapshot instead. Its text may be longer than a message,
 so the receiver asks for one chunk after the other. A transfer stays with its snapshot while the sender takes
 newer ones, or a slow one would never end.
+
+    receiver                          sender
+    missed {first}              ->    `on_missed` begins an `Upload`, or repeats a lost chunk
+    `on_chunk` adds to its text <-    chunk {slot, offset, data, size}
+    next_chunk {slot, offset}   ->    `on_next_chunk` sends the chunk at that offset
+
+With `size` characters, the receiver persists the snapshot, and `wrote_snapshot` installs it. A *slot* is a
+position in the log. Slots up to `done` are applied, and those up to `compacted` are in the snapshot.
 """
 
 from dataclasses import dataclass
@@ -81,6 +89,7 @@ class Snapshots(Acceptor, Learner):
             super().on_missed(src, first)
             return
         upload = self.uploads.get(src)
+        # Begin a transfer, unless one is under way that covers `first`. A single chunk needs no state.
         if upload is None or upload.slot < first:
             upload = Upload(self.compacted, self.snapshot_text)
             if len(upload.text) > self.chunk_size:

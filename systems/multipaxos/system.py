@@ -1,4 +1,10 @@
-"""The `System` description of Multi-Paxos."""
+"""Describes Multi-Paxos to the harness: its nodes, its workloads, and what it claims.
+
+`settings` are the nodes' defaults, and `variations` other values that a search tries. `promises` are the
+properties to check. The system must survive the faults in `tolerates`, and serve again within `recovery`
+seconds. `progress` and `milestones` name the nodes' notes that show work, and the events that tests should
+reach. `systems/system.py` explains each field.
+"""
 
 from .. import Leader, NotePattern, Role, System
 from ..json_text import MAX_BATCH_BYTES

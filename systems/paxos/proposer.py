@@ -2,7 +2,10 @@
 
 For a client's value it sends `prepare` with a new ballot. With promises from a majority it sends `accept`,
 with the newest value that they report, or else with the client's. If no value is chosen in time, it begins
-again with a higher ballot. Each key is a separate instance of Paxos.
+again with a higher ballot. Each key is a separate instance of Paxos. A ballot is [round, proposer].
+
+`serve_TYPE` handles a client's request, `on_TYPE` a peer's message and `when_NAME` a timer. `persist("TYPE")`
+writes a record and calls `wrote_TYPE`, which a restart calls again. Messages wait until records are durable.
 """
 
 from typing import NamedTuple

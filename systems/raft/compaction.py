@@ -9,6 +9,11 @@ from there. Heartbeats continue meanwhile and detect a lost chunk, as they do fo
 
 A leader postpones a compaction while a follower is catching up, and keeps some *trailing* entries in memory.
 Otherwise the entries that the follower needs next would be gone each time that it got to them.
+
+The leader's `Leadership` has a `Progress` for each follower: `next` is the next index to send, `heard` the
+time of its last answer, and `flight` the last index of the unanswered message. A *round* numbers the leader's
+broadcasts, and answers echo it. The log's *base* is the last entry that was discarded. A *digest* is a hash
+of the log up to an entry. Notes report to the harness, and `after` names the record that they wait for.
 """
 
 from __future__ import annotations
@@ -38,7 +43,11 @@ class Compaction(Quorums):
     # Taking a snapshot.
 
     def compact_log(self) -> None:
-        """Take a snapshot when the log has enough applied entries, and outgrew the last (thesis 5.1.2)."""
+        """Take a snapshot if one is due, and report a growing log to the harness (thesis 5.1.2).
+
+        One is due after `snapshot_after` applied entries. A large state also waits until the log has as many
+        bytes as the last snapshot.
+        """
         threshold = self.limits.snapshot_after
         is_due = self.applied_since_snapshot() >= threshold and self._log_size.is_worth_compacting()
         if is_due and self.may_compact():
@@ -69,13 +78,14 @@ class Compaction(Quorums):
         return [progress for progress in behind if progress.heard >= heard_since]
 
     def is_compaction_overdue(self) -> bool:
-        """Wait for no follower once the log has twice its usual length: a distant one is always behind."""
+        """Return whether the log has over twice its usual length. A distant follower may never catch up."""
         return self.applied_since_snapshot() >= 2 * self.limits.snapshot_after + log_length.LEAST_STEP
 
     def trailing_entries(self) -> int:
-        """Keep some entries as leader, so that a follower that is a little behind needs no snapshot (7).
+        """Return how many entries that the new snapshot covers stay in the leader's memory (7).
 
-        One that is catching up will need all entries after its snapshot. They stay only in memory.
+        Usually that is a tenth of `snapshot_after`, so that a follower that is a little behind needs no
+        snapshot. One that is catching up needs more: if it has index 700 and 1,000 are applied, 300 stay.
         """
         usual = int(TRAILING_SHARE * self.limits.snapshot_after) if self.leadership else 0
         needed = (

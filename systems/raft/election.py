@@ -15,6 +15,12 @@ server would raise its term at every timeout, and depose the leader on its retur
 if it hears no leader and the requester's log is at least as up-to-date as its own. The requester raises its
 term only with a majority of pre-votes. They are not binding: a server may grant any number, and granting one
 changes no state.
+
+The path to leadership is `when_election`, `begin_prevote`, `begin_election` and `begin_leadership`. `on_TYPE`
+handles a message, whose newer term has already been adopted where the rules allow it. `when_NAME` handles a
+timer. `hard_state()` writes a changed term or vote, and returns the record that must be durable before a
+message leaves (`after`), or None if both are on disk. `await_leader` draws a new election timeout
+(`patience`), and `await_tick` schedules the next heartbeat or retry. `others` are the other members.
 """
 
 from __future__ import annotations
@@ -232,4 +238,5 @@ class Election(Replication):
         assert self.leadership is not None
         now = self.clock.steady
         heard = [progress.heard for progress in self.leadership.voters]
+        # `majority_of` gives the latest time since which a majority was heard. The leader hears itself now.
         return self.majority_of(now, heard) >= now - self.limits.election_maximum

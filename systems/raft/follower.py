@@ -9,6 +9,11 @@ earlier entries. An answer therefore never claims more than its own message matc
 Snapshot chunks are collected until the last arrives. A chunk that doesn't continue the received text is
 dropped, so duplicates and late chunks are harmless. The snapshot then replaces the whole log, unless the log
 holds the snapshot's last entry. In that case the log is kept, since later entries may have been acknowledged.
+
+`previous` is the index before a message's entries, and `match` is `previous` plus their number.
+Answers echo the leader's `round`, the number of its broadcast. A message or a note leaves once the record in
+its `after` is durable: `hard_state()` gives that of the term and vote, and `durability.covering(index)` also
+covers the log up to an index. The log's *base* is the last entry that a snapshot has replaced.
 """
 
 from __future__ import annotations
@@ -57,7 +62,7 @@ class Follower(Compaction):
             self.send(leader, "outdated", term=self.term, after=self.hard_state())
             return False
         if self.role == LEADER:
-            # Two leaders in one term take a seeded bug. Both continue, so that the checker sees them.
+            # Only a seeded bug gives a term two leaders. Both continue, so that the checker sees them.
             return False
         self.hear_from(leader)
         return True
@@ -100,7 +105,11 @@ class Follower(Compaction):
         return previous < self.log.base_index or self.log.holds(previous, previous_term)
 
     def merge(self, previous: int, entries: list[list[Json]]) -> tuple[int | None, int]:
-        """Make the log hold the entries after `previous`; return where it was cut and the first new index."""
+        """Make the log hold the entries after `previous`. Return where it was cut, and the first new index.
+
+        For example, the log has the terms [1, 1, 2, 2], and entries of the terms [1, 3] follow index 1. Index
+        2 is held already, and index 3 conflicts. The log becomes [1, 1, 3], and the result is (3, 3).
+        """
         held = self.already_held(previous, entries)
         first = previous + 1 + held
         new = entries[held:]
@@ -221,7 +230,7 @@ class Follower(Compaction):
     def install_snapshot(self, snapshot: Snapshot) -> None:
         """Replace the log and the state by the snapshot (7, figure 13)."""
         self.take_over(snapshot)
-        self.durability.cut(1)
+        self.durability.cut(1)  # nothing of the new log is durable before the write below
         self.adopt_configuration()
         after = self.save_snapshot(snapshot)
         self.note(

@@ -29,6 +29,13 @@ The dissertation needs none of this. A server that has lost its storage must rej
 founding a cluster with one server, whose log is given the first configuration (4.4). etcd's Raft likewise
 forbids using an ID again, even after its node was removed. Here names come from the deployment, as host names
 do, so the nonce of each start stands in for the new identity.
+
+The messages, where a *nonce* is a random number that names one start of a server, and a *round* is a numbered
+broadcast of the leader:
+
+    new cluster   the server repeats `is_log_empty`, and joins when two polls got the same `log_is_empty`s
+    replacement   it answers a leader with `request_admission`. Once a majority has answered a later round,
+                  the leader sends `admit` with its commit index. The server joins when it has that entry
 """
 
 from __future__ import annotations

@@ -2,6 +2,10 @@
 
 The paper keeps `nextIndex` and `matchIndex` for each server (Ongaro & Ousterhout 2014, figure 2). The rest
 supports ReadIndex (thesis, section 6.4) and the answers to clients.
+
+A *round* is a numbered broadcast of the leader, and answers echo the number. It is *confirmed* once a
+majority has answered it, which shows that no newer leader had been elected when it began. Only a `Newcomer`
+has rounds of another kind: the passes in which a server that is being added is sent the log so far.
 """
 
 from __future__ import annotations
@@ -112,7 +116,10 @@ class Newcomer(NamedTuple):
 
 
 class Change(NamedTuple):
-    """A request that waits for the configuration `at` an index to commit, and for `round` to be confirmed."""
+    """A request that waits for the configuration `at` an index to commit, and for `round` to be confirmed.
+
+    Only a request that changes nothing needs a round, as a read does. For all others it is 0.
+    """
 
     at: int
     request: Request

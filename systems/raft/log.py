@@ -82,10 +82,12 @@ class Log:
     ) -> None:
         self.base_index = base_index
         self.last_index = base_index
+        # In these three lists, element 0 is the base, and entry i is element i - base_index.
         self._terms: list[int] = [base_term]
         self._commands: list[Json] = [None]
         self._digests: list[str] = [base_digest]
         # The log as runs of entries with one term: the term of each run, and the index at which it starts.
+        # After the base 0, entries of the terms [2, 2, 5] give the terms [0, 2, 5] and the starts [0, 1, 3].
         self._run_terms: list[int] = [base_term]
         self._run_starts: list[int] = [base_index]
         self._configurations = [configuration or initial_configuration(())]

@@ -11,6 +11,11 @@ after a round that took less than an election timeout, and given up after ten th
 A leader changes nothing before an entry of its own term is committed. The thesis lacks this rule; its author
 published it in 2015 (raft-dev, "bug in single-server membership changes"). Without it two leaders may each
 derive a configuration from the same old one. These differ by two servers and can have disjoint majorities.
+
+The leader keeps the server that is catching up in `leadership.newcomer`, and the request that awaits its
+answer in `leadership.change`. `settle_change` runs after each event, and answers it. `leadership.start` is
+the first index of the leader's term. `leadership.round` is no catch-up round: it numbers the leader's
+broadcasts, and one is *confirmed* once a majority has answered it.
 """
 
 from __future__ import annotations
@@ -54,6 +59,7 @@ class Membership(Replication):
         else:
             leadership.newcomer = Newcomer(server, request, self.log.last_index, self.clock.steady)
             self.follow_members(leadership)
+            # Ignore answers to earlier broadcasts: they may be from a machine that this one replaced.
             leadership.followers[server].first_round = leadership.round + 1
             self.broadcast(heartbeat=True)
 
@@ -170,6 +176,7 @@ class Membership(Replication):
             self.become_follower(None)
 
     def is_settled(self, leadership: Leadership, change: Change) -> bool:
+        """Return whether the configuration is committed, and the round confirmed if the request needs one."""
         return change.at <= self.commit_index and change.round <= self.confirmed_round(leadership)
 
     def commit(self, index: int) -> None:

@@ -27,7 +27,10 @@ QUIET = frozenset(
 
 
 def message(body: Mapping[str, Any]) -> tuple[str, str]:
-    """Return a message's family and description. Raise KeyError for an unknown message."""
+    """Return a message's family and description. Raise KeyError for an unknown message.
+
+    Messages of one *family* count as alike in a story, as all heartbeats of a term do.
+    """
     text = MESSAGES[body["type"]](body)
     if body["type"] == "append_entries" and not body["entries"]:
         return f"heartbeat {body['term']}", text

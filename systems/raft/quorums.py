@@ -44,7 +44,10 @@ class Quorums(RaftState):
             self.follow_members(self.leadership)
 
     def follow_members(self, leadership: Leadership) -> None:
-        """Let the leader replicate to these servers, and to one that is being caught up (thesis 4.2.1)."""
+        """Make the leader's `followers` the other members, and a server that is being added (thesis 4.2.1).
+
+        Only the members are `voters`, which count for majorities.
+        """
         wanted = self.others if leadership.newcomer is None else (*self.others, leadership.newcomer.server)
         for server in wanted:
             if server not in leadership.followers:
@@ -63,7 +66,8 @@ class Quorums(RaftState):
     def majority_of(self, own: int, reached: list[int]) -> int:
         """Return the highest value that a majority has reached, given that of each other member.
 
-        A leader that is no member any more doesn't count itself (thesis 4.2.2).
+        With `own` 9 and the others at [7, 5, 3, 2], three of five have reached 5. A leader that is no member
+        any more doesn't count itself (thesis 4.2.2).
         """
         if self.is_member:
             reached.append(own)

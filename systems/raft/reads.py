@@ -9,7 +9,10 @@ at first which of its entries are committed. Hence a read
    that no newer leader had committed anything by that broadcast;
 4. waits until its index is applied, and is answered from the state machine.
 
-Step 1 is implemented by making a read's index at least that of the no-op.
+Step 1 is implemented by making a read's index at least that of the leader's first entry, a no-op at
+`leadership.start`. For step 3, broadcasts are numbered as *rounds*: a read that arrives in round 7 waits
+until a majority has answered round 8. `await_flush` schedules a broadcast, and `serve_reads` runs after each
+event.
 
 *Leases* (6.4.1), if enabled, replace the messages of step 3 by a clock. A server that heard from a leader
 denies votes for the minimum election timeout E (4.2.3). So once a majority has answered a broadcast, no other
@@ -18,7 +21,8 @@ the leader may answer reads at once.
 
 Leader and voters measure E on their own clocks, whose rates may differ from true time by the fraction b
 (setting `clock_bound`). A voter waits at least E / (1 + b) of true time, and a span L on the leader's clock
-lasts at most L / (1 - b). So a lease may last L = E (1 - b) / (1 + b).
+lasts at most L / (1 - b). So a lease may last L = E (1 - b) / (1 + b), which is 267 ms for E = 400 ms and
+b = 0.2.
 
 Leases also rely on the following:
 

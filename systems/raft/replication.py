@@ -7,6 +7,16 @@ conflicting term, and the leader backs up over all of that term.
 
 The leader need not wait for its own disk (thesis, section 10.2.1). Like a follower, it counts towards a
 majority only for durable entries. A real process syncs once per turn, before its messages leave.
+
+A *turn* is one pass of the node's event loop. `await_flush` schedules `when_flush` for its end, so that all
+entries of a turn share one write and one message. The leader keeps a `Progress` for each follower:
+
+    match    the highest index that is known to be durable there
+    next     the first index of the next message
+    flight   the last index of the unanswered batch, or 0. It was sent in `flight_round`, at `flight_time`
+    round    the newest round that the follower has answered
+
+`heard_from` records an answer and returns that `Progress`, or None if the answer is out of date.
 """
 
 from __future__ import annotations
@@ -157,7 +167,8 @@ class Replication(Follower):
         """Back up over a whole conflicting term at once (5.3, last paragraphs).
 
         If the leader has entries of that term, the logs may agree up to the last of them;
-        otherwise all of the follower's entries of that term are wrong.
+        otherwise all of the follower's entries of that term are wrong. Say that the follower has term 2 from
+        index 4 on. If the leader's term 2 ends at index 5, it sends from 6. If it has no term 2, from 4.
         """
         last_shared = None if conflict_term is None else self.log.last_of_term(conflict_term)
         first = conflict_first if last_shared is None else last_shared + 1

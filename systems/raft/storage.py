@@ -9,6 +9,7 @@ The persistent state is the current term, the vote in it, and the log. It is reb
 
 After compaction the snapshot is the first record, and the entries begin where it ends.
 
+`persist("TYPE")` writes a record and calls `wrote_TYPE`, which a restart calls again for each record.
 A write returns the number of its record, and becomes durable later. `Durability` tracks how far the disk has
 got, and tells which record a message has to wait for. Term and vote together are the *hard state*, as in
 etcd.
@@ -140,6 +141,9 @@ class Durability:
 
     `index` is the last index up to which the current log would survive a crash. `term` is the newest
     term-and-vote record that effects must wait for.
+
+    For example, record 4 ends the log at index 10 and record 5 at index 12, and neither is durable. An
+    acknowledgement of index 11 waits for record 5 (`covering`). After `done(4)`, `index` is 10.
     """
 
     def __init__(self, index: int = 0) -> None:

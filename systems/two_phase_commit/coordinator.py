@@ -4,6 +4,10 @@ A transaction is a list of actions on *cells*, each of which one participant own
 owner to prepare its share. If all vote yes in time it writes a commit record, and that record is the
 decision. Aborts are not logged: a transaction without a commit record is reported as aborted. A commit record
 is needed until all participants have acknowledged.
+
+`serve_TYPE` handles a client's request, `on_TYPE` a peer's message and `when_NAME` a timer. `persist("TYPE")`
+writes a record and calls `wrote_TYPE`. A restart calls that again for each record, and so resumes the open
+commits. Messages and answers wait until all earlier records are durable.
 """
 
 from typing import NamedTuple
@@ -31,6 +35,7 @@ class Coordinator(Node):
 
     def serve_txn(self, request: Request, key: Json, value: list[tuple[str, str, Json]]) -> None:
         """Ask every owner of a cell to prepare its share of the actions."""
+        # `value` has the actions, and `key` names the set of cells on which they act.
         txn = self.new_id()
         self.voting[txn] = Voting(request, actions=value, yes_voters=[])
         for participant in self.owners(value):

@@ -3,6 +3,12 @@
 It votes yes only when its share of the transaction is on disk, and gives up its right to abort with that
 vote. It is then in doubt, and locks the transaction's cells until it learns the outcome. A transaction that
 needs a locked cell gets a no vote at once, so there is no waiting and no deadlock.
+
+A *cell* is one stored value, named `key/cell`. An action is [position in the transaction, f, cell, argument],
+where f is a read, a write, an append or an add. The cells of the transactions in `prepared` are the locks.
+
+`on_TYPE` handles a message and `when_NAME` a timer. `persist("TYPE")` writes a record and calls `wrote_TYPE`,
+which a restart calls again for each record. Messages wait until all earlier records are durable.
 """
 
 import re
@@ -103,7 +109,11 @@ class Participant(Node):
         return [("snapshot", state)]
 
     def may_have_forgotten(self, txn: str) -> bool:
-        """Ignore a prepare that may be a late copy, which would commit twice. If it isn't, it times out."""
+        """Return whether a compaction may have dropped this transaction's outcome.
+
+        Its prepare may then be a late copy, which would commit twice, so it is ignored. If it is no copy, the
+        coordinator times out and aborts.
+        """
         return bool(self.forgotten_up_to) and serial_number(txn) <= self.forgotten_up_to
 
     def wrote_snapshot(

@@ -2,6 +2,9 @@
 
 A participant is *in doubt* from its yes vote until it learns the outcome. `doubts` finds those spans in the
 nodes' notes. The property is broken if one has more than 3 s in which no fault disturbed either node.
+
+A *note* is a node's report of an event. A span begins at `voted`, unless that is only repeated by the replay
+of the log after a crash (`again`). It ends at `decided`, or at a `restored` snapshot that no longer lists it.
 """
 
 from collections.abc import Iterator, Mapping
