@@ -16,7 +16,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Bursty(Generator):
-    """Operations `interval` nanoseconds apart on average, and closer together during `bursts`."""
+    """Operations `interval` nanoseconds apart on average, and closer together during `bursts`.
+
+    It wraps the generator `paced`, and changes that one's interval whenever a burst begins or ends.
+    Generators are immutable: `op` returns an answer and the generator to ask next. The answer is an
+    operation, `Pending` with the time at which to ask again, or None at the end.
+    """
 
     paced: Generator
     interval: int

@@ -1,7 +1,8 @@
 """Hands a simulated run to the judge while it is in memory, as searches and the shrinker need it.
 
 A *case* is the `RunSpec` of one simulated run. `assess` judges its outcome, and returns an `Assessment`: the
-violations, and any outage that the run was too short to prove. `follow_up.py` repeats such a run for longer.
+violations, and any outage that the run was too short to prove. `follow_up.py` repeats such a run for longer,
+which is its *follow-up*. A *gate* is a sanity check, and a *doubt* is a reason why a run is unknown.
 """
 
 from __future__ import annotations
@@ -38,15 +39,15 @@ class Assessment:
     """The checks of a simulated run.
 
     One short run can't meet the sanity checks, so those on how much was tested are pooled over all runs of a
-    search (`conclusion/doubts.py`). Those on service raise a suspicion (`follow_up.py`).
+    search (`conclusion/doubts.py`). A failed one on service counts as an unproved `outage`.
     """
 
     checks: Sequence[CheckResult]
     judgement: Judgement | None = field(default=None, compare=False, repr=False)
     failed_gates: Sequence[Gate] = ()
-    """Those on service. A case that lists a few operations can't be held to them."""
+    """The failed sanity checks on service. Empty for a case that lists its operations: those are too few."""
     cleared: str = ""
-    """The `outage` that it had before a follow-up passed."""
+    """The `outage` that the run had before a follow-up passed."""
 
     @property
     def valid(self) -> Valid:
@@ -55,7 +56,7 @@ class Assessment:
 
     @cached_property
     def outage(self) -> str:
-        """A sentence on what did not serve, or "". A crash or a proved outage explains any silence."""
+        """A sentence on an outage that was not proved. "" if there is none, or a violation explains it."""
         judgement = self.judgement
         is_explained = not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds)
         if judgement is None or is_explained:
@@ -100,7 +101,7 @@ class Assessment:
 
 
 def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
-    """Judge a run. If it stalled, repeat it to see whether patient clients are served."""
+    """Judge a run. If it had an outage that clients with longer timeouts don't see, judge it without that."""
     run = outcome.as_finished(resolved)
     judgement = judge_run(run, timeout=CHECK_TIMEOUT)
     if only_slow_checks := only_slow(outcome, resolved, judgement.checks):
@@ -108,6 +109,7 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
             replace(run, second_run=SecondRun(only_slow=only_slow_checks)), timeout=CHECK_TIMEOUT
         )
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
+    # `GATE_CAUSES` lists the sanity checks that fail for other reasons than an outage.
     failed_gates = [
         gate for gate in judgement.gates if not gate.held and gate.gate not in (*GATE_CAUSES, *POOLED_GATES)
     ]

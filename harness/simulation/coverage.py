@@ -4,6 +4,9 @@ A rule is a public method of the node's class, or of its bases below the contrac
 simulated with a generated subclass whose rules count their calls. Each call is counted under the faults that
 are active according to the nemesis's journal, or under `NO_FAULT`. A search without findings says nothing
 about rules that it never reached, so the report lists those first.
+
+A *note* is an event that a node records for the checkers. A *milestone* is a pattern of notes that a system
+wants its tests to reach, such as a leader's election. The *nemesis* is what injects the faults.
 """
 
 from __future__ import annotations
@@ -117,7 +120,8 @@ def milestones_of(system: type[System]) -> Mapping[str, NotePattern]:
 def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
     """Return whether a note only states a node's initial state, at its first start or a restart.
 
-    Such a note reaches no milestone. `series` are all notes of its node.
+    Such a note reaches no milestone. It equals one of the node's very first notes, and has the time of a
+    start. `series` are all notes of its node.
     """
     first_notes = takewhile(lambda other: other.time == series[0].time, series)
     if not any((other.kind, other.fields) == (note.kind, note.fields) for other in first_notes):
@@ -128,7 +132,8 @@ def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
 def rules_of(node: type[BaseNode]) -> dict[str, str]:
     """Return the rules of a node class: the name of the method, and "module.method" to show.
 
-    A bug that overrides a rule is still that rule.
+    The methods of the node API, which `Node` and the other framework classes define, are no rules. Bases are
+    visited first, so a subclass that overrides a rule, as a seeded bug does, keeps the rule's name.
     """
     inherited_names = {*dir(Node)}
     if issubclass(node, External):
@@ -167,6 +172,7 @@ class Meter:
         self.classes = {role: self._add_meters(node) for role, node in classes.items()}
 
     def _add_meters(self, node: type[BaseNode]) -> type[BaseNode]:
+        """Return a subclass of a node class whose rules count their calls."""
         rules = rules_of(node)
         self._rules |= dict.fromkeys(rules.values())
         counted = {name: self._count_calls(shown, getattr(node, name)) for name, shown in rules.items()}

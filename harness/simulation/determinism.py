@@ -1,5 +1,8 @@
 """The determinism check: runs a case here and in fresh processes, and compares the traces.
 
+A *case* is the specification of one simulated run, and its *trace* has a line for each event of the run:
+"time kind node peer message fields". `compare_traces` is the entry point.
+
 A node runs differently in another process if it reads the clock, global randomness or an address, iterates
 over a set to make a decision, or keeps state in a module or class. Its failures then can't be replayed or
 shrunk. The other processes use other hash seeds and run the case twice, which exposes state that outlives a
@@ -119,8 +122,9 @@ def compare_traces(
     returns None, nothing is compared.
     """
     resolved = resolved or resolve(case)
-    if has_python_programs(resolved.system):
+    if has_python_programs(resolved.system):  # the case pins their hash seed, so one other process is enough
         hash_seeds = [hash_seed_of(case.settings) for _ in hash_seeds[:1]]
+    # If the nodes are processes of their own, we can't look into them for the cause.
     has_own_processes = any_can(resolved.classes.values(), OWN_PROCESS)
     with ExitStack() as stack:
         others = [stack.enter_context(closing(_OtherProcess(case, seed, "digests"))) for seed in hash_seeds]
@@ -171,7 +175,8 @@ def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
 
 
 def _record_trace(case: RunSpec, resolved: Resolved) -> Trace:
-    traces: list[Trace | None] = []
+    """Run a case until it ends or its trace has `MAX_LINES` lines, and return the trace."""
+    traces: list[Trace | None] = []  # `prepare` puts the growing trace here, for `interrupted` to watch
     trace = simulate(
         case,
         resolved,
@@ -186,6 +191,7 @@ def _record_trace(case: RunSpec, resolved: Resolved) -> Trace:
 
 
 def _digest_of_lines(trace: Trace) -> str:
+    """Return the digest of the part of a trace that is compared: all of it, or its first `MAX_LINES`."""
     whole = trace.digest()
     if len(trace.lines) < MAX_LINES:
         return whole
@@ -203,7 +209,14 @@ def _describe_exception(here: Sequence[str], there: Sequence[str]) -> str:
 
 
 def _find_likely_cause(case: RunSpec, other: _OtherProcess) -> str:
-    """Return the likely cause of a divergence, by ruling out one cause after another."""
+    """Return the likely cause of a divergence, by ruling out one cause after another.
+
+    1. If two fresh processes with one hash seed differ, the code reads a clock, randomness or the like. The
+       profiled calls (`suspects`) say where. A call of `hash` is a cause even if the processes agree.
+    2. Otherwise, a global that the run changes is the cause.
+    3. Otherwise, if this process has the other's hash seed, a library keeps state between runs.
+    4. Otherwise only the hash seed is left.
+    """
     with closing(_OtherProcess(case, other.hash_seed, "digests")) as again:
         is_repeatable = again.first["digests"] == other.first["digests"]
     suspects = other.ask("suspects")
@@ -232,6 +245,7 @@ def _find_likely_cause(case: RunSpec, other: _OtherProcess) -> str:
 
 def outside(case: RunSpec, hash_seed: str = HASH_SEEDS[0]) -> list[str]:
     """Describe each global that a run changes, with the source line that changes it."""
+    # Each question needs a fresh process: a second run may not change a global that the first has filled.
     with closing(_OtherProcess(case, hash_seed, "places")) as fresh:
         places = fresh.first
     if not places:
@@ -254,7 +268,7 @@ _started_early: list[tuple[dict[str, str], subprocess.Popen[str]]] = []
 
 @contextmanager
 def other_process_started() -> Iterator[None]:
-    """Start the process of the next check now, so that it does its imports while the pilot runs go on."""
+    """Start the process of the next check now, so that it does its imports while the caller works."""
     environment = _environment(HASH_SEEDS[0])
     _started_early.append((environment, _start_process(environment)))
     try:

@@ -63,8 +63,11 @@ def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int) -> RunS
     """Return a case without operations or faults, with which a driven run can begin.
 
     Each node has `clients_per_node` clients that are *tied* to it, and as many that may try other nodes. The
-    system need not serve, since a test may ask only nodes that have to refuse. The test says itself what it
-    waits for.
+    tied threads come first, and are dealt out in turn: with three nodes and two clients each, threads 0 and 3
+    are tied to the first node, and threads 6 to 11 to none.
+
+    The system need not serve, since a test may ask only nodes that have to refuse. The test says itself what
+    it waits for.
     """
     tied_threads = clients_per_node * len(resolved.served(case))
     recovery = max(resolved.system.recovery, case.operation_timeout)  # by then no operation is open
@@ -95,6 +98,9 @@ def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]
 
 class DrivenRun:
     """A run that began with an `empty_case`. Times are nanoseconds since then.
+
+    `world` is the simulated cluster with its clock. `nemesis` injects the faults. `_phases` is the event
+    loop, and its `interpreter` runs the clients.
 
     Raises:
         HarnessError: a node raised before it was first ready.
@@ -218,6 +224,7 @@ class DrivenRun:
         end = now + TICK
         for fault in faults:
             if fault.phase is Phase.ON and fault.due is not None:
+                # Shorten the plan's entry, so that a replay ends the fault at the same time.
                 cut_short_by = fault.due - end  # it was planned to end at `due`
                 lasts = fault.lasts - cut_short_by
                 self._faults[fault.entry.id] = replace(fault.entry, lasts=lasts / SECOND)
@@ -241,7 +248,7 @@ class DrivenRun:
         with refusals_as_usage_errors(), watching_steps():
             self._session.drive(replace(case, plan=replace(case.plan, faults=())))
         outcome = self._session.outcome(is_untouched=True)  # the case has all that was done to the cluster
-        # The driver has taken its late start for the start of the run. Faults could begin from 0 on.
+        # `warm` is the time from which faults could begin. That was 0, and not when the driver took over.
         return dataclasses.replace(outcome, case=case, ending=replace(outcome.ending, warm=0))
 
     def case(self) -> RunSpec:
@@ -265,11 +272,12 @@ class DrivenRun:
         self._advance(lambda now: now > tick, [tick + TICK])
 
     def _advance(self, is_over: Callable[[int], bool], by: Sequence[int]) -> None:
+        """Run the event loop until `is_over(now)`. The loop wakes at the times `by`, even if idle."""
         with refusals_as_usage_errors(), watching_steps():
             self._phases.phase("main", is_over, by=by)
 
     def free_threads(self, node: str | None) -> list[int]:
-        """Return the threads without an open operation whose clients know only that node, or else all."""
+        """Return the idle threads that are tied to a node, or with None the idle ones that are not tied."""
         case = self._case
         tied_threads = case.tied_threads or 0
         served = self.resolved.served(case)

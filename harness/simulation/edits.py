@@ -2,7 +2,10 @@
 
 Each returns a new case whose parts still fit together. For example, removing a node also removes it from the
 targets of faults, from partitions, from crash points, and from the *overrides*, which fix the fate of single
-messages.
+messages. A *crash point* crashes a node right after one of its actions, such as its fourth vote.
+
+The times in a case's `plan` are seconds, and those of its operations are nanoseconds. A fault's `instant` is
+when it begins, or when its trigger (`when`) is armed.
 """
 
 from __future__ import annotations
@@ -68,9 +71,11 @@ def with_incidents(case: RunSpec, incidents: Sequence[PlannedFault | CrashPoint]
 
 
 def without_faults(case: RunSpec, groups: Collection[str]) -> RunSpec:
-    """Return the case without some groups of faults (`findings/scope.py`).
+    """Return the case without some groups of faults.
 
-    If kills stay, a power cut becomes one. That tells the loss of unsynced data from the restart.
+    A group has the faults that act alike, and is named after the plainest: "kill", "partition" and so on. A
+    power cut is in both "power-cut" and "kill". If only the first of those goes, a power cut becomes a kill.
+    That shows whether a bug needs the loss of unsynced data, or only the restart.
     """
 
     def stays(*faults: str) -> bool:
@@ -154,7 +159,7 @@ def used_threads(case: RunSpec) -> list[int]:
 
 
 def on_threads(case: RunSpec, numbers: Mapping[int, int]) -> RunSpec:
-    """Return the case with its operations on other threads, and no more threads than that takes."""
+    """Return the case with its threads renumbered by `numbers`, and no more threads than that takes."""
     operations = tuple(
         replace(operation, thread=numbers.get(operation.thread, operation.thread))
         for operation in case.operations or ()
@@ -206,6 +211,7 @@ def _renumber(value: Any, values: dict[str, Any]) -> Any:
     if isinstance(value, bool) or not isinstance(value, int | str):
         return value
     number = len(values) + 1
+    # The space ends the value, so that "v1 " is no part of "v12 " in a string of appended values.
     return values.setdefault(repr(value), number if isinstance(value, int) else f"v{number} ")
 
 

@@ -6,12 +6,18 @@ faults. But it begins with some seconds without faults, has the network and the 
 and checks everything at the end. A fault under which the system did not serve lasts long enough for a proof.
 `search/real/follow_up.py` does the same on processes.
 
-`settle` runs follow-ups until one has no unproved outage, and then picks the result:
+`settle` runs at most `MAX_FOLLOW_UPS` follow-ups, until one has no unproved outage. It then picks the result
+by the first row that fits:
 
-- If the follow-up confirms the outage or finds a violation, it is the result, unless the first run had one.
-- If it passes, the first run is the result, and its outage is cleared if that had ended by itself.
-- If the first run waited in vain for the outage to end, the outage stays: no machine was busy, so that was
-  the system's own doing. The exception is a case with short timeouts that passes with the usual ones.
+    the first run          the last follow-up                  result
+    has no violation       has an outage or any violation      the follow-up
+    has a violation        has an outage                       the first run (for an exception, see `settle`)
+    any                    was cut short, or lacked a fault    the first run, with its outage
+    never recovered        any other                           the first run, with its outage
+    recovered by itself    any other                           the first run, with its outage cleared
+
+A simulation has no busy machine, so a run that never recovered did so by the system's own doing. The
+exception is a case with short timeouts that passes with the usual ones, which counts as recovered.
 """
 
 from __future__ import annotations
@@ -52,7 +58,10 @@ the operations fail."""
 
 
 class JudgedRun(NamedTuple):
-    """A simulated run with its checks. It is the follow-up of some `number`, or else the first run."""
+    """A simulated run with its checks. `number` is 0 for the first run, and counts its follow-ups from 1.
+
+    The assessment's `kinds` are those of its violations, and its `outage` describes an unproved one, if any.
+    """
 
     outcome: SimulatedOutcome
     assessment: Assessment
@@ -67,7 +76,8 @@ def settle(
 ) -> JudgedRun:
     """Judge a run, follow its outage up if it has one, and return the run that decides the case.
 
-    A first run with a violation stays the result, unless that `is_known` and a follow-up proves the outage.
+    A first run with a violation stays the result. The exception is a known finding (`is_known`) whose
+    follow-up has the outage again, and a violation too.
     """
     first = last = JudgedRun(outcome, assess(resolved, outcome))
     while last.assessment.outage and (case := follow_up(resolved, last)) is not None:
@@ -128,6 +138,7 @@ def follow_up(resolved: Resolved, run: JudgedRun) -> RunSpec | None:
         return None
     system = resolved.system
     longer = case if run.number else _with_calm_start(run.outcome, system)
+    # For a system that claims to recover in 2 s: those 2 s, then 6 s of refusals as proof, and 3 s of slack.
     seconds_for_a_proof = system.recovery + simulated_patience(system.recovery) / SECOND + SLACK_SECONDS
     plan = longer.plan
     for faults in faults_with_an_outage(judgement):
@@ -144,7 +155,7 @@ def with_faults_of(case: RunSpec, resolved: Resolved) -> Resolved:
 
 
 def as_on_processes(case: RunSpec, system: type[System]) -> RunSpec:
-    """Return a case whose clients are as patient as those of `run`, and which looks at everything."""
+    """Return a case with the timeout of `splitbrain run` or a longer one, and all its final checks."""
     usual = system.defaults.get("operation_timeout", DEFAULT_OPERATION_TIMEOUT)
     return replace(case, operation_timeout=max(case.operation_timeout, usual), brief=UNSET)
 
@@ -152,6 +163,8 @@ def as_on_processes(case: RunSpec, system: type[System]) -> RunSpec:
 def _with_calm_start(outcome: SimulatedOutcome, system: type[System]) -> RunSpec:
     """Return the case of a run with the faults that struck, after a calm start and on the usual network."""
     case = without_chases(outcome.case, outcome)
+    # A crash point is tied to one action of a node, which would now come during the calm start. So each one
+    # that was hit becomes a fault at a fixed time.
     crashes = [
         PlannedFault(
             f"crash-point-{number}",

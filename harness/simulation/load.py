@@ -1,7 +1,8 @@
 """What the clients of a simulated run send: the operations that its case lists, or else its workload's.
 
 The workload's operations are paced at the case's rate. A workload may wait for nodes' notes, such as the end
-of a job, and `Load.pass_on` hands those over.
+of a job, and `Load.pass_on` hands those over. A *case* is the `RunSpec` of one simulated run, and a *note* is
+an event that a node records.
 """
 
 from __future__ import annotations
@@ -30,7 +31,7 @@ if TYPE_CHECKING:
 
 
 class Load:
-    """The workload of one run. It serves all phases, since its last operations depend on the others."""
+    """The workload of one run. All phases share it, since the final operations depend on the earlier ones."""
 
     def __init__(self, case: RunSpec, resolved: Resolved, recorder: FactRecorder) -> None:
         self.workload = resolved.workload_for(case)
@@ -40,13 +41,14 @@ class Load:
         """By node, how many of its notes the workload has been offered."""
 
     def operations(self) -> Liftable:
-        """Return those that the case lists, or else those that go on during the faults and the recovery."""
+        """Return the operations that the case lists, or else the workload's, up to the final ones."""
         case = self._case
         if case.operations is not None:
             return script(case.operations, case.concurrency)
         paced = paced_operations(case, self.workload)
         if case.rate and case.bursts:
             return Bursty(lift(paced), round(1 / case.rate * SECOND), case.bursts)
+        # At a low rate, operations would seldom overlap. So now and then two are sent at the same moment.
         return with_pairs(PAIR_PERIOD, paced) if case.mix and case.mix.sparse else paced
 
     def pass_on(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
@@ -64,10 +66,10 @@ class Load:
 def excuse_for_silence(case: RunSpec, resolved: Resolved) -> str:
     """Return why a correct system may leave a request unanswered in this case, apart from planned faults.
 
-    It is asked only for a workload that holds a missing answer against the system, unless the history shows
-    a fault.
+    Some workloads hold each missing answer against the system, unless the history shows a fault. For those,
+    the caller writes this reason into the history. It is "" for other workloads, or if there is no reason.
     """
-    if case.mix is UNSET or not resolved.workload.needs_every_answer:
+    if case.mix is UNSET or not resolved.workload.needs_every_answer:  # cases from before 0.8.0 have no mix
         return ""
     if case.crash_points:
         return "nodes crash at chosen steps"

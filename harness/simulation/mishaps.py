@@ -29,7 +29,10 @@ def longest_usual_delay(delays: Sequence[int]) -> int:
 
 
 def mishaps_of(entries: Sequence[TraceEntry]) -> Mishaps | None:
-    """Return the mishaps in a whole trace, or None if there are none."""
+    """Return the times of the first loss and the first duplicate in a trace, and the late messages.
+
+    Return None if there is none of these. An entry's `message` is the number of the message that it is about.
+    """
     sent = {entry.message: entry.time for entry in entries if entry.kind == "send"}
     arrivals = [entry for entry in entries if entry.kind == "receive" and entry.message in sent]
     usual = longest_usual_delay([arrival.time - sent[arrival.message] for arrival in arrivals])

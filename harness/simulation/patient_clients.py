@@ -4,6 +4,15 @@ An operation that timed out may have been about to succeed. A longer timeout fro
 run, which may never get to the outage. So the case is repeated exactly until the outage is under way, and
 only then do the clients become *patient*: they wait until the outage has lasted three times as long as the
 system may take to recover. If they are served, the system was slow and not stuck.
+
+For example, a system claims to recover in 2 s, so its *patience* is 6 s. An outage begins at 10 s:
+
+    until 12 s   the run is the same as before
+    from 12 s    new operations get a timeout of 6 s
+    by 16 s      they must have succeeded
+
+If nothing at all was served in the outage, one success is enough. If only some nodes, kinds of operation or
+keys failed, all such operations that begin from 12.2 s to 14.2 s must succeed.
 """
 
 from __future__ import annotations
@@ -62,8 +71,10 @@ def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bo
     """Return whether patient clients get the answers whose lack is the violation."""
     evidence = stall.evidence
     patience = simulated_patience(resolved.system.recovery)
+    # A longer timeout can't help clients that were patient already, or a worker that ends no jobs (IDLE).
     if case.operation_timeout * SECOND >= patience or stall.kind == "IDLE":
         return False
+    # The start of a total stall is `from`, and that of any other outage is `time`.
     began: int = evidence.get("from", evidence.get("time"))
     recovery = patience // PATIENCE_FACTOR
     patient_from = began + recovery

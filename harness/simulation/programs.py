@@ -4,6 +4,9 @@ A system names such a program by its command. If that runs a Python script, dire
 simulator can load the script into this process. `simulated_classes` then replaces the node's class with a
 subclass of `MaelstromNode` that names the script. The hash seed is pinned, so that the program iterates over
 its sets in the same order in each run.
+
+A *service* (`WHOLE_PROGRAM`) is a Python program too, but its node class can be simulated as it is. A
+`SUPERVISED` system has settings such as `args` and `latency`, which are meant for whatever runs its program.
 """
 
 from __future__ import annotations
@@ -80,6 +83,7 @@ def are_in_python(programs: Iterable[type[Program]]) -> bool:
 
 
 def _script_of(node: type[BaseNode]) -> Any:
+    """Return what `_python_script` says of a node class's command, or None if it has no command."""
     command = getattr(node, "command", None)
     return _python_script(command) if isinstance(command, tuple | list) and command else None
 
@@ -91,7 +95,7 @@ def check_simulable_programs(system: type[System], settings: Mapping[str, Any]) 
         UsageError: one is not in Python, or was never allowed.
     """
     if can(system, SUPERVISED) and (executable := parts.executable_of(system)):
-        admit_program(executable, settings.get("args", ()))
+        admit_program(executable, settings.get("args", ()))  # raises unless the user has allowed it
     if not are_in_python(programs_of(role.node for role in system.roles.values())):
         raise UsageError(
             f"{system.name} can't be simulated, because it is not in Python: run it with --on local. If it "
@@ -129,6 +133,7 @@ def simulated_classes(case: RunSpec, resolved: Resolved) -> Mapping[str, type[Ba
 
 
 def _maelstrom_node(node: type[BaseNode], case: RunSpec, resolved: Resolved) -> type[BaseNode]:
+    """Return a node class that runs the script of `node` inside the simulator."""
     script, arguments, unbuffered = _script_of(node)
     system = resolved.system
     if can(system, SUPERVISED):
@@ -146,6 +151,7 @@ def _maelstrom_node(node: type[BaseNode], case: RunSpec, resolved: Resolved) -> 
 
 @contextmanager
 def refusals_as_usage_errors() -> Iterator[None]:
+    """Raise a `UsageError` if a program does something that the simulator does not support."""
     try:
         yield
     except Unsupported as refusal:

@@ -45,10 +45,11 @@ def functions_of(resolved: Resolved, outcome: SimulatedOutcome) -> dict[str, tup
     """Return how often each of the workload's functions was tried in a run, and how often it was ok."""
     if "operations-completed" in resolved.system.skipped_gates:
         return {}
+    # Read-only transactions are left out. Their successes would hide that no transaction with a write is ok.
     counts = Counter(
         (line.get("f"), line["type"])
         for line in outcome.lines
-        if line.get("f") != "txn" or not only_reads("txn", line["value"])  # those would hide that none writes
+        if line.get("f") != "txn" or not only_reads("txn", line["value"])
     )
     return {
         f: (counts[f, "invoke"], counts[f, "ok"]) for f in resolved.workload.functions if counts[f, "invoke"]

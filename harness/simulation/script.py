@@ -27,10 +27,13 @@ class Script(Generator):
     threads: tuple[tuple[ScriptedOperation, ...], ...]
 
     def op(self, context: Context) -> Answer:
-        """Return the first operation that is due on a free thread."""
+        """Return the first operation that is due on a free thread, and the script without it.
+
+        If none is due, the answer is `Pending` with the time at which to ask again. At the end it is None.
+        """
         soonest: int | None = None
         for thread, operations in enumerate(self.threads):
-            is_free = context.free >> thread & 1
+            is_free = context.free >> thread & 1  # `free` has one bit for each thread
             if not operations or not is_free:
                 continue
             first = operations[0]
@@ -51,14 +54,18 @@ def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
 
 
 def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
-    """Return the parts of a run, with a system whose clients on the `tied_threads` know only one node."""
+    """Return `resolved` with a subclass of its system, whose first `tied_threads` clients know only one node.
+
+    Such a client can't try another node, so a test can choose which node gets a request.
+    """
     tied_threads = case.tied_threads
     if not tied_threads:
         return resolved
     system = resolved.system
 
     def client(name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Any]) -> Client:
-        thread = int(name.removeprefix("c")) % case.concurrency  # as in `runner/client_threads.py`
+        # A client is named after its process, as in "c7". A thread's processes differ by the concurrency.
+        thread = int(name.removeprefix("c")) % case.concurrency
         return system.client(name, [preferred] if thread < tied_threads else nodes, preferred, settings)
 
     attributes = {"__module__": system.__module__, "client": staticmethod(client)}

@@ -3,6 +3,9 @@
 `simulate` builds a cluster with virtual time (the `world`) and starts its nodes. A `Session` connects the
 clients and the nemesis to it, lets the runner's `Driver` take the run through its phases, and collects the
 `SimulatedOutcome`. Nothing is written to disk, and nothing is judged here (`check_case.py`).
+
+The *nemesis* injects the faults, the *interpreter* runs the clients, and `Phases` is the event loop around
+both. `Resolved` holds the classes that the names in a case stand for.
 """
 
 from __future__ import annotations
@@ -67,12 +70,16 @@ class SimulatedOutcome:
     system: type[System]
     members: Sequence[Member]
     lines: Sequence[Mapping[str, Any]]
+    """The history."""
     faults: Sequence[Mapping[str, Any]]
+    """The lines of the nemesis's journal. `records` sums each fault up."""
     notes: Mapping[str, Sequence[NodeNote]]
+    """The events that each node has recorded for the checkers."""
     records: Sequence[FaultRecord]
     exits: Sequence[NodeExited]
     remarks: Sequence[str]
     reach: Sequence[Reach]
+    """Each change of which nodes were silent and which links impaired."""
     ended: int
     nodes: Sequence[NodeRecord]
     ending: Ending
@@ -82,14 +89,17 @@ class SimulatedOutcome:
     """Why the simulator stopped the run, if it did: a message storm, say."""
     trace: Trace | None = None
     recorded: Sequence[Override] | None = None
+    """The schedule, if it was recorded, as overrides that fix the fate of single messages."""
     census: Mapping[tuple[str, str], int] | None = None
+    """By node and label, how often each action such as `send vote` occurred. Crash points address these."""
     struck: Mapping[CrashPoint, int] = field(default_factory=dict)
     """When each crash point was hit, for those that were."""
     waits: Sequence[str] = ()
+    """Sentences on what each node did in the last second, to explain a stall. They need a trace."""
     logs: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """What each Python program printed and logged."""
     strikes: Sequence[PlannedFault] = ()
-    """What the plan's chases did, as timed faults."""
+    """What the plan's chases (faults that follow the serving node) did, as faults at fixed times."""
     is_repeatable: bool = True
     """Whether simulating the case gives this very run again."""
 
@@ -257,7 +267,7 @@ class Session:
         world = self._world
         workload = self._load.workload
         phases = self._phases
-        if has_old_phases(case):
+        if has_old_phases(case):  # a stored case from an old release has to run as it did then
             lines = self._history.lines
             self._ending = OldPhases(phases, case, self._resolved, workload, lines, world.reach).drive()
         else:
@@ -272,13 +282,16 @@ class Session:
         operations = self._load.operations()
         planned = case
         if not has_old_phases(case):
+            # Once operations keep timing out, some clients wait for longer, and send writes too.
             stalled = StalledClients(case, resolved, self._recorder.attempts)
             operations = stalled.with_writes(operations)
             watch = stalled.watching(watch)
-            planned = replace(case, plan=replace(case.plan, faults=()))  # the driver hands them over
+            # The nemesis begins without faults. The driver hands them over when their time has come.
+            planned = replace(case, plan=replace(case.plan, faults=()))
         if case.operations is None:  # a workload is asked for each kind of operation under each fault
             operations = with_every_kind(operations, case, resolved, lambda: nemesis.status.last_change)
         interpreter = interpreter_for(case, with_tied_clients(resolved, case), operations, self._recorder)
+        # Tell the checkers if even a correct system may leave requests unanswered, as on a lossy network.
         if excuse := excuse_for_silence(case, resolved):
             interpreter.record_nemesis("environment", excuse, world.now())
         nemesis = nemesis_for(
@@ -291,7 +304,7 @@ class Session:
         self._said(line)
 
     def outcome(self, *, is_untouched: bool) -> SimulatedOutcome:
-        """Return the record of the run. It `is_untouched` if nobody has changed its cluster."""
+        """Return the record of the run. It `is_untouched` if its case says all that was done to it."""
         world = self._world
         processes = world.processes
         course = self._course
