@@ -168,6 +168,8 @@ def _excusing_both(one: Remark, other: Remark) -> Remark:
     one, other = sorted((one, other), key=lambda mark: mark.known_until or dt.date.min, reverse=True)
     if other.known_until and other.known_until < dt.datetime.now(dt.UTC).date():
         return one
+    if one.consequences is not None and other.consequences is not None:
+        one = replace(one, consequences=tuple(sorted({*one.consequences, *other.consequences})))
     if one.needs is None or other.needs is None:
         return replace(one, symptoms=(), needs=None)
     either = {tuple(sorted({*mine, *theirs})) for mine in one.needs for theirs in other.needs}

@@ -174,8 +174,10 @@ def test_the_marks_on_two_ids_that_are_one_today_excuse_what_either_did(tmp_path
         old_id = f"db-lin-{symptom_digest('db', 'LIN', anomaly)}"
         with (tmp_path / "findings.toml").open("a") as file:
             file.write(f'[{old_id}]\nknown-until = 2999-01-01\nneeds = [["{fault}"]]\n')
+            file.write(f'consequences = ["after-{fault}"]\n')
     (mark,) = read_remarks(tmp_path).values()
     assert mark.needs == (("kill", "partition"),)
+    assert mark.consequences == ("after-kill", "after-partition")
 
 
 def test_among_the_cases_of_a_seed_a_new_finding_outranks_a_known_one():
