@@ -101,7 +101,7 @@ def check_clients(
 ) -> list[CheckResult]:
     """Check the properties that the clients' history alone decides."""
     return [
-        with_symptoms(_check_consistency(name, resolved, history, timeout, max_memory_mb), history)
+        with_symptoms(check_consistency(name, resolved, history, timeout, max_memory_mb), history)
         for name in resolved.of_history
     ]
 
@@ -142,9 +142,10 @@ def as_run(recorded: RecordedRun) -> Run:
     )
 
 
-def _check_consistency(
-    promised: str, resolved: Resolved, history: History, timeout: float, max_memory_mb: int | None
+def check_consistency(
+    promised: str, resolved: Resolved, history: History, timeout: float, max_memory_mb: int | None = None
 ) -> CheckResult:
+    """Check one consistency level, with the workload's model, initial values and assumption."""
     workload, model = resolved.workload, resolved.model
     assert model is not None  # a run without a model claims no consistency level
     options: dict[str, Any] = {} if workload.initial is None else {"initial": workload.initial}

@@ -26,7 +26,6 @@ from typing import TYPE_CHECKING, Any, Self
 
 import orjson
 
-from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.online import Stream
 from splitbrain.checkers.models.predicates import ClosedPredicate
 from splitbrain.checkers.protocols.notes import load_notes
@@ -40,6 +39,7 @@ from ..plugins import registry
 from ..spec.record import read_record
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from ..store.directory import RunDirectory
+from .checks import check_consistency
 from .gather import history_of_workload
 
 if TYPE_CHECKING:
@@ -188,14 +188,13 @@ class LiveChecker:
             for promise in resolved.of_history
             if (is_weaker_level or has_predicates) and promise in CONSISTENCY
         ]
-        self._model = resolved.model
+        self._resolved = resolved
         # Only a property that overrides `check_so_far` can judge an unfinished run.
         self._promises = [
             promise for promise in resolved.promises if type(promise).check_so_far is not Promise.check_so_far
         ]
         self._lines: list[Mapping[str, Any]] = []
         self._file = file
-        self._workload = resolved.workload
         self._has_lines = False
         self._members = members
         self._timeout = timeout
@@ -227,8 +226,7 @@ class LiveChecker:
             return found
         history = self._history_so_far()
         for level in self._levels:
-            assert self._model is not None
-            result = check_history(history, self._model, consistency=level, timeout=self._timeout)
+            result = check_consistency(level, self._resolved, history, self._timeout)
             if result.violations:
                 return result.violations[0].summary
         if not self._promises:
@@ -238,7 +236,7 @@ class LiveChecker:
     def _history_so_far(self) -> History:
         if self._file is not None and self._has_lines:
             history = read_history(self._file, format="jsonl", tolerate_torn=True)
-            return history_of_workload(history, self._workload)
+            return history_of_workload(history, self._resolved.workload)
         return build_history(self._lines)
 
     def _find_violated_property(self, run: Run) -> str | None:

@@ -10,7 +10,7 @@ from splitbrain.spec.resolve import resolve_parts
 from splitbrain.systems.kv import KvSystem
 from splitbrain.workloads.locks import LockWorkload
 from splitbrain.workloads.register import RegisterWorkload
-from splitbrain.workloads.transactions import Bank, ListAppends
+from splitbrain.workloads.transactions import Bank, ListAppends, RwRegisters
 
 
 def txn(process, kind, *steps):
@@ -39,6 +39,17 @@ def test_the_promised_level_decides_after_the_run_and_while_it_goes(level, valid
     live = LiveChecker(held_to(level), (), timeout=60)
     live.add(WRITE_SKEW)
     assert live.look(dict) == (None if valid else result.violations[0].summary)
+
+
+@pytest.mark.parametrize(("found", "valid"), [(5, True), (6, False)])
+def test_both_checks_begin_with_the_values_that_the_workload_names(found, valid):
+    system = type("Mine", (KvSystem,), {"promises": ("snapshot-isolation",)})
+    resolved = resolve_parts(system, (), type("Filled", (RwRegisters,), {"initial": {"x": 5}}), {})
+    lines = [txn(0, "invoke", ["r", "x", None]), txn(0, "ok", ["r", "x", found])]
+    remains = RecordedRun(build_history(lines), (), {}, (), (), 0, ())
+    live = LiveChecker(resolved, (), timeout=60)
+    live.add(lines)
+    assert (check_run(resolved, remains, timeout=60)[0].valid, live.look(dict) is None) == (valid, valid)
 
 
 def test_a_level_that_the_model_lacks_is_refused_before_the_run():
