@@ -16,6 +16,9 @@ A violation is a *stall*, from a to b inside the span:
 
 Times are nanoseconds on the history's clock. A history doesn't show which nodes were healthy. The caller
 supplies that, which is certain only in simulation, and the certificate assumes it.
+
+The check first finds the *silences*: the intervals of at least `bound` in a span in which nothing was served.
+It then looks in each silence for a *load*, a period of continuous waiting, that makes it a stall.
 """
 
 from __future__ import annotations
@@ -90,9 +93,11 @@ def check_liveness(
     """Decide whether operations were served within `bound` nanoseconds whenever the nodes were healthy.
 
     `waits` are sentences on which node waits for which; they are copied into the evidence. The result is
-    unknown if nothing was served and no client waited long enough, since nothing was tested. `lost` has the
-    indexes of timeouts that no healthy node may have seen. A stall needs enough other operations that waited.
-    A pass that rests on this says so, and its certificate lists them.
+    unknown if nothing was served and no client waited long enough, since nothing was tested.
+
+    `lost` has the indexes of operations that timed out, and that may never have reached a healthy node. A
+    stall counts only if it is still one without them. A pass that rests on this says so, and its certificate
+    lists them.
 
     Raises:
         ValueError: the bound is not positive.
@@ -160,7 +165,7 @@ def _asked(history: History) -> list[_Asked]:
     for index, (status, complete, time, end) in enumerate(rows):
         if time != NO_TIME and (complete == NEVER or end != NO_TIME):
             found.append(_Asked(index, time, None if complete == NEVER else end, status == OK))
-    return sorted(found, key=lambda each: each.begin)
+    return sorted(found, key=lambda call: call.begin)
 
 
 def _successes(history: History) -> Sequence[int]:
@@ -173,6 +178,7 @@ def _successes(history: History) -> Sequence[int]:
 def _served(span: HealthySpan, successes: Sequence[int], history: History, bound: int) -> Sequence[int]:
     """Return those of the successes that show that the nodes served in the span."""
     end_of = history.end_time.__getitem__
+    # Until then, an answer to an earlier request may have been in flight when the span began.
     settled = span.start + bound // 2
     first = bisect_left(successes, span.start, key=end_of)
     within = successes[first : bisect_right(successes, span.end, key=end_of)]
@@ -206,7 +212,9 @@ def _stall_in(silence: _Silence, asked: Sequence[_Asked], bound: int) -> _Stall 
         return call.begin < end and call.end > start and not was_answered
 
     for first, last, members in _loads([*filter(waits, asked)], start, end, bound // PAUSE_DIVISOR):
-        if last - start >= bound and first <= last - bound // 2:
+        # The load lasts from `first` to `last`, and the stall would last from `start` to `last`.
+        is_long_enough = last - start >= bound
+        if is_long_enough and first <= last - bound // 2:  # and clients waited for the last half bound
             return _Stall(span, start, last, members)
     return None
 
@@ -214,19 +222,23 @@ def _stall_in(silence: _Silence, asked: Sequence[_Asked], bound: int) -> _Stall 
 def _loads(
     waiting: Sequence[_Asked], start: int, end: int, pause: int
 ) -> Iterator[tuple[int, int, tuple[int, ...]]]:
-    """Yield the periods of continuous load in an interval: start, end and operations."""
+    """Yield the periods of continuous load in an interval: start, end and operations.
+
+    `waiting` is sorted by begin. With a `pause` of 1, operations that are open during 0-4, 5-7 and 9-12 make
+    the periods 0-7 and 9-12.
+    """
     first = start
     last = start
     members: list[int] = []
-    for each in waiting:
-        begin = max(each.begin, start)
+    for call in waiting:
+        begin = max(call.begin, start)
         if members and begin > last + pause:
             yield first, last, tuple(members)
             members = []
         if not members:
             first = last = begin
-        members.append(each.number)
-        last = max(last, end if each.end is None else min(each.end, end))
+        members.append(call.number)
+        last = max(last, end if call.end is None else min(call.end, end))
     if members:
         yield first, last, tuple(members)
 
@@ -234,7 +246,7 @@ def _loads(
 def _distinct(stalls: Iterable[_Stall]) -> list[_Stall]:
     """Leave out the stalls that lie within another, as several sets of nodes may be healthy at a time."""
     kept: list[_Stall] = []
-    for stall in sorted(stalls, key=lambda each: (each.start, -each.end)):
+    for stall in sorted(stalls, key=lambda stall: (stall.start, -stall.end)):
         if not any(other.start <= stall.start and stall.end <= other.end for other in kept):
             kept.append(stall)
     return kept

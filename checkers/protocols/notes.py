@@ -1,5 +1,7 @@
 """Reads the notes of a run's nodes, and cites them as evidence.
 
+A *note* is an event that a node reports about itself, such as a vote or a commit.
+
 Each node of a run directory has `nodes/N/notes.jsonl`, with one JSON object `{"time", "kind", "fields"}` per
 line, across all restarts. A killed node may leave a last line without its newline, which is dropped. Any
 other invalid line is kept as a note of kind `unreadable`, so that no checker can overlook the gap.
@@ -90,7 +92,10 @@ def count_kinds(notes: Mapping[str, Sequence[NodeNote]]) -> Counter[str]:
 
 
 class _Block(NamedTuple):
-    """Consecutive lines of a file. `places` says for each kind of note which of these lines have it."""
+    """Consecutive lines of a file, which take `size` bytes from `offset` on.
+
+    `places` says for each kind of note which of these lines have it, counted from `first_line`.
+    """
 
     first_line: int
     offset: int
@@ -100,6 +105,9 @@ class _Block(NamedTuple):
 
 class NoteFile(IndexedNotes):
     """The notes that a file had when this was made. Each loop reads them again, a block at a time.
+
+    Only an index stays in memory: where each block is, and the kind of each line. So `of_kind` skips the
+    blocks without that kind, and parses only the lines that have it.
 
     Raises:
         OSError: the file can't be read.
@@ -112,6 +120,7 @@ class NoteFile(IndexedNotes):
         self._blocks: list[_Block] = []
         self._length = 0
         self._newest_read: tuple[int, list[bytes]] = (-1, [])
+        """The offset and the lines of the block that was read last."""
         self.counts: Counter[str] = Counter()
         offset = 0
         for lines in _blocks_of_lines(path):
@@ -176,7 +185,11 @@ def _blocks_of_lines(path: Path) -> Iterator[list[bytes]]:
 
 
 class _Line(msgspec.Struct, gc=False):
-    """A well-formed line."""
+    """A well-formed line.
+
+    `again` marks a note that was repeated on a restart. The event may have happened up to `margin`
+    nanoseconds before `time`.
+    """
 
     time: int
     kind: str
@@ -188,7 +201,7 @@ class _Line(msgspec.Struct, gc=False):
 _decode = msgspec.json.Decoder(_Line).decode
 _REFUSALS = (msgspec.DecodeError, ValueError, RecursionError)
 _new = tuple.__new__
-"""Half the cost of calling `NodeNote`."""
+"""Makes a `NodeNote` from a tuple of its fields, at half the cost of calling the class."""
 
 
 def _note(node: str, number: int, text: bytes, origin: int) -> NodeNote:

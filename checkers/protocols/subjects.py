@@ -6,6 +6,12 @@ whose claims differ, and the property applies its rule to those. A correct run h
 
 Subjects that share a hash are looked at together. Two claims with one hash could hide a violation, with a
 chance of 1 in 2^64, but can't invent one.
+
+A *note* is an event that a node reports about itself. For the rule "one value is chosen in each slot", a
+property would write:
+
+    disputed = Claims((note.fields["slot"], note.fields["value"]) for note in chosen).disputed()
+    suspects = disputed.select(chosen, lambda note: note.fields["slot"])
 """
 
 from __future__ import annotations
@@ -54,6 +60,7 @@ class Claims:
         return found
 
     def _pairs(self, number: int) -> Iterator[tuple[int, int]]:
+        """Yield the pairs of a bucket, whose array alternates the hash of a subject and that of its claim."""
         hashes = iter(self._buckets.get(number, ()))
         return zip(hashes, hashes, strict=True)
 

@@ -55,6 +55,7 @@ class _Account:
         return balance
 
     def change_by(self, transfer: Operation) -> int:
+        """Return what a transfer adds to this account: the amount if it receives, minus that if it pays."""
         move = transfer.value
         change: int = move["amount"] * ((move["to"] == self.name) - (move["from"] == self.name))
         return change
@@ -67,9 +68,11 @@ def check_plain_bank(subject: Subject) -> Report:
     """Check each balance against the transfers of its account, and the final ones against the total."""
     accounts = _accounts(subject.operations)
     transfers = [op for op in subject.operations if op.f == "transfer" and op.status != "fail"]
-    # An account that no transfer names is none of the total's business if its opening balance is unknown.
+    # An unknown opening balance keeps the total from being checked only if a transfer names that account.
     opened = [(account, opening) for account in accounts if (opening := account.opening())]
     unopened = [account.name for account in accounts if account.transfers and not account.opening()]
+    # The position by which each transfer had succeeded, or had at least begun if it timed out. Only final
+    # reads after it count.
     ended = max((end_of(op) if op.status == "ok" else op.invoke for op in transfers), default=-1)
     unread = [account.name for account, _ in opened if account.transfers and not account.final_reads(ended)]
     anomalies = [
@@ -120,6 +123,8 @@ def _accounts(operations: Sequence[Operation]) -> list[_Account]:
 def _wrong_balances(account: _Account, opening: Operation, ended: int, budget: Budget) -> Iterator[Anomaly]:
     """Yield what is wrong with the reads of one account. All transfers had `ended` by that position."""
     start = account.balance_in(opening)
+    # The possible balances, as inclusive ranges. `sums_with` adds those in which one more transfer has taken
+    # effect: a change of -3 turns [(10, 10)] into [(7, 7), (10, 10)].
     possible = [(start, start)]
     coming = deque(account.transfers)
     for read in sorted(account.reads, key=end_of):
@@ -137,6 +142,7 @@ def _wrong_balances(account: _Account, opening: Operation, ended: int, budget: B
 
 
 def _wrong_final_balance(account: _Account, start: int, last: Operation, budget: Budget) -> Iterator[Anomaly]:
+    """Yield an anomaly unless `last` shows all acknowledged transfers, and some subset of the others."""
     timed_out = [transfer for transfer in account.transfers if transfer.status != "ok"]
     certain = start + sum(account.change_by(op) for op in account.transfers if op.status == "ok")
     possible = [(certain, certain)]
@@ -169,6 +175,8 @@ def _wrong_total(
     total = sum(balances.values())
     named_balances = ", ".join(f"{name}={balance}" for name, balance in balances.items())
     sentence = f"the final balances add up to {total}, but the bank began with {expected} ({named_balances})"
+    # A transfer is named only if it is the single one whose amount is the difference. Those that timed out
+    # are preferred.
     of_that_amount = [transfer for transfer in transfers if transfer.value["amount"] == abs(total - expected)]
     suspects = [transfer for transfer in of_that_amount if transfer.status != "ok"] or of_that_amount
     if len(suspects) != 1:

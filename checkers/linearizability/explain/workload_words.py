@@ -1,8 +1,17 @@
 """Retells a violation in the words of its workload, where those say more than "no order explains it".
 
-A bank's is the wrong total, and the transfer that was applied on one side if the amounts show one. That of
-consensus is the two values. These sentences rest on the operations of the key alone, whichever algorithm
-found the violation. The evidence gets a `title` in the same words, and cites the transfer.
+For a bank, the new summary gives the wrong total. If the balances show a transfer that was applied on one
+side only, it names that transfer too. For consensus, it gives the two values that were chosen, or the value
+that nobody proposed. These sentences rest on the operations of the key alone, whichever algorithm found the
+violation.
+
+The violation's `evidence` is JSON, in which an operation is named by the position of its invocation:
+
+    operations   the *witness*: the few operations that contradict each other
+    stuck        the operation that no order explains
+    start        the operation whose outcome is the witness's initial state, or None
+
+A retold violation also has a `title`, and cites the transfer or the other decision.
 """
 
 from __future__ import annotations
@@ -31,6 +40,7 @@ MAX_OPTIONAL = MAX_SUSPECTS = 10
 MAX_NAMED_ACCOUNTS = 5
 Balances: TypeAlias = "Mapping[str, float]"
 CITED = ("process", "f", "value", "result", "status", "invoke", "complete", "applied")
+"""The fields of an operation that the evidence copies when it cites one."""
 
 
 class Retold(NamedTuple):
@@ -69,6 +79,7 @@ def in_workload_words(
     witness = [history[bisect_left(history.invoke, shown["position"])] for shown in evidence["operations"]]
     answered = [operation for operation in witness if operation.status == "ok"]
     of_key = f" of key {show(evidence['key'])}" if keyed else ""
+    # The stuck operation is tried first. The first answer that can be retold decides.
     for answer in sorted(answered, key=lambda operation: operation.invoke != evidence["stuck"]):
         before = _begun_before_its_end(history, answer, keyed=keyed)
         if model.name == "consensus":
@@ -91,6 +102,10 @@ def _begun_before_its_end(history: History, answer: Operation, *, keyed: bool) -
 
 
 def _with_words(evidence: Mapping[str, Any], retold: Retold) -> dict[str, Any]:
+    """Return the evidence with the new title and steps, and with a remark on the cited operation.
+
+    A cited operation that is not in the witness is listed beside it, under `cited_operations`.
+    """
     told = {**evidence, "title": retold.title, "explanation": list(retold.steps or evidence["explanation"])}
     if (cited := retold.cited) is None:
         return told
@@ -110,10 +125,12 @@ def _who(operation: Operation) -> str:
 
 
 def _has_ended_before(first: Operation, second: Operation) -> bool:
+    """Return whether `first` completed before `second` began. One that timed out ("info") never ends."""
     return first.status != "info" and first.complete is not None and first.complete < second.invoke
 
 
 def _two_decisions(answer: Operation, before: Sequence[Operation], of_key: str) -> Retold | None:
+    """Retell an answer of consensus that differs from another answer, or that nobody had proposed."""
     told = (other for other in before if other.status == "ok" and other.result is not ANYTHING)
     other = next((other for other in told if not same(other.result, answer.result)), None)
     if other is not None:
@@ -126,6 +143,7 @@ def _two_decisions(answer: Operation, before: Sequence[Operation], of_key: str) 
             says="it was told another value",
         )
     proposals = (proposal.value for proposal in (answer, *before) if proposal.status != "fail")
+    # If `before` was cut off, the proposal may be among the older operations.
     if len(before) == MAX_OPERATIONS or any(same(value, answer.result) for value in proposals):
         return None
     return Retold(
@@ -145,13 +163,14 @@ def _total(balances: Any) -> float:
 
 
 def _wrong_total(read: Operation, before: Sequence[Operation], opening: Any, of_key: str) -> Retold | None:
+    """Retell a read whose total differs from that of an earlier read, or else from that of `opening`."""
     if read.f != "read" or not _has_total(read.result):
         return None
     reads = (other for other in before if other.f == "read" and other.status == "ok")
     earlier = next(
         (other for other in reads if _has_ended_before(other, read) and _has_total(other.result)), None
     )
-    right = opening if earlier is None else earlier.result
+    right = opening if earlier is None else earlier.result  # the balances that have the right total
     if not _has_total(right) or _total(right) == _total(read.result):
         return None
     source = "at the start" if earlier is None else f"in an earlier read {_who(earlier)}"
@@ -200,7 +219,12 @@ def _transfers_between(earlier: Operation | None, read: Operation, before: Seque
 
 
 def _half_transfer(old: Balances, new: Balances, surplus: float, transfers: Transfers) -> HalfTransfer | None:
-    """Find the transfer of which one half, with other transfers as a whole, leads to the new balances."""
+    """Find the transfer of which one half, with other transfers as a whole, leads to the new balances.
+
+    From a=10, b=10 to a=10, b=15, the `surplus` is 5. A transfer of 5 from a to b explains that, if b was
+    credited and a was not debited. If no transfer fits all balances, but only one has that amount, it is
+    returned as not `is_shown`.
+    """
     suspects = [transfer for transfer in chain(*transfers) if transfer.value["amount"] == abs(surplus)]
     for suspect in suspects[:MAX_SUSPECTS]:
         half = (str(suspect.value["to" if surplus > 0 else "from"]), surplus)
@@ -228,6 +252,7 @@ def _name_unexplained_accounts(old: Balances, new: Balances, transfers: Transfer
 
 
 def _moves(transfers: Sequence[Operation]) -> Iterator[tuple[str, float]]:
+    """Yield the debit and the credit of each transfer, as an account and a signed amount."""
     for transfer in transfers:
         yield str(transfer.value["from"]), -transfer.value["amount"]
         yield str(transfer.value["to"]), transfer.value["amount"]

@@ -1,10 +1,19 @@
 """The facts that Raft nodes state in their notes, indexed for the invariant checks.
 
-Log matching and state-machine safety each require something to be unique: the prefix that ends in the entry
-of an index and a term, and the prefix that state machines have at an index. `Prefixes` keeps the first claim
-about each, and the lowest subject about which a later one differs.
+A *note* is an event that a node reports about itself; `vocabulary.py` turns notes into these facts. A
+*digest* is a hash of a log up to some index, so two different digests at one index mean two different
+prefixes.
 
-What there is for each index of the log is kept in `Pages`, and names its note only by its `Place`.
+Log matching and state-machine safety each require a digest to be unique for its *subject*:
+
+    log matching           subject (index, term)   the prefix that ends in that entry    `Facts.entries`
+    state-machine safety   subject index           the prefix that was applied up to it  `Facts.states`
+
+`Prefixes` keeps the first claim about each subject, and the lowest subject about which a later claim differs.
+
+A log may have millions of indices. So facts about single indices are kept in `Pages`, and name their note
+only by its `Place`. `Pages.at(index)` returns the dictionary for a range of indices, and compresses those of
+other ranges.
 """
 
 from __future__ import annotations
@@ -48,8 +57,9 @@ class Election(NamedTuple):
 class LogSpan(NamedTuple):
     """A log held `entries` (pairs of a term and a digest) from `first` on, and nothing after them.
 
-    `before` is the digest below the first one, if the note states it. `then` is the node's next note, if the
-    fact depends on both. `is_new_disk` says that the log is that of another machine under the same name.
+    `before` is the digest at `first - 1`, if the note states it. `then` is the node's next note, if the fact
+    depends on both: a truncation counts only if no new entries and no restart follow at once. `is_new_disk`
+    says that the log is that of another machine under the same name.
     """
 
     first: int
@@ -88,6 +98,7 @@ class Prefixes(Generic[Subject]):
         """The lowest disputed subject, the first claim about it, and the first that differs."""
 
     def add(self, index: int, subject: Subject, digest: Digest, place: Place) -> None:
+        """Record a claim, and a conflict if it differs from the first. `index` only chooses the page."""
         page = self.first.at(index)
         known = page.get(subject)
         if known is None:
@@ -99,11 +110,15 @@ class Prefixes(Generic[Subject]):
 
 
 class Commits:
-    """For each committed index and digest, the commit with the lowest term."""
+    """For each committed index and digest, the commit with the lowest term.
+
+    Leader completeness binds the leaders of all later terms, so the lowest term is the strongest claim.
+    """
 
     def __init__(self) -> None:
         self._pages: Pages[int, dict[Digest, tuple[int, Place]]] = Pages()
         self.highest_in_term: dict[int, int] = {}
+        """By term, the highest index for which `add` has recorded that term."""
 
     def add(self, index: int, digest: Digest, in_term: int, place: Place) -> None:
         digests = self._pages.at(index).setdefault(index, {})

@@ -1,4 +1,19 @@
-"""Checks leader completeness: each leader holds what earlier terms committed (theory: `check.py`)."""
+"""Checks leader completeness: each leader holds what earlier terms committed (theory: `check.py`).
+
+The evidence is the nodes' *notes*, the events that they report about themselves. A *digest* is a hash of a
+log up to some index. The note of an election states only the last index of the leader's log, and the digest
+there. Against a commit of an earlier term, that log can be wrong in two ways:
+
+- It ends below the committed index (`_find_missing`).
+- It has another digest at that index (`_find_different`).
+
+To learn the digests below the log's end, the leader's own notes of its entries are linked into a *chain*. If
+it noted the digests a, b, c at the indices 1, 2, 3, the chain leads from (3, c) to b, and from (2, b) to a.
+Where a link is missing, or two notes disagree about it, the walk stops and nothing is concluded.
+
+A `Place` identifies a note by its node and position. `Pages.at(index)` returns the dictionary for a range of
+indices.
+"""
 
 from __future__ import annotations
 
@@ -37,6 +52,7 @@ def leader_completeness(facts: Facts) -> Iterator[Violation]:
 
 
 def _build_chain(spans: Spans) -> Chain:
+    """Link each entry that a node's log ever held to the digest below it, and to the note that says so."""
     chain: Chain = Pages()
     for span in spans:
         before = span.before
@@ -68,6 +84,7 @@ def _explain_by_snapshot(commit: Commit, elected: NodeNote, facts: Facts) -> lis
     held = next(holders, None)
     if held is None:
         return []
+    # The leader's snapshots after it had held the entry. The latest before its election is tried first.
     own = [place for place in facts.snapshots if place[0] == node and place > held.place]
     for snapshot in map(facts.note_at, reversed(own)):
         if snapshot.line > elected.line or snapshot.kind != "snapshot-installed":
@@ -94,6 +111,8 @@ def _walk_down(election: Election, chain: Chain) -> Iterator[tuple[int, Digest, 
 
 def _find_different(election: Election, chain: Chain, facts: Facts) -> Violation | None:
     """Return the violation if the leader's chain differs from a digest that an earlier term had committed."""
+    # The lowest index at which the log differs from a commit of this term or a later one. That is no
+    # violation for this election, but may be one for the node's next.
     lowest_dispute = election.last + 1
     for index, digest, _ in _walk_down(election, chain):
         for committed, (in_term, _) in facts.commits.terms_at(index).items():
@@ -104,7 +123,8 @@ def _find_different(election: Election, chain: Chain, facts: Facts) -> Violation
                 cited = _cite_chain(election, chain, index, facts)
                 return _violation(election, facts.commits.get(index, committed), facts, how, cited)
             lowest_dispute = index  # a leader of a later term has to get this far again
-    # No commit differs from the chain below that, so the node's next election need not go through it.
+    # No commit differs from the chain below `lowest_dispute`. Drop those links, so that the walk for the
+    # node's next election stops there.
     for index, digest, _ in _walk_down(election, chain):
         if index <= lowest_dispute:
             chain.at(index).pop((index, digest), None)

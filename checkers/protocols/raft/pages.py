@@ -22,7 +22,11 @@ MAX_OPEN_PAGES = 3
 
 
 class Pages(Generic[Key, Value]):
-    """Dictionaries, each for a range of indices. One is valid only until another page is asked for."""
+    """Dictionaries (*pages*), each for `PAGE_SIZE` consecutive indices.
+
+    The caller chooses the keys, and stores a value with `pages.at(index)[key] = value`. Don't keep a page
+    while asking for another: the first may be compressed then, and later changes to it would be lost.
+    """
 
     def __init__(self) -> None:
         self._open: dict[int, dict[Key, Value]] = {}
@@ -44,6 +48,7 @@ class Pages(Generic[Key, Value]):
                 yield self.at(number * PAGE_SIZE)
 
     def _open_page(self, number: int) -> dict[Key, Value]:
+        """Unpack or create a page. If `MAX_OPEN_PAGES` are open, first pack the one that was opened first."""
         if len(self._open) >= MAX_OPEN_PAGES:
             oldest = next(iter(self._open))
             self._packed[oldest] = zlib.compress(pickle.dumps(self._open.pop(oldest)), level=1)

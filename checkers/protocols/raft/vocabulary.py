@@ -1,5 +1,8 @@
 """Parses the notes of Raft nodes into facts.
 
+A *note* is an event that a node reports about itself. A fact cites its note by a `Place`: the node, and the
+position among that node's notes.
+
 These notes are the contract between `systems/raft` and the invariant checks:
 
     role       {"role": "follower"|"candidate"|"leader", "term": t,
@@ -22,7 +25,8 @@ These notes are the contract between `systems/raft` and the invariant checks:
     recovered  {"first": i, "entries": [[term, digest], ...], "term": t, "vote": name or null}
                its log after a restart; if that follows a snapshot, so that i > 1, also
                "snapshot": {"index": i-1, "term": t} and "previous", the digest there;
-               "cluster": [name, ...], its own cluster, if the system has other clusters or nodes
+               "cluster": [name, ...], its own cluster, if the system has other clusters or nodes;
+               "new_disk": true, if it is another machine under the same name
     configured {"index": i, "term": t, "members": [name, ...]}
                its current members; nothing is concluded from this (see `check.py`)
 
@@ -87,8 +91,11 @@ class _NodeReader:
         self.node = node
         self.log = facts.logs[node]
         self.startup: NodeNote | None = None
+        """The note with which the node's current incarnation began."""
         self.replacements = 0
+        """How often the node has come back with a new disk."""
         self.truncation: LogSpan | None = None
+        """The truncation that the previous note stated. Whether it counts depends on the next note."""
 
     def read_all(self) -> None:
         readers = {
@@ -162,7 +169,7 @@ class _NodeReader:
     def read_committed(self, note: NodeNote, place: Place) -> None:
         fields = note.fields
         index = _number(fields, "index")
-        _number(fields, "term")
+        _number(fields, "term")  # only validated
         self.facts.commits.add(index, _digest(fields.get("digest")), _number(fields, "in_term"), place)
 
     def read_applied(self, note: NodeNote, place: Place) -> None:
@@ -182,6 +189,7 @@ class _NodeReader:
     def read_installed(self, note: NodeNote, place: Place) -> None:
         last = _number(note.fields, "last")
         self.read_snapshot(note, place)
+        # A span without entries says only where the log ends.
         self.log.append(LogSpan(last + 1, (), None, place))
 
     def read_unreadable(self, _: NodeNote, __: Place) -> None:
