@@ -1,5 +1,8 @@
 """Pairs the lines of a history's nemesis into faults, each with its beginning and its end.
 
+The *nemesis* is the process that injects faults. Each of its lines has a name `f`, a `value`, and its
+`position` in the history.
+
 Our own runs mark each line with a `phase` and an `id`. Jepsen's log has only steps with names, so:
 
 - Jepsen logs each step twice, when it begins and when it has completed. Both lines are one step.
@@ -87,6 +90,7 @@ def _step(first: Mapping[str, Any], last: Mapping[str, Any]) -> Step:
 
 
 def _by_phase(nemesis: Sequence[Mapping[str, Any]]) -> Iterator[Fault]:
+    """Pair the lines of our own runs by their `id`. Any other line is a fault that is over at once."""
     begun: dict[str, Step] = {}
     for line in nemesis:
         fields = line["value"] if isinstance(line.get("value"), dict) else {}
@@ -102,6 +106,7 @@ def _by_phase(nemesis: Sequence[Mapping[str, Any]]) -> Iterator[Fault]:
 
 
 def _steps(nemesis: Sequence[Mapping[str, Any]]) -> Iterator[Step]:
+    """Make one step of each two neighbouring lines with the same name, and one of each line that is left."""
     waiting = None
     for line in nemesis:
         if waiting is not None and waiting.get("f") == line.get("f"):
@@ -116,24 +121,29 @@ def _steps(nemesis: Sequence[Mapping[str, Any]]) -> Iterator[Step]:
 
 
 def _by_name(steps: Sequence[Step], cluster: Collection[str]) -> Iterator[Fault]:
+    """Pair Jepsen's steps by their names.
+
+    A fault may end in parts. After `kill` on n1 and n2, `start` on n1 yields the fault on n1, and leaves it
+    on for n2.
+    """
     names = {step.name for step in steps}
     lasting = {name for name in names if _lasts(name, names)}
     on: list[Fault] = []
     for step in steps:
         nodes = step.nodes(cluster)
-        hit = [fault for fault in on if ends(step.name, fault.begin.name)]
-        for fault in hit:
+        ended = [fault for fault in on if ends(step.name, fault.begin.name)]
+        for fault in ended:
             on.remove(fault)
             # Healing the network is for all links, whichever nodes report it.
             is_partial = bool(nodes) and not _is_of_network(fault.begin)
-            spared = [node for node in fault.nodes if is_partial and node not in nodes]
-            if not spared or len(spared) < len(fault.nodes):
-                yield Fault(fault.begin, step, [node for node in fault.nodes if node not in spared])
-            if spared:
-                on.append(fault._replace(nodes=spared))
-        if not hit and step.name in lasting:
+            still_on = [node for node in fault.nodes if is_partial and node not in nodes]
+            if not still_on or len(still_on) < len(fault.nodes):
+                yield Fault(fault.begin, step, [node for node in fault.nodes if node not in still_on])
+            if still_on:
+                on.append(fault._replace(nodes=still_on))
+        if not ended and step.name in lasting:
             on.append(Fault(step, None, nodes))
-        elif not hit and not _is_no_fault(step.name, names):
+        elif not ended and not _is_no_fault(step.name, names):
             yield Fault(step, step, nodes)
     yield from on
 
@@ -144,6 +154,7 @@ def _is_of_network(step: Step) -> bool:
 
 
 def _lasts(name: str, names: Collection[str]) -> bool:
+    """Return whether a step begins a fault that stays on. `names` are those of all steps of the history."""
     if any(ends(other, name) for other in names):
         return True
     words = _words(name)
@@ -174,18 +185,23 @@ def ends(step: str, fault: str) -> bool:
     words = _words(fault)
     if step == fault or words[0] == "check":
         return False
+    # A bare `stop` ends a bare `start`, and any fault of the network.
     if verb == "stop" and not subject:
         return fault == "start" or words[0] in ENDED_BY["heal"]
     is_of_processes = not OF_PROCESSES.isdisjoint(subject)
     names_the_fault = bool(subject) and set(subject) <= set(words)
+    # `stop-partition` ends `start-partition`. But `stop-node` is itself a fault.
     if verb in ("stop", "reset") and names_the_fault and not is_of_processes:
         return words[0] not in ("stop", "reset")
     for remedy in ENDED_BY.keys() & {verb, *subject}:
+        # `start-node` also ends `stop-node`. A `stop` of anything but processes is no fault, and can't be
+        # ended.
         harms = {*ENDED_BY[remedy], *["stop"] * (remedy == "start" and is_of_processes)}
         if harms.isdisjoint(words) or (words[0] == "stop" and OF_PROCESSES.isdisjoint(words)):
             continue
-        ours = {verb, *subject} - {remedy} - OF_PROCESSES
-        theirs = set(words) - harms - OF_PROCESSES - {"start"}
-        if not ours or ours == theirs or remedy == "heal":
+        step_subject = {verb, *subject} - {remedy} - OF_PROCESSES
+        fault_subject = set(words) - harms - OF_PROCESSES - {"start"}
+        # A remedy without a subject ends all faults of its kind, and so does any `heal`.
+        if not step_subject or step_subject == fault_subject or remedy == "heal":
             return True
     return False

@@ -3,6 +3,14 @@
 A level is harmless by its name, and mostly is. But some recorders log a failure like a success, only at
 another level. So where nothing else tells how an operation ended, an alarming level is a possible outcome.
 That can only excuse a violation: a pass is not withheld for it.
+
+This is one step in guessing the *reading* of a foreign log: what its fields mean. `Guess` holds the log's
+`table` and the reading so far. A field is named by its `path`, and `table.words(path)` is its value in each
+record, as text. A `GuessedCall` is one operation, whose `answer` is the number of the record that completes
+it.
+
+A `Question` has what the reading assumes, here that the level is ignored, and the alternatives. Each alarming
+level gets two: that its operations did not happen ("fail"), and that they may have ("info").
 """
 
 from __future__ import annotations
@@ -27,7 +35,7 @@ ALARMING = re.compile(r"(?i)warn|err|fail|fatal|crit|severe|panic|alert|emerg|ex
 def questions_about_levels(guess: Guess, answered: Mapping[str, Sequence[GuessedCall]]) -> Iterator[Question]:
     """Yield a question for each level field that sets some of the `answered` calls apart."""
     for path in guess.table.paths:
-        if not _is_level(path) or not guess.is_free(path):
+        if not _is_level(path) or not guess.is_free(path):  # a free field has no role yet
             continue
         answers = [
             alternative_for(guess, path, word, meaning, calls)._replace(only_excuses=True)
@@ -39,7 +47,11 @@ def questions_about_levels(guess: Guess, answered: Mapping[str, Sequence[Guessed
 
 
 def read_calm_levels_as_success(guess: Guess) -> None:
-    """If a level is an outcome, make successes of its calm words. INFO would else be Jepsen's `info`."""
+    """If a level field is read as an outcome, let its words that are not alarming mean "ok".
+
+    Otherwise the level INFO would be taken for Jepsen's `info`, an unknown outcome. A meaning that the user
+    has stated is kept.
+    """
     for path in filter(_is_level, list(guess.reading.outcomes)):
         usual = _usual(guess.table.words(path))
         for word in set(guess.table.words(path)) - {""}:
@@ -51,6 +63,7 @@ def read_calm_levels_as_success(guess: Guess) -> None:
 
 
 def _is_level(path: str) -> bool:
+    """Return whether a field has one of the `NAMES`, and nothing in its name suggests more than that."""
     return vocabulary.is_harmless(path) and not NAMES.isdisjoint(vocabulary.parts(path))
 
 
@@ -59,7 +72,10 @@ def _usual(words: Sequence[str]) -> str:
 
 
 def _is_alarming(word: str, usual: str) -> bool:
-    """Libraries number their levels in either direction, so any number but the usual one is."""
+    """Return whether a level sounds like a failure, or is a number other than the log's `usual` one.
+
+    Libraries number their levels in either direction, so a number's size says nothing.
+    """
     return bool(ALARMING.search(word)) or (word.isdigit() and word != usual)
 
 

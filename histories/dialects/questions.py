@@ -2,6 +2,21 @@
 
 An option is offered only if the field has the shape for it. If none is left, the user can still ignore the
 field, or convert the log. Whether its values agree with the writes only orders the offers.
+
+This is part of guessing the *reading* of a foreign log: the *role* of each field, such as the client or the
+result, and the *meaning* of each word that tells an outcome (`PREDICATES`). The terms are:
+
+    Guess         the log's `table` of records, its `calls` by function, and the `reading` so far
+    path          the name of a field, such as `Output.Value`
+    word          the value of a field as text; "" if it is empty or missing
+    function      the log's name for an operation; its *kind* is read, write, cas, add and so on
+    Choice        a change to the reading: `fields` as by --map, `words` as by --rename, `ignored` fields
+    Alternative   an offer: a `Choice`, with the words that complete "If ..."
+    Question      a field, the `Choice` that the reading assumes for it, and the alternatives
+
+`guess.asked` and `guess.answered` return a field's value in the request and in the answer of each call. An
+alternative that `only_excuses` can put a violation in doubt, but not a pass. One that `is_unlikely` is
+offered last.
 """
 
 from __future__ import annotations
@@ -28,6 +43,7 @@ if TYPE_CHECKING:
 MAX_WORDS, MAX_OFFERED_WORDS = 6, 3
 """A field with more words, or more doubtful ones, is offered as an outcome as a whole, not word by word."""
 MOSTLY = 0.8
+"""The share of the steps in which a number must rise to look like a fencing token."""
 PREDICATES = {
     "ok": "succeeded",
     "absent": "found no value",
@@ -44,6 +60,9 @@ def offers(
     """Return the meanings that a field may have in some functions.
 
     `calls` are those whose outcome it could change, and `successes` its words in reads that found a value.
+
+    The offers come in this order: a counter's total, a stored value, an outcome word by word, the client, and
+    the time. If none of the last three fits, a field that looks like a status is offered as the outcome.
     """
     name = guess.table.short_name(path)
     words = set(guess.table.words(path))
@@ -60,6 +79,7 @@ def offers(
         )
         if fits(guess, path)
     ]
+    # A status has few words, and successful reads all have the same one.
     is_like_status = not is_flag and len(words) <= MAX_STATUSES and len(successes - {""}) <= 1
     if not others and may_be_outcome and is_like_status and _repeats(guess, path):
         others = [Alternative(f"{name} tells how an operation ended", Choice(fields=(("outcome", name),)))]
@@ -130,6 +150,7 @@ def _as_stored_value(guess: Guess, path: str, functions: Sequence[str]) -> Itera
         kind = vocabulary.kind_of(function)
         calls = guess.calls[function]
         answers = guess.answered(path, calls)
+        # In a log with separate records for request and answer, the answer may only repeat the request.
         is_echo = guess.has_events and not any(
             answer is not None and answer != asked
             for answer, asked in zip(answers, guess.asked(path, calls), strict=True)
@@ -145,6 +166,7 @@ def _as_stored_value(guess: Guess, path: str, functions: Sequence[str]) -> Itera
 
 
 def _is_named_like_no_value(path: str) -> bool:
+    """Return whether a field's name suggests a revision, an outcome or a serial number, and not a result."""
     is_revision = any(hint.fits(path) for hint in (vocabulary.REVISION, vocabulary.VERSION))
     is_other = is_revision or is_named_like_outcome(path) or vocabulary.is_serial_number(path)
     return is_other and not vocabulary.RESULT.exactly(path)
@@ -159,6 +181,7 @@ def _shapes(values: Iterable[Any]) -> set[str]:
 
 
 def _repeats(guess: Guess, path: str) -> bool:
+    """Return whether each word of a field occurs in at least two records, on average."""
     return 2 * len(set(guess.table.words(path))) <= len(guess.table.records)
 
 
@@ -170,12 +193,14 @@ def _is_identifier(guess: Guess, path: str) -> bool:
 
 
 def _may_be_time(guess: Guess, path: str) -> bool:
+    """Return whether a log of events still lacks a time, and this field has times that seldom repeat."""
     if not guess.has_events or guess.reading.fields("time"):
         return False
     return all(type(stamp) in NUMBER for stamp in guess.table.stamps(path)) and not _repeats(guess, path)
 
 
 def _may_be_client(guess: Guess, path: str) -> bool:
+    """Return whether the log still lacks a client, and no two operations with one word here overlap."""
     words = guess.table.words(path)
     if guess.reading.fields("client") or not all(words) or not _repeats(guess, path):
         return False
@@ -188,31 +213,37 @@ def _meanings_of_words(
     """Yield what each word of a field with few words may say about the calls that have it."""
     name = guess.table.short_name(path)
     words = guess.table.words(path)
+    # The calls by their kind and their word, without the words whose meaning the user has stated.
     groups: dict[tuple[str, str], list[GuessedCall]] = {}
     for call in calls:
         word = "" if call.answer is None else words[call.answer]
         if not guess.stated_meaning(path, word, call.function):
             groups.setdefault((kind_of_call(guess, call.function), word), []).append(call)
-    if len(successes) == 1:  # it may be Go's zero value, if reads don't use the field
+    # If all successful reads have "", false or 0, that may be Go's zero value for a field that reads don't
+    # use. It then doesn't show that the word means success.
+    if len(successes) == 1:
         successes = successes - {"", *NO}
     writes = len(guess.of_kind("write", "insert", "add", "delete", "lock", "other", None))
     used = {word for _, word in groups}
+    # The words that neither come with a successful read, nor are known to mean success.
     doubtful = {word for word in used - successes if vocabulary.meaning_of_status(word) != "ok"}
     if len(doubtful) > MAX_OFFERED_WORDS or len(used) > MAX_WORDS:
         return
+    # The rarest words come first, since failures are rare. A true flag of a cas comes last.
     for kind, word in sorted(
         groups, key=lambda group: (group[0] == "cas" and group[1] in YES, len(groups[group]), group)
     ):
         marked = groups[kind, word]
         has_values = kind == "read" and any(guess.value_of("result", call) for call in marked)
+        # An empty field can mean "no" only if other calls of this kind say "yes".
         is_omitted = not word and not any((kind, yes) in groups for yes in YES)
         if word not in doubtful or has_values or is_omitted:
             continue
         # Neither a flag that is always true marks a failure, nor a word that every write has.
-        is_shared = not any(other_kind == kind and other != word for other_kind, other in groups)
+        is_only_word_of_kind = not any(other_kind == kind and other != word for other_kind, other in groups)
         is_on_every_write = kind == "write" and len(marked) >= writes
         may_mean_failure = word in NO or not (word in YES or is_on_every_write)
-        if not is_shared or may_mean_failure:
+        if not is_only_word_of_kind or may_mean_failure:
             for meaning in (refusal_of(guess, marked[0].function), "info"):
                 yield alternative_for(guess, path, word, meaning, marked)
         elif kind == "cas":
@@ -261,6 +292,7 @@ def ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
         numbers = [answer for answer in guess.answered(path, calls) if answer is not None]
         if len(numbers) < 2 or not all(type(number) is int for number in numbers):
             continue
+        # A short series rises by chance, so it is held to the count that `MAX_WORDS` steps would need.
         rises = sum(one < other for one, other in pairwise(numbers)) >= MOSTLY * max(
             len(numbers) - 1, MAX_WORDS
         )

@@ -80,12 +80,17 @@ if TYPE_CHECKING:
 
     from .log import Log
 
+# A *reading* says what the fields of a foreign log mean. `parse_reading` reads the file, and `format_reading`
+# writes it, with one function for each section. A field is *open* if the log has a question about it: the
+# guess has assumed one meaning, and lists alternatives. The lines of an open field are written as comments.
+# In a table by function or by word, `ANY` stands for all that are not listed.
 VERSION = 1
 SECTIONS = ("version", "fields", "functions", "outcomes", "units")
 MAX_WORDS = 12
 """If a field has more words, those that mean `error` are printed as one line."""
 WIDTH = 108
 MAX_SAMPLES, MAX_SAMPLE_CHARS = 4, 40
+# By the name in `--map`, the role in this file, for the names that `ROLES_OF_OPTIONS` lacks.
 ROLES_OF_OTHER_OPTIONS = {
     "type": "event",
     "value": "argument",
@@ -148,6 +153,7 @@ def _table(value: Any, where: str) -> dict[str, Any]:
 
 
 def _by_function(value: Any, where: str, allowed: Collection[str]) -> dict[str, str]:
+    """Return a role or a meaning as a table by function. A single word holds for `ANY` function."""
     listed = value if isinstance(value, dict) else {ANY: value}
     return {function: _one_of(word, where, allowed) for function, word in listed.items()}
 
@@ -168,9 +174,11 @@ def format_reading(log: Log, examples: Collection[str] = ()) -> str:
 
 
 def _fields(log: Log) -> Iterator[str]:
+    """Yield the section [fields]: first the settled fields, and then the open ones with sample values."""
     yield from _comment(f"Roles: {', '.join(ROLES)}. A table gives one for each function.")
     yield "[fields]"
     reading, table = log.reading, log.table
+    # The fields whose role covers all that is nested in them. Their parts need no lines of their own.
     claimed = [
         path
         for path in reading.roles
@@ -185,6 +193,7 @@ def _fields(log: Log) -> Iterator[str]:
             continue
         having = log.functions_with(path)
         role_by_function = {function: reading.role(path, function) or "none" for function in having}
+        # If a question assumes that a function's result is ignored, show that, and not the guessed role.
         assumed = [name for asked in log.questions if asked.path == path for name in asked.assumed.ignored]
         for function in having:
             is_unchecked = f"{function}:{table.short_name(path)}" in assumed
@@ -233,6 +242,7 @@ def _mark(log: Log, path: str) -> str:
 
 
 def _functions(log: Log) -> Iterator[str]:
+    """Yield the section [functions]. A renaming that is only assumed is written as a comment."""
     renamed = {word: function for word, function in log.reading.functions.items() if word != function}
     unknown = [name for name in log.unknown_functions if name not in renamed.values()]
     if renamed or unknown:
@@ -244,6 +254,7 @@ def _functions(log: Log) -> Iterator[str]:
 
 
 def _outcomes(log: Log) -> Iterator[str]:
+    """Yield a section [outcomes.FIELD] for each field whose words have meanings."""
     outcomes = {path: words for path, words in log.reading.outcomes.items() if words}
     if outcomes:
         yield from _comment(f'Meanings: {", ".join(MEANINGS)}. "" is an empty field, and "*" any other word.')
@@ -259,6 +270,8 @@ def _outcomes(log: Log) -> Iterator[str]:
         for word, meanings in shown.items():
             having = log.functions_with(path, word)
             by_function = meanings if ANY in meanings else {f: meanings.get(f, "ok") for f in having}
+            # If the field is also some function's result, keep the table by function. A single word would
+            # give the meaning to that function too.
             is_result = any(log.reading.role(path, f) in ("result", "value") for f in having)
             text = _value(meanings if is_result or not by_function else by_function, may_merge=not is_result)
             yield f"{mark}{_key(word)} = {text}"
@@ -276,6 +289,7 @@ def _comment(text: str) -> list[str]:
 
 
 def _value(by_function: Mapping[str, str], *, may_merge: bool = True) -> str:
+    """Return a table by function as TOML. With `may_merge`, it is one word if all functions agree."""
     words = set(by_function.values())
     if len(words) == 1 and (may_merge or ANY in by_function):
         return _text(words.pop())
