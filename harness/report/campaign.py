@@ -1,4 +1,17 @@
-"""A campaign's summary as text and JUnit XML, and its progress line."""
+"""A campaign's summary as text and JUnit XML, and its progress line.
+
+A *campaign* makes many runs of several tests, usually each night. Its `CampaignSummary` has:
+
+    findings   its failures, grouped by symptom. One `is_failing` if it showed in this campaign, and is
+               `wanting` if it also needs attention; otherwise it was expected
+    canaries   tests with a planted bug. One is `convicted` if the campaign detected that bug
+    bounds     limits on a test's measurements, each kept, missed or undecided
+    doubts     the reasons why the runs are not conclusive
+    coverage   how many runs had each fault
+
+A field `told` holds the state of its finding or bound in words. A text is built from sections, which are
+lists of lines; `joined` puts a blank line between them.
+"""
 
 from __future__ import annotations
 
@@ -38,7 +51,10 @@ class CampaignLine(LiveLine):
     """The line on standard error while a campaign runs."""
 
     def campaign(self, *, runs: int, seconds: float, before: int, failures: int, left: float | None) -> None:
-        """Show runs done, the rate of this process, failures and the time left."""
+        """Show runs done, the rate of this process, failures and the time left.
+
+        `before` of the `runs` were made before this process resumed the campaign. `left` is in seconds.
+        """
         if not runs:
             self.say("running the canary, a seeded bug that must be detected", seconds)
             return
@@ -73,7 +89,8 @@ def render_campaign(
     """
     summary = typed(CampaignSummary, summary)
     width = terminal_width() if width is None else width
-    quiet = [finding for finding in summary.findings if not finding.is_failing]
+    # Earlier findings that did not show in this campaign. They are listed briefly, after the others.
+    not_failing = [finding for finding in summary.findings if not finding.is_failing]
     findings = [
         finding for finding in summary.findings if finding.is_failing and (verbose or finding.wanting)
     ]
@@ -89,7 +106,7 @@ def render_campaign(
             f"    {finding.id}  {printable(finding.told)}",
             *wrap(finding.replayed, width, "    "),
         ]
-        for finding in quiet
+        for finding in not_failing
     ]
     tested = [
         line
@@ -233,6 +250,7 @@ def _number_duplicates(cases: Sequence[JunitCase]) -> list[JunitCase]:
 def _finding_case(finding: SummarisedFinding) -> JunitCase:
     """Return a finding of a campaign as a test case, which passes once the finding is gone."""
     message = f"{finding.heading} ({finding.told}): {finding.sentence} Repeat it: {finding.command}"
+    # An empty outcome is a pass.
     outcome = "failure" if finding.wanting else "" if finding.change == "gone" else "skipped"
     details = [*(finding.brief or finding.replayed).splitlines(), "", finding.command]
     # CI follows a case by its name, and a title may change with the next run.
@@ -258,7 +276,7 @@ def _cases(summary: CampaignSummary) -> Iterator[tuple[str, str, str, str]]:
     yield "campaign", "every run was carried out", "error" if summary.failed else "", failed
     doubts = " ".join(summary.doubts)
     yield "campaign", "the runs are conclusive", "error" if doubts else "", doubts
-    # A crash that did not come back fails the night, and has no finding.
+    # A crash that left no run fails the campaign, but has no finding.
     is_unexplained = summary.valid is False and not any(found.wanting for found in summary.findings)
     yield "campaign", "no failure without a finding", "failure" if is_unexplained else "", summary.reason
 
@@ -275,6 +293,7 @@ def what(test: DescribedTest) -> str:
 
 
 def _finding(finding: SummarisedFinding, width: int, *, with_story: bool) -> list[str]:
+    """Return the lines of a failing finding. `with_story` shows its short story in place of one sentence."""
     story = [f"    {line}".rstrip() for line in finding.brief.splitlines()] if with_story else []
     return [
         finding.heading,
@@ -313,6 +332,7 @@ def render_dry_run(dry_run: Outline | Json) -> str:
 
 
 def _test(test: CountedTest) -> dict[str, str]:
+    """Return the row of a test in the table of `--verbose`."""
     outcomes = {"invalid": test.invalid, "unknown": test.unknown, "could not run": test.failed}
     counts = {head: f"{count:,}" if count else "" for head, count in outcomes.items()}
     return {"test": what(test), "runs": f"{test.runs:,}", **counts}

@@ -1,4 +1,15 @@
-"""The progress line and the verdict of `splitbrain explore`, in the shape of `verdict.py`."""
+"""The progress line and the verdict of `splitbrain explore`, in the shape of `verdict.py`.
+
+That shape is the verdict with its reason, the evidence, what limits the verdict, and the commands to run
+next. Each is a list of lines, and `joined` puts a blank line between them. There are two kinds of search in
+simulation:
+
+    render_campaign   random runs, one for each seed
+    render_crashes    one scenario, with a crash at each of its points in turn
+
+The evidence of a failure is its *witness*, the few operations or events that contradict each other. A
+*milestone* is an event that a good search should reach. `typed` turns a verdict's JSON into its class.
+"""
 
 from __future__ import annotations
 
@@ -130,7 +141,10 @@ def with_found(
     rest: Sequence[Sequence[str]],
     width: int,
 ) -> str:
-    """Show what a search found by the witness in its run's verdict; without one, by its summary."""
+    """Return a search's verdict with the violation that it `found`, between `head` and the sections `rest`.
+
+    If the verdict of the failing `run` has a violation of that kind, that one is shown, with its witness.
+    """
     run = typed(StoredVerdict, run or {})
     of_its_kind = (violation for violation in run.violations if violation.kind == found.kind)
     return with_witness(head, next(of_its_kind, found), run.context, rest, width, title=run.title)
@@ -162,6 +176,7 @@ def _describe_search(verdict: SimulatedSearch, width: int) -> list[str]:
 
 
 def _seeds(seeds: Sequence[int], count: int = 0) -> str:
+    """Name some seeds, as in "seeds 3, 7 and 5 more". `count` is how many there are, if not all are given."""
     more = max(count, len(seeds)) - min(MAX_SEEDS_NAMED, len(seeds))
     named = ", ".join(map(str, seeds[:MAX_SEEDS_NAMED]))
     return f"{'seed' if len(seeds) == 1 else 'seeds'} {named}{f' and {more:,} more' if more else ''}"
@@ -206,6 +221,7 @@ def _describe_undecided(undecided: Undecided, width: int) -> list[str]:
 
 
 def _milestones(verdict: SimulatedSearch, width: int, *, verbose: bool) -> list[str]:
+    """Name the milestones that no run reached, unless the reason does. `verbose` also counts the others."""
     counts = verdict.milestones
     missed = [f"No run saw {article(name)}." for name, count in counts.items() if not count]
     sentences = [sentence for sentence in missed if sentence not in verdict.reason]

@@ -1,4 +1,10 @@
-"""The kill matrix as text: a row for each search, survivors first."""
+"""The matrix of seeded bugs as text: a row for each bug and column, with the bugs that survived first.
+
+A *seeded bug* is a deliberate mistake in a reference system. It *survives* if no search finds it. A `Column`
+is a backend with a choice of faults, and a `Cell` sums up the searches (`tries`) for one bug in one column. A
+*control* is the same search without the bug. If it shows a violation (`kinds`) or an error (`trouble`), a
+failure with the bug proves little, so that is told right below the headline.
+"""
 
 from __future__ import annotations
 
@@ -26,6 +32,7 @@ def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
     cells = [(bug, cell) for bug in matrix.bugs for cell in bug.cells if cell.tries]
     rows = [_row(*cell) for cell in cells]
     reached = [_describe_reach(system, coverage) for system, coverage in matrix.coverage.items()]
+    # Systems with something that was never reached come first.
     reached.sort(key=lambda row: row["never reached"] == "-")
     limits = []
     if not matrix.controls:
@@ -36,6 +43,7 @@ def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
     elif gaps := [row["system"] for row in reached if row["never reached"] != "-"]:
         limits = wrap(f"Some steps of the protocol of {listed(gaps)} never ran; --verbose lists them.", width)
     commands = [f"repeat: {alarm.replay}" for alarm in alarms if alarm.replay]
+    # Suggest a longer search for the first survivor only.
     for bug in [bug for bug, cell in cells if cell.result == "survived"][:1]:
         seeded = (word for name in bug.bugs for word in ("--bug", name))
         commands.append(command_line("next", "explore", bug.system, *seeded, "--time-limit", RETRY_SECONDS))

@@ -1,4 +1,14 @@
-"""A search on real processes, and a shrunk fault plan, as text."""
+"""A search on real processes, and a shrunk fault plan, as text.
+
+`render_search` gives the verdict of a search. It shows the first *finding* (a set of failures that look
+alike) with its evidence, or else what the passing runs have covered. `render_shrunk` tells what *shrinking*
+has shown, which repeats a failed run with fewer and shorter faults.
+
+A *suspicion* is an outage that one run could not prove. A *follow-up* repeats that run with more time, and
+has *cleared* the suspicion if it passes. One that is still open comes with a command that would `settle` it.
+
+A text is built from sections, which are lists of lines; `joined` puts a blank line between them.
+"""
 
 from __future__ import annotations
 
@@ -61,7 +71,8 @@ def render_search(
 ) -> str:
     """Return the verdict of a search, with the witness in `first`, the verdict of its first finding's run.
 
-    The failure of a system that is not foreign, but has nodes in Python, is shrunk in simulation.
+    `is_foreign` says that the nodes are not written for our runtime, so that a failure is shrunk on real
+    processes. For any other system, the suggested command searches for the failure in simulation.
     """
     verdict = typed(RealSearch, verdict)
     width = terminal_width()
@@ -125,11 +136,13 @@ def _describe_undecided(reasons: Sequence[UndecidedGroup], width: int) -> tuple[
 
 
 def _finding(found: RealFinding, width: int, *, is_foreign: bool) -> list[str]:
+    """Say how a finding was found and what shrinking has shown, and give the commands for it."""
     settings = f" and {as_typed(found.settings)}" if found.settings else ""
     how = f"after {found.found_after:.0f} s, with the workload {found.workload}{settings}"
     known = " The failure is marked as known, and the search found nothing new." if found.known else ""
     lines = wrap(f"Found: {_named(found)}, {how}.{known}", width)
     if shrunk := found.shrunk:
+        # `files` has the shrunk plan, and then a failing run of it if the violation recurred.
         run = shrunk.files[1] if shrunk.repeated else found.run
         lines += [*render_shrunk(shrunk, "--shrink").splitlines(), f"plan:   {shrunk.files[0]}"]
     else:
@@ -152,6 +165,7 @@ def _brief(text: str) -> str:
 
 
 def _describe_coverage(verdict: RealSearch) -> list[str]:
+    """Return sentences on what a search without findings has tried and seen."""
     coverage = verdict.coverage
     if not coverage.workloads:
         return []
@@ -185,6 +199,7 @@ def _describe_coverage(verdict: RealSearch) -> list[str]:
     sentences += _not_reached(coverage)
     sentences += filter(None, [not_covered(coverage.assertions)])
     last = coverage.last_new_run
+    # The runs have not exhausted the system if their second half still showed something new.
     more = ", so a longer search may find more" if 2 * last > verdict.runs else ""
     return [
         *sentences,
@@ -246,6 +261,7 @@ def render_shrunk(shrunk: Shrunk | Json, option: str = "--time-limit") -> str:
         if shrunk.of
         else f"This plan caused the violation ({kind}), but there was no time left to measure how often."
     )
+    # Only a plan with power cuts is tried on ext4.
     has_power_cuts = bool(shrunk.on_ext4)
     no_file = f"No file's lost data was shown to cause the violation. A longer {option} may find one."
     lines += filter(
@@ -294,6 +310,11 @@ def on_ext4(shrunk: Shrunk) -> str:
 
 
 def _fault(fault: FaultOfPlan) -> str:
+    """Return the line of one fault, such as "  at 2 s, for 1.5 s: kill (n1)".
+
+    A fault begins `at` a time, or `when` a trigger fires. A trigger with `follows` names a call on the disk.
+    The triggers `SERVED` and `MOVED` belong to a fault that follows whichever node serves the clients.
+    """
     target = fault.target
     when = fault.when
     named = target if isinstance(target, str) else ", ".join(target or ())

@@ -2,6 +2,13 @@
 
 It is one file that opens from disk. A script adds the charts and the timeline; everything else is plain HTML.
 An invalid simulated run is simulated again, to draw its messages.
+
+`render_run_page` reads the run's files, and hands the template `run.html` its parts. The run's *record* has
+its options (`spec`) and what happened (`outcome`, which is None until it has ended). The *witness* is the few
+operations that contradict each other, a *gate* is a sanity check of the test itself, and a *note* is an event
+that a node reports about itself. Recorded times are nanoseconds, and the script takes microseconds.
+
+A directory may also hold a witness of `splitbrain sql`, which is no run and has a page of its own.
 """
 
 from __future__ import annotations
@@ -97,7 +104,7 @@ def report_page(directory: RunDirectory) -> str:
         sources = (directory.path / "verdict.json", *shrunk_runs(directory.path))
         if all(target.stat().st_mtime >= source.stat().st_mtime for source in sources):
             stored = target.read_text(encoding="utf-8")
-    # The commands of a stored page name the place at which its run lay then.
+    # The commands on a stored page name the run's directory. If the run has moved, they need a new page.
     if stored is not None:
         has_moved = f"<h1>{escape(str(directory.path))}</h1>" not in stored
         if not (has_moved and "splitbrain replay" in stored):
@@ -156,10 +163,11 @@ def render_run_page(directory: RunDirectory, verdict: StoredVerdict | Json) -> s
     faults = outcome.faults if outcome else ()
     ended = outcome.ended if outcome else max((*history.time, *history.end_time), default=0)
     verdict = replace(with_stored_context(verdict, history, notes, faults), run=str(directory.path))
+    # The first story that exists is shown: that of a shrunk run, or else this run's own.
     stories = map(read_story, (*reversed(shrunk_runs(directory.path)), directory.path))
     moment = violation_time(verdict)
     skips = outcome.skips if outcome else ()
-    run = {
+    run = {  # the data for the page's script
         "ended": max(1, ended // MICROSECOND),
         "lanes": lanes(
             verdict,
@@ -269,8 +277,13 @@ def _facts(record: RunRecord) -> Iterator[tuple[str, str]]:
 def _commands(
     directory: RunDirectory, spec: RunSpec, verdict: StoredVerdict, *, real_only: bool
 ) -> Iterator[tuple[str, str]]:
+    """Yield the commands to run next, each after its purpose.
+
+    With `real_only`, the failure of a real run is shrunk on real processes, and not looked for in simulation.
+    """
     path = shlex.quote(str(directory.path))
-    # A page is often read on a machine that has never allowed the code.
+    # splitbrain runs the user's code that a run has stored, and contacts its endpoints, only if that is
+    # allowed. A page is often read on another machine, so its commands have the options that allow it.
     code = [str(directory.path / CODE)] if (directory.path / CODE).is_dir() else []
     with_code = shlex.join([str(directory.path), *allowing(code)])
     allowed = shlex.join([str(directory.path), *allowing([*code, *spec.endpoints.values()])])
@@ -313,6 +326,11 @@ def _as_judged(records: Sequence[FaultRecord], verdict: StoredVerdict) -> list[F
 def _faults(
     records: Sequence[FaultRecord], history: History, recoveries: Sequence[Recovery]
 ) -> Iterator[dict[str, Any]]:
+    """Yield the rows of the table of faults. `recoveries` has an entry for each fault that began, in order.
+
+    The cells are the ID, the nodes, the start, the length, whether it took effect, the longest outage, and
+    the times from its begin and from its end to the next success.
+    """
     measured = iter(recoveries)
     began = injection_times(records, history)
     for record in records:

@@ -8,6 +8,14 @@ Every verdict has the same four parts:
 4. the commands to run next.
 
 With `verbose` every kind of violation, the methods, the sensitivity and the measurements are shown too.
+
+Each part is a list of lines, and `joined` puts a blank line between them. The *witness* is the few operations
+or events that contradict each other. A *gate* is a sanity check of the test itself. The *sensitivity* is the
+share of simulated bugs that a valid history would have caught. Among the remarks, a `Caveat` says what was
+not tested, and an `Aside` may explain an unknown verdict.
+
+`typed` turns a verdict's JSON into its class. Some modules are imported inside functions, so that a short
+verdict doesn't pay for them.
 """
 
 from __future__ import annotations
@@ -119,6 +127,7 @@ def with_witness(
 
     context = typed(Context, context)
     witness = witness_of(violation, context)
+    # The lines are wrapped already, so texts are compared without their whitespace.
     is_in_heading = "".join(witness.summary.split()) in "".join("".join(head).split())
     summary = (
         []
@@ -126,11 +135,12 @@ def with_witness(
         else wrap(f"{title or kind_in_words(witness.kind, witness.summary)}: {witness.summary}", width, GAP)
     )
     head = [*head, *summary, *(wrap(witness.where, width, GAP) if witness.where else [])]
-    remarked = "".join(
-        joined(rest).split()
-    )  # a run's verdict has these among its remarks, a search's has not
+    # Add the sentences on what the disks had lost, unless they follow anyway. A run's verdict has them among
+    # its remarks, and a search's has not.
+    remarked = "".join(joined(rest).split())
     for lost in context.strike.lost:
         head += [] if "".join(lost.split()) in remarked else wrap(lost, width, GAP)
+    # The lines that are left for the witness, without the blank one before it.
     room = MAX_LINES - len(joined([head, *rest]).split("\n")) - 1
     return joined(
         [
@@ -143,7 +153,10 @@ def with_witness(
 
 
 def _trial(context: Context, width: int) -> list[list[str]]:
-    """Return sections with the fault and the messages of a run's trial, if it had one."""
+    """Return sections with the fault and the messages of a run's trial, if it had one.
+
+    A *trial* is a few operations on a quiet cluster, with a fault at one of their messages.
+    """
     if context.trial is None:
         return []
     from .. import parts
@@ -181,14 +194,18 @@ def _other_findings(verdict: Conclusion) -> str:
         return ""
     from ..findings.fingerprint import OUTAGES, SIGNATURE
 
-    # Of a real server, nobody knows which violation follows from which.
+    # Only the violations of a real server have a signature, and there nobody knows which follows from which.
+    # An outage doesn't count as a further finding beside a crash.
     has_several = len({violation.kind for violation in verdict.violations} - {*OUTAGES}) > 1
     has_several = has_several and SIGNATURE in (verdict.violations[0].fields or {})
     return f" This run's findings: {verdict.title}." if has_several else ""
 
 
 def _with_offers(text: str, offers: Iterable[Offer], width: int, first: str) -> Iterator[str]:
-    """Wrap a reason. The options that it offers get lines of their own, so that they can be pasted."""
+    """Wrap a reason. The options that it offers get lines of their own, so that they can be pasted.
+
+    `first` is the prefix of the first line. Each offer is cut out of the text where it stands.
+    """
     for offer in offers:
         before, found, after = text.partition(f" {offer}")
         if found:
@@ -224,6 +241,7 @@ def every_violation(verdict: StoredVerdict, head: Sequence[str], width: int) -> 
     from .witness.view import witness_of
 
     violations = verdict.violations
+    # In reverse, so that the first violation of each kind is the one that stays in the dictionary.
     firsts = list({violation.kind: violation for violation in reversed(violations)}.values())
     firsts.sort(key=violations.index)
     for violation in firsts:
@@ -335,14 +353,14 @@ def limits(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str
         if excused := availability_limit(gates):
             yield from wrap(excused, width)
     score = verdict.sensitivity
-    asked = verbose or verdict.file is not None
+    wants_sensitivity = verbose or verdict.file is not None
     is_weak_pass = (
         verdict.valid is True and score is not None and (score.share or 0.0) < LOW_SENSITIVITY_SHARE
     )
-    if score and (asked or is_weak_pass):
+    if score and (wants_sensitivity or is_weak_pass):
         from .measurements import sensitivity_lines
 
-        yield from sensitivity_lines(score, width, details=asked)
+        yield from sensitivity_lines(score, width, details=wants_sensitivity)
     yield from _remarks(verdict, width, verbose=verbose)
 
 

@@ -1,4 +1,11 @@
-"""The summary of a campaign (`campaign/summary.py`), and the outline that `--dry-run` prints."""
+"""The summary of a campaign (`campaign/summary.py`), and the outline that `--dry-run` prints.
+
+A *campaign* makes many runs of several tests, usually each night, and groups their failures into *findings*.
+A *canary* is a test with a planted bug, which shows that the campaign can find one.
+
+These classes only declare the JSON fields that the reports read. A field that an earlier release did not
+write has a default.
+"""
 
 from __future__ import annotations
 
@@ -20,7 +27,10 @@ class Sighting(Document, frozen=True, kw_only=True):
 
 
 class InCampaign(Document, frozen=True, kw_only=True):
-    """How many `runs` `of` a campaign showed a finding, whether for the `first` time, and one such `run`."""
+    """A finding showed in `runs` out `of` all runs of a campaign, such as in `run`.
+
+    `first` says that no earlier campaign had it.
+    """
 
     runs: int
     of: int
@@ -43,14 +53,19 @@ class SummarisedFinding(Document, frozen=True, kw_only=True):
     sentence: str
     state: str
     told: str
+    """Its `state` in words."""
     command: str
+    """The command that repeats it."""
     wanting: bool
     first: Sighting
     in_campaign: InCampaign
     nights: tuple[NightOfFinding, ...] = ()
     stored_change: str = field(default="", name="change")
+    """Read it through `change`."""
     replayed: str = ""
+    """What the replay of the finding showed in this campaign, as a sentence."""
     brief: str = ""
+    """The short story of its replay file, if that has one."""
 
     @property
     def heading(self) -> str:
@@ -69,7 +84,10 @@ class SummarisedFinding(Document, frozen=True, kw_only=True):
 
 
 class DescribedTest(Document, frozen=True, kw_only=True):
-    """What a test runs. Without `faults` they are drawn. Only a canary is `convicted`, or is not."""
+    """What a test runs, and `on` which backend. If `faults` is None, they are drawn at random.
+
+    `convicted` says whether a canary's bug was detected. It is None for any other test.
+    """
 
     system: str
     on: str
@@ -89,13 +107,15 @@ class CountedTest(DescribedTest, frozen=True, kw_only=True):
     unknown: int = 0
     failed: int = 0
     extent: Extent | None = None
+    """How far its simulated search looked."""
     too_few: str | None = None
+    """Words on how few its simulated runs were, if they were too few to mean much."""
     alarm: str = ""
     not_tested: NotTested = NotTested()
 
 
 class JudgedBound(Document, frozen=True, kw_only=True):
-    """A bound of a test, which was kept, missed or undecided."""
+    """A limit on a measurement of a test. Its `state` is kept, missed or undecided; `told` is a sentence."""
 
     test: str
     bound: str
@@ -161,11 +181,14 @@ class CampaignSummary(Conclusion, frozen=True, kw_only=True):
     runs: int
     seconds: float
     under_faults: float | None = None
+    """The share of the real runs' time in which a fault was on."""
     systems: tuple[SystemUnderTest, ...] = ()
     findings: tuple[SummarisedFinding, ...]
     bounds: tuple[JudgedBound, ...]
     doubts: tuple[str, ...]
+    """The reasons why the runs are not conclusive."""
     settle: tuple[str, ...] = ()
+    """The commands that would decide the outages which are still unproved."""
     longest_outage: str = ""
     cleared_outages: tuple[ClearedOutage, ...] = ()
     failed: tuple[BrokenRun, ...]
@@ -188,5 +211,7 @@ class Outline(Document, frozen=True, kw_only=True):
     tests: tuple[PlannedTest, ...]
     canaries: tuple[DescribedTest, ...]
     replays: tuple[str, ...]
+    """The findings that it would replay first."""
     resumes: str | None
+    """The unfinished campaign that it would go on with."""
     warnings: tuple[str, ...]

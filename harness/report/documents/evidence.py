@@ -1,4 +1,12 @@
-"""A stored violation, and those fields of its evidence that the reports draw."""
+"""A stored violation, and those fields of its evidence that the reports draw.
+
+Each checker fills only some fields of `Evidence`, so all have defaults. The *witness* is the few operations
+that contradict each other. An operation is named by its *position*, the index of its invocation in the
+history. A *note* is an event that a node reports about itself.
+
+A checker knows only the history. The verdict's *context* adds the node, the time and the line of each
+operation that the evidence names, and `ShownOperation.over` merges the two.
+"""
 
 from __future__ import annotations
 
@@ -22,21 +30,24 @@ class ShownOperation(Document, frozen=True, kw_only=True):
     result: object = None
     status: str | None = None
     complete: int | None = None
+    """The position of its completion."""
     applied: bool = True
     returned: object = UNSET
     """The result of an operation that did complete, although the proof treats it as optional."""
     found: int | None = None
     """The size of a set of which `result` has only some elements."""
     says: str | None = None
+    """Why the checker cites it."""
     node: str | None = None
     time: float | None = None
     end_time: float | None = None
     line: int | None = None
     client: str | None = None
     quoted: tuple[str, ...] = ()
+    """Its lines as the history's file has them."""
 
     def over(self, placed: ShownOperation) -> ShownOperation:
-        """Return the operation with what only the context knows of it."""
+        """Return this operation, with each field that still has its default taken from `placed`."""
         blank = ShownOperation()
         lacking = (name for name in self.__struct_fields__ if getattr(self, name) is getattr(blank, name))
         return replace(self, **{name: getattr(placed, name) for name in lacking})
@@ -63,7 +74,11 @@ class OrderEdge(Document, frozen=True, kw_only=True):
 
 
 class Cut(Document, frozen=True, kw_only=True):
-    """Where a search got stuck, with the end of its furthest `order` and the possible states in `words`."""
+    """The operation at which the search for a valid order got `stuck`.
+
+    `order` has the last positions of the longest order that was found, and `order_in_all` is its whole
+    length. `words` describes the states that were possible then.
+    """
 
     stuck: int | None = None
     order: tuple[int, ...] | None = None
@@ -80,7 +95,7 @@ class OrderStep(Document, frozen=True, kw_only=True):
 
 
 class Orders(Document, frozen=True, kw_only=True):
-    """The graph of a witness's configurations."""
+    """The graph of all attempts to order a witness. Each step names two of the `states` by their index."""
 
     states: tuple[str, ...] = ()
     steps: tuple[OrderStep, ...] = ()
@@ -98,11 +113,15 @@ class Evidence(Document, frozen=True, kw_only=True):
     key: object = None
     explanation: tuple[object, ...] = ()
     operations: tuple[ShownOperation, ...] = ()
+    """The witness."""
     cited_operations: tuple[ShownOperation, ...] = ()
+    """Further operations that the explanation names."""
     notes: tuple[CitedNote, ...] | None = None
     edges: tuple[OrderEdge, ...] = ()
     circle: tuple[OrderEdge, ...] = ()
+    """The edges that form a cycle, and so contradict each other."""
     stuck: int | None = None
+    """The position of the operation that no order explains."""
     cut: Cut | None = None
     furthest: Cut | None = None
     orders: Orders = Orders()
@@ -117,6 +136,7 @@ class Evidence(Document, frozen=True, kw_only=True):
     holds: object = UNSET
     """The strongest level that holds; None if none does."""
     times: int | None = None
+    """How often the anomaly occurred, if the checker has counted that."""
     # Of a crash or an outage.
     node: str | None = None
     time: int | None = None
@@ -124,7 +144,7 @@ class Evidence(Document, frozen=True, kw_only=True):
     errors: object = None
     refused: tuple[str, ...] | None = None
     """The functions that were not served; none are listed if that holds for all."""
-    # Of a stall.
+    # Of a stall: the operations in `waiting` were not served from `began` to `ended`, for at least `bound`.
     waiting: object = UNSET
     bound: object = UNSET
     began: int = field(default=0, name="from")
@@ -163,6 +183,7 @@ class StoredViolation(Document, frozen=True, kw_only=True, dict=True):
 
 
 def _fits(name: str, value: object) -> bool:
+    """Return whether a value has the type that `Evidence` declares for its name."""
     try:
         convert({name: value}, Evidence)
     except ValidationError:

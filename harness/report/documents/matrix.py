@@ -1,4 +1,12 @@
-"""The matrix of seeded bugs (`campaign/matrix/summary.py`)."""
+"""The matrix of seeded bugs (`campaign/matrix/summary.py`).
+
+A *seeded bug* is a deliberate mistake in a reference system. The matrix shows whether searches find each one.
+It has a row for each bug, and a column for each backend and choice of faults. A *control* is the same search
+without the bug, which should find nothing.
+
+These classes only declare the JSON fields that the reports read. `kinds` are kinds of violation, such as
+"LIN", and `trouble` is the error that kept a search from running.
+"""
 
 from __future__ import annotations
 
@@ -23,7 +31,12 @@ class ControlResult(Document, frozen=True, kw_only=True):
 
 
 class Cell(Column, frozen=True, kw_only=True):
-    """The searches for one bug in one column. `median` is the time until it was found."""
+    """The searches for one bug in one column. `median` is the seconds until it was found.
+
+    There were `tries` searches with `runs` runs in all, and `found` of the searches found it. `result` is
+    "found", "survived" (never found), "other verdict" (found as an unexpected kind), "fails anyway" (so does
+    the control) or "not tried".
+    """
 
     result: str
     tries: int
@@ -31,6 +44,7 @@ class Cell(Column, frozen=True, kw_only=True):
     runs: int
     failures: int
     per_1000: float | None = None
+    """The `failures` per 1,000 runs."""
     median: float | None = None
     kinds: dict[str, int] = {}
     trouble: str = ""
@@ -47,6 +61,7 @@ class BugRow(Document, frozen=True, kw_only=True):
     source: str = ""
     verdicts: tuple[str, ...]
     worst: str = ""
+    """The worst `result` of its cells."""
     cells: tuple[Cell, ...]
 
 
@@ -55,6 +70,7 @@ class Control(Column, frozen=True, kw_only=True):
 
     system: str
     plan_of: str | None = None
+    """The bug whose plan of faults it ran under, if any."""
     kinds: tuple[str, ...] = ()
     summary: str = ""
     trouble: str = ""

@@ -1,4 +1,17 @@
-"""The verdicts of `explore` (`search/verdict.py`, `search/real/verdict.py`), and the result of `shrink`."""
+"""The verdicts of `explore` (`search/verdict.py`, `search/real/verdict.py`), and the result of `shrink`.
+
+`explore` searches for failures with many runs, and has three kinds of verdict:
+
+    SimulatedSearch   random simulated runs, one for each seed
+    CrashSearch       one simulated scenario, with a crash at each of its points in turn
+    RealSearch        runs on real processes
+
+`shrink` repeats a failed real run with ever smaller plans of faults (`Shrunk`). A *finding* is a set of
+failures that look alike, and a *known* one has been accepted by the user.
+
+These classes only declare the JSON fields that the reports read. Each verdict has `valid` and `reason` from
+`Conclusion`.
+"""
 
 from __future__ import annotations
 
@@ -15,7 +28,9 @@ class Extent(Document, frozen=True, kw_only=True):
     nodes: dict[str, int] = {}
     states: int = 0
     late_states: int = 0
+    """How many states only the second half of the runs reached."""
     last_new_state: int | None = None
+    """The number of the last run that reached a new state."""
     unused_faults: tuple[str, ...] = ()
 
 
@@ -80,10 +95,12 @@ class SimulatedSearch(Conclusion, frozen=True, kw_only=True):
     violations: tuple[ViolatedKind, ...] = ()
     known: tuple[KnownFinding, ...] = ()
     unrepeated: tuple[int, ...] = ()
+    """The seeds whose violation did not show again when they were repeated."""
     undecided: Undecided = Undecided()
     longest_outage: str = ""
     extent: Extent | None = None
     milestones: dict[str, int] = {}
+    """For each event that a good search should reach, how many runs did."""
     coverage: RuleCoverage = RuleCoverage()
 
 
@@ -120,7 +137,7 @@ class PlanSize(Document, frozen=True, kw_only=True):
 
 
 class Trigger(Document, frozen=True, kw_only=True):
-    """What sets a fault off, if no time does."""
+    """The `effect` that sets a fault off, such as a disk call, between the seconds `after` and `until`."""
 
     effect: str = ""
     where: dict[str, object] = {}
@@ -153,7 +170,10 @@ class TellingFolder(Document, frozen=True, kw_only=True):
 
 
 class Shrunk(PlannedFaults, frozen=True, kw_only=True):
-    """What shrinking a real run has shown. The plan `failed` in so many `of` its last runs."""
+    """What shrinking a real run has shown. `faults` are those of the smallest plan that still fails.
+
+    That plan failed in `failed` out `of` the runs that measured it. `runs` counts all runs of the shrink.
+    """
 
     kind: str = ""
     before: PlanSize = PlanSize()
@@ -162,14 +182,23 @@ class Shrunk(PlannedFaults, frozen=True, kw_only=True):
     failed: int = 0
     of: int = 0
     original: tuple[int, int] = (0, 0)
+    """In how many of how many runs the original plan failed."""
     complete: bool = False
+    """Whether every smaller plan was tried."""
     reduced: bool = False
+    """Whether the plan differs from the original."""
     repeated: bool = False
+    """Whether the violation showed again at all."""
     needs: tuple[str, ...] | None = None
+    """The faults without which the violation did not occur, if that was shown."""
     on_ext4: tuple[int, int] | None = None
+    """In how many of how many runs it also failed on a milder disk, which behaves like ext4."""
     harmful_files: tuple[str, ...] | None = None
+    """Patterns of the files whose lost data causes it. Empty if no loss is needed, None if not known."""
     folders: dict[str, TellingFolder] = {}
+    """By node."""
     files: tuple[str, ...] = ()
+    """The path of the shrunk plan, and then that of a failing run if it `repeated`."""
 
 
 class RealFinding(StoredViolation, frozen=True, kw_only=True):
@@ -204,8 +233,11 @@ class RealCoverage(Document, frozen=True, kw_only=True):
     heavy_load: int = 0
     faults: dict[str, int] = {}
     fault_seconds: tuple[float, ...] = ()
+    """The lengths of the shortest and the longest fault."""
     under_faults: float | None = None
+    """The share of the time in which a fault was on."""
     pairs: int = 0
+    """How many pairs of faults could be tried together."""
     pairs_not_reached: tuple[tuple[str, ...], ...] = ()
     log_line_kinds: int = 0
     error_kinds: int = 0
@@ -215,6 +247,7 @@ class RealCoverage(Document, frozen=True, kw_only=True):
     assertions: dict[str, bool] = {}
     not_tested: NotTested = NotTested()
     last_new_run: int = 0
+    """The number of the last run that showed something new."""
 
 
 class RealSearch(Conclusion, frozen=True, kw_only=True):
@@ -222,6 +255,7 @@ class RealSearch(Conclusion, frozen=True, kw_only=True):
 
     runs: int = 0
     cut_off: int = 0
+    """The runs that had not finished when the time was up."""
     next_seed: int | None = None
     valid_run: str | None = None
     violations: tuple[RealFinding, ...] = ()

@@ -1,4 +1,11 @@
-"""The verdict on a run or a file, as `verdict.json` has it. `harness/verdict.py` makes it."""
+"""The verdict on a run or a file, as `verdict.json` has it. `harness/verdict.py` makes it.
+
+`StoredVerdict` is the whole document, and most other classes are its parts. They only declare the JSON fields
+that the reports read. A field that an earlier release did not write has a default.
+
+A *check* is the result of one checker, and its *certificate* is a proof of that result. A *gate* is a sanity
+check of the test itself, such as that its faults took effect. A *remark* is a sentence below the verdict.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +62,7 @@ class StoredFault(Document, frozen=True, kw_only=True):
     down: tuple[str, ...] = ()
     effect: str = ""
     cut: tuple[tuple[str, str], ...] = ()
+    """The links that it cut, as pairs of nodes."""
     began: float
     ended: float | None = None
     took_effect: bool = True
@@ -96,11 +104,14 @@ class Context(Document, frozen=True, kw_only=True):
     mishaps: StoredMishaps | None = None
     strike: Strike = Strike()
     trial: dict[str, object] | None = None
+    """The few operations with a fault at one of their messages, if the run was such a trial."""
     size: str = ""
     remarks: tuple[str, ...] = ()
     in_nanoseconds: bool = False
     logs: tuple[tuple[str, str], ...] | None = None
+    """Pairs of a node and the path of its log, for a history that comes with logs."""
     wall_clock: float | None = None
+    """The second of the day at which the history's clock began, to place the lines of those logs."""
 
 
 class BugTally(Document, frozen=True, kw_only=True):
@@ -174,6 +185,7 @@ class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
     """The verdict on a `file` or a `run`. The first of its violations leads in every report."""
 
     trace: object = None
+    """The digest of a simulated run's steps."""
     model: str | None = ""
     operations: int = 0
     method: str | None = None
@@ -183,10 +195,13 @@ class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
     sensitivity: Sensitivity | None = None
     coverage: RunCoverage = RunCoverage()
     remarks: tuple[str, ...] = ()
+    # The next three are indices into `remarks`. An aside may explain an unknown verdict, a caveat says what
+    # was not tested, and an alarm tells of what may be a bug.
     asides: tuple[int, ...] = ()
     caveats: tuple[int, ...] | None = None
     alarms: tuple[int, ...] = ()
     replay: str | None = None
+    """The command that repeats the run."""
     context: Context = Context()
 
     @property

@@ -2,6 +2,14 @@
 
 The order is that of a maintainer's questions: what is wrong, in which version, why that is a bug, what
 happened, and how to see it. Whatever a server or a user wrote stays text: no HTML, link or mention.
+
+`render_issue` makes the report from the `Material` of one failed run. Each section is a function that yields
+paragraphs. `text`, `code` and `block` do the escaping.
+
+The *witness* is the few operations or events that contradict each other. An *adapter* is the user's class
+that starts a server and talks to it. A *trial* is a few operations on a quiet cluster, with a fault at one of
+their messages, and its `race` shows the order of those messages. The settings `COMPOSE` and `LOAD` mark a
+test of a compose project, and one whose load is the user's own command.
 """
 
 from __future__ import annotations
@@ -62,18 +70,22 @@ class Material:
     violation: StoredViolation
     verdict: StoredVerdict
     functions: Sequence[str]
+    """The names of the operations that clients sent."""
     starts: Mapping[str, Mapping[str, Any]]
+    """By node, how its server was prepared and started, and with which files."""
     logs: Mapping[str, Sequence[str]]
     recurrence: Sequence[str]
     command: str
+    """The command that runs the test again."""
     struck_nodes: Sequence[str]
     """The nodes whose data folder is attached."""
     attached: Mapping[str, str]
     shrunk: Shrunk = field(default_factory=Shrunk)
     """What `shrink` has shown of this run's plan, if anything."""
     story: Story | None = None
-    """That of a shrunk simulated run."""
+    """The story of a shrunk simulated run."""
     real_story: FailureStory | None = None
+    """The faults, the evidence and the telling log lines of a real run, on one clock."""
     forming: Sequence[str] = ()
     """The adapter's lines that form the cluster."""
 
@@ -90,6 +102,7 @@ class Material:
 
 def text(sentence: str) -> str:
     """Escape a sentence, but for what stands between backticks."""
+    # The pieces with odd numbers are the code spans. A zero-width space after @ prevents a mention.
     pieces = re.split(r"(`[^`]+`)", " ".join(printable(sentence).split()))
     return "".join(
         part if number % 2 else re.sub(r"([\\`*_<>\[\]|#~&!])", r"\\\1", part).replace("@", "@\u200b")
@@ -152,10 +165,12 @@ def title(material: Material, witness: WitnessView) -> str:
         "LIN": _wrong_answer(witness, evidence),
         **dict.fromkeys(("lost", "lost-write"), "acknowledged writes are lost"),
     }.get(witness.kind, KINDS.get(witness.kind, witness.summary.partition(". ")[0].removesuffix(".")))
+    # If it is known which faults the violation needs, name only those.
     needs = evidence.signature.needs
     faults = list(dict.fromkeys(fault.fault for fault in context.faults or ()))
     if needs is not None:
         faults = [fault for fault in faults if fault.rpartition(":")[2] in needs]
+    # "after" suggests a cause, so it is used only if shrinking or a trial has shown one.
     link = "in a test with"
     if material.shrunk.needs is not None or context.trial is not None:
         link = "after"
@@ -217,21 +232,25 @@ def _configuration(material: Material) -> Iterator[str]:
         *(f"Setting of the test: {code(f'{name}={value}')}" for name, value in spec.chosen_settings.items()),
     ]
     yield "\n".join(f"- {fact}" for fact in facts)
-    roles = {member.role: member.name for member in reversed(spec.members)}
-    for node in sorted(roles.values()):
+    # The first node of each role stands for the others.
+    first_of_role = {member.role: member.name for member in reversed(spec.members)}
+    for node in sorted(first_of_role.values()):
         if "command" in (start := material.starts.get(node, {})):
             if start["prepared"]:
                 yield f"Before its first start, {text(node)} is prepared with:\n\n{block(start['prepared'])}"
             yield f"{text(node)} is started with:\n\n{block([start['shown']])}"
             for path, content in start["files"].items():
                 yield f"Its {code(path.rpartition('/')[2])}:\n\n{block(content.splitlines())}"
-            if others := [one.name for one in spec.members if roles[one.role] == node and one.name != node]:
+            if others := [
+                one.name for one in spec.members if first_of_role[one.role] == node and one.name != node
+            ]:
                 yield f"The other nodes of its role, each at its own address: {text(', '.join(others))}."
     if material.forming:
         yield f"Once all nodes listen, the adapter forms the cluster:\n\n{block(material.forming)}"
 
 
 def _describe_expected(material: Material) -> Iterator[str]:
+    """Say what should have held: by the kind of violation, or else in the words of the failed property."""
     kind = material.violation.kind
     failed = [check.checker for check in material.verdict.checks if check.valid is False]
     summaries = material.record.summaries
@@ -248,6 +267,7 @@ def _describe_expected(material: Material) -> Iterator[str]:
         yield text(
             f"The system keeps the property {listed(failed)}. This run shows: {KINDS.get(kind, kind)}."
         )
+    # The reason ends with these words if the test had faults that the system doesn't claim to survive.
     if beyond := material.verdict.reason.partition(BEYOND_THE_MODEL)[2]:
         yield text(f"The test's description of the system does not claim that. {BEYOND_THE_MODEL}{beyond}")
 
@@ -291,6 +311,7 @@ def _describe_what_happened(material: Material, witness: WitnessView) -> Iterato
 
 
 def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
+    """Yield the steps by which a maintainer can reproduce a real run by hand, and then the command for it."""
     spec, outcome = material.record.spec, material.record.outcome
     rate = f"about {spec.rate:g} a second in all" if spec.rate else "as fast as they are answered"
     context = material.verdict.context
@@ -362,6 +383,7 @@ def _replay_steps(material: Material) -> Iterator[str]:
 
 
 def _folder_steps(material: Material, node: str) -> Iterator[str]:
+    """Say how to see the failure from a node's attached data folder alone."""
     start = material.starts[node]
     yield (
         f"**Without any test tool or timing:** {code(f'{node}/data.tar.gz')} is the data folder of "

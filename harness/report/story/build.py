@@ -1,9 +1,16 @@
 """Builds the story of a failure: its faults, leaders, notes, witness and rare log lines, on one clock.
 
-It begins shortly before the witness, or with the last fault around it, and ends when the violation shows. An
-outage goes on, so its story ends a little later. Log lines get the rows that the rest leaves
-(`node_logs.most_telling`). The closest to the failure are those that name its key and one of its values, and
-then those that the blamed node wrote during the wrong answer.
+A *story* is a list of `Row`s in the order of time, which is in seconds of the run. The *witness* is the few
+operations that contradict each other, and the *blamed* one among them is the wrong answer. A *note* is an
+event that a node reports about itself. `tell` takes these steps:
+
+1. It makes rows of the witness, or of an outage's last successes and first failures.
+2. It chooses the span. That begins shortly before those rows, or with the last fault around them, and ends
+when the violation shows (`moment`). An outage goes on, so its story ends a little later.
+3. It adds the nearest faults, the changes of leader, and the notes of that span.
+4. It fills the remaining rows with log lines (`node_logs.most_telling`). The closest to the failure are those
+that name its key and one of its values, and then those that the blamed node wrote during the wrong answer.
+5. It says in remarks what was left out.
 """
 
 from __future__ import annotations
@@ -49,8 +56,10 @@ if TYPE_CHECKING:
     from .notes import Notes
 
 ROWS, MIN_LOG_ROWS = 30, 14
+"""Log lines fill a story up to `ROWS`, but may always take `MIN_LOG_ROWS`."""
 MAX_EVENTS, MAX_FAULTS, MAX_LEADER_ROWS, MAX_UNTIMED_LINES = 5, 3, 6, 3
 LEAD_SECONDS, LEAD_SECONDS_WITHOUT_OPERATIONS = 0.5, 3.0
+"""How long before its first evidence a story begins."""
 OUTAGE_SECONDS = 3.0
 """How much of an outage is told. A server may say only after a while why it doesn't serve."""
 NAMES_A_VALUE = 2
@@ -60,7 +69,10 @@ _TIME = attrgetter("time")
 
 
 class Recorded(NamedTuple):
-    """What only a run has recorded. `told_kinds` are the kinds of note that say who leads."""
+    """What a run has recorded, and a bare history lacks. `ended` is the run's last second.
+
+    `told_kinds` are the kinds of note that say who leads. They have rows of their own.
+    """
 
     notes: Notes
     told_kinds: Sequence[str]
@@ -153,6 +165,7 @@ def tell(
     logged = sorted((line for lines in by_log.values() for line in lines), key=_TIME)
     closeness = _closeness(evidence, witness)
     during = _log_lines_between(logged, first, last, closeness)
+    # What a node had logged often before this time is routine.
     calm_until = min((fault.began for fault in faults), default=moment)
     news = without_routine(during, logged, calm_until, len(context.faults or ()), closeness)
     chosen = most_telling(news, logged, max(MIN_LOG_ROWS, ROWS - len(rows)), closeness, [*map(_TIME, rows)])
@@ -175,7 +188,10 @@ def _outage(evidence: Evidence, moment: float, recorded: Recorded | None) -> lis
 
 
 def _faults_around(witness: WitnessView, context: Context, began: float, moment: float) -> list[FaultWindow]:
-    """Return the faults of a witness and of the story's span. An outage's last success is long before it."""
+    """Return the faults around a witness, and those around the span from `began` to `moment`.
+
+    The two can differ: an outage's story begins with the last success, which may be long before its witness.
+    """
     every = [FaultWindow.of(fault) for fault in context.faults or ()]
     of_span = faults_around([WitnessEvent("", time=min(began, moment), end_time=moment)], every)
     return list(dict.fromkeys([*witness.closest_faults, *of_span]))
@@ -191,7 +207,10 @@ def _fault_rows(faults: Sequence[FaultWindow], last: float) -> Iterator[Row]:
 def _log_lines_between(
     logged: Sequence[LogLine], first: float, last: float, closeness: Callable[[LogLine], int]
 ) -> list[LogLine]:
-    """Return the lines of a span. A node that was only behind applies the write a moment later."""
+    """Return the lines of a span, and those just after it that name the key and a value of the witness.
+
+    A node that was only behind applies the write a moment later, and its log may show that.
+    """
     late = [line for line in logged if 0 < line.time - last < LEAD_SECONDS]
     during = [line for line in logged if first <= line.time <= last]
     return [*during, *(line for line in late if closeness(line) == NAMES_A_VALUE)]
@@ -213,6 +232,10 @@ def _leaders_between(leaders: Sequence[Row], first: float, last: float) -> list[
 
 
 def _evidence(witness: WitnessView, moment: float) -> Iterator[Row]:
+    """Yield the rows of at most `MAX_EVENTS` events of a witness: a request, and its answer if it had one.
+
+    The blamed and the suspect operations are chosen first, and then the latest.
+    """
     began = min((event.time or 0.0 for event in witness.operations), default=-inf)
     # A write that timed out long ago would draw the story away from the failure.
     cited = [event for event in witness.cited if not event.timed_out or (event.end_time or 0.0) >= began]
@@ -240,16 +263,21 @@ def _evidence(witness: WitnessView, moment: float) -> Iterator[Row]:
 
 
 def _closeness(evidence: Evidence, witness: WitnessView) -> Callable[[LogLine], int]:
-    """Return how closely a line belongs to a violation. A key that is a number would match by chance."""
+    """Return a function that says how closely a log line belongs to a violation.
+
+    It gives `NAMES_A_VALUE` to a line with the key and, after that, a value of the witness. It gives 1 to a
+    line of the blamed node since the wrong operation began, and 0 to any other. A key that is a number is not
+    looked for, since it would match by chance.
+    """
     blamed = witness.blamed
     key = str(witness.key)
     values = [value for op in evidence.operations for value in (op.value, op.result) if value is not None]
-    wanted = set(_TOKEN.findall(str(values)) if witness.key and not key.isdigit() else ())
+    value_words = set(_TOKEN.findall(str(values)) if witness.key and not key.isdigit() else ())
     whole_key = re.compile(rf"(?<!\w){re.escape(key)}(?!\w)")
 
     def closeness(line: LogLine) -> int:
         named = whole_key.search(line.text) if key in line.text else None
-        if named and not wanted.isdisjoint(_TOKEN.findall(line.text, named.end())):
+        if named and not value_words.isdisjoint(_TOKEN.findall(line.text, named.end())):
             return NAMES_A_VALUE
         return blamed is not None and line.node == blamed.node and line.time >= (blamed.time or 0.0)
 

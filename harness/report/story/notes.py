@@ -1,5 +1,9 @@
 """The rows that come from the nodes' notes: who leads, and the notes that bear on a witness.
 
+These are rows of a failure's story. A *note* is an event that a node reports about itself, with a `kind` and
+`fields`. The *witness* is the few operations or notes that show the violation. Notes have their times in
+nanoseconds, and rows and witnesses in seconds.
+
 A run can have a hundred notes for each operation, of kinds that only its system knows. So they are chosen by
 what they share with the witness, in this order:
 
@@ -40,6 +44,7 @@ MAX_ROWS, MAX_OF_KIND, MAX_RELATED_OF_KIND = 14, 3, 6
 MAX_NOTES_OF_NAME, MAX_NOTES_OF_NODE = 20, 100_000
 MAX_NOTE_CHARACTERS = 110
 UNTOLD_FIELDS = ("pid", "digest", "digests", "previous")
+"""Fields that are neither shown nor taken for names."""
 FOLLOWS = "no longer says that it leads"
 
 
@@ -59,6 +64,7 @@ def leader_rows(notes: Notes, leaders: Mapping[str, Leader]) -> list[Row]:
 
 
 def _claim(role: str, leader: Leader, note: NodeNote) -> str:
+    """Return the words for a note that claims a leading role, with its rank such as the term, or else ""."""
     if not leader.matches(note.kind, note.fields):
         return ""
     rank = note.fields.get(leader.rank_by or "")
@@ -79,18 +85,22 @@ def note_rows(
     first, last = (second * SECOND for second in span)
     cited = {(note.node, note.line) for note in evidence.notes or ()}
     counts = Counter(note.kind for of_node in notes.values() for note in of_node)
-    every = sorted(_until(notes, last, {*told_kinds, log_length.NOTE}), key=lambda note: -note.time)
-    named = _by_name(every)
-    names = {name for note in every if (note.node, note.line) in cited for name in _names(note, notes)}
+    newest_first = sorted(_until(notes, last, {*told_kinds, log_length.NOTE}), key=lambda note: -note.time)
+    named = _by_name(newest_first)
+    names = {name for note in newest_first if (note.node, note.line) in cited for name in _names(note, notes)}
     names.update(filter(None, (_name_during(event, named, notes) for event in _at_fault(witness))))
     keys = [witness.key, *(note.fields.get("key") for note in evidence.notes or ())]
+    # Rules 1 and 2. A note with a wanted name counts even if it is older than the span.
     related = [
         note
-        for note in every
+        for note in newest_first
         if any(name in names and name in named for name in _names(note, notes))
         or (note.fields.get("key") is not None and note.fields.get("key") in keys and note.time >= first)
     ]
-    during = [note for note in every if note.time >= first and not (note.again or _is_first_start(note))]
+    # The candidates for rules 3 and 4. A note that is repeated on a restart (`again`) tells nothing new.
+    during = [
+        note for note in newest_first if note.time >= first and not (note.again or _is_first_start(note))
+    ]
     routine = max(MIN_ROUTINE, ROUTINE_PER_SECOND * last / SECOND)
     rare = [note for note in during if counts[note.kind] <= routine or note.kind == STARTED]
     nodes = {event.node for event in (*witness.operations, *witness.cited)}
@@ -99,12 +109,14 @@ def note_rows(
         *_few_of_each_kind(_while_served(witness.blamed, during), 1)[:MAX_OF_KIND],
         *_few_of_each_kind(sorted(rare, key=lambda note: note.node not in nodes), MAX_OF_KIND),
     ]
+    # The notes that the witness cites have rows already.
     distinct = {(note.node, note.line): note for note in chosen if (note.node, note.line) not in cited}
     in_order = sorted(list(distinct.values())[:MAX_ROWS], key=lambda note: (note.time, note.node, note.line))
     return [Row(note.time / SECOND, note.node, _text(note), "note") for note in in_order]
 
 
 def _until(notes: Notes, last: float, left_out: Collection[str]) -> Iterator[NodeNote]:
+    """Yield each node's latest notes up to the nanosecond `last`, without the kinds that are `left_out`."""
     for of_node in notes.values():
         wanted = (note for note in of_node if note.time <= last and note.kind not in left_out)
         yield from deque(wanted, maxlen=MAX_NOTES_OF_NODE)
@@ -115,6 +127,7 @@ def _is_first_start(note: NodeNote) -> bool:
 
 
 def _names(note: NodeNote, nodes: Collection[str]) -> Iterator[Name]:
+    """Yield the text fields of a note, except those that hold the name of one of the `nodes`."""
     for field, value in note.fields.items():
         if isinstance(value, str) and value not in nodes and field not in UNTOLD_FIELDS:
             yield field, value
@@ -145,8 +158,10 @@ def _name_during(
 ) -> Name | None:
     """Return the name of what several nodes did for an operation. Notes don't say whose request they serve.
 
-    It was first noted while the operation ran. Of several, that with the rarest kinds of notes is taken,
-    such as a transaction with a vote and no decision, and of those the last that the answering node noted.
+    So this is a guess. A name qualifies if several nodes noted it, first while the operation ran, and if the
+    node that answered is among them. The *shape* of a name is the kinds of its notes. The name with the
+    rarest shape wins, such as a transaction with a vote and no decision. In a tie, the name wins that the
+    answering node noted last.
     """
     began = (operation.time or 0.0) * SECOND
     ended = (operation.end_time or operation.time or 0.0) * SECOND

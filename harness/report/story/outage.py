@@ -1,4 +1,9 @@
-"""The rows of an outage: each node's last success, and its first failure after that."""
+"""The rows of an outage: each node's last success, and its first failure after that.
+
+These are rows of a failure's story, with times in seconds of the run. They are read from the run's
+`history.jsonl`. The violation's `Evidence` says which functions were `refused` and on which `key`; if it
+names none, all count.
+"""
 
 from __future__ import annotations
 
@@ -51,9 +56,12 @@ def outage_rows(history: Path, evidence: Evidence, moment: float) -> list[Row]:
             error = answer.error if isinstance(answer.error, str) else as_json(answer.error)
             text = f"first failure: {sent.f}, sent at {clock(sent.time / SECOND)}, ends with {error}"
             failures.setdefault(node, Row(ended, node, text, "witness"))
+        # A success up to `moment` shows that earlier failures were not this outage. A later success is the
+        # recovery, and is ignored if the node has failed.
         elif ended <= moment or node not in failures:
             successes[node] = Row(ended, node, f"last success: {sent.f}", "witness")
             failures.pop(node, None)
+    # The nodes that failed first are kept. Operations whose node is not known ("") come last.
     failing = sorted(failures, key=lambda node: (node == "", failures[node]))[:MAX_NODES]
     return [row for node in failing for row in (successes.get(node), failures[node]) if row is not None]
 

@@ -1,4 +1,7 @@
-"""A story and its rows."""
+"""The story of a failure: the faults, leaders, notes, evidence and log lines around it, as rows in time.
+
+`build.py` chooses the rows. Each is printed with its time, its node, and the sign of its source (`MARKS`).
+"""
 
 from __future__ import annotations
 
@@ -28,6 +31,7 @@ class Row(NamedTuple):
     text: str
     source: Literal["fault", "leader", "note", "witness", "log"] = "log"
     leads: bool = False
+    """For a row of the source "leader": whether the node claims to lead from now on."""
 
 
 class FailureStory(NamedTuple):
@@ -61,6 +65,8 @@ class FailureStory(NamedTuple):
 
     def logs_at(self, row: Row) -> tuple[list[str], list[str]]:
         """Return the lines of all logs just before a row, and just after it."""
+        # The lines before the row stop at `end`, and those after it begin at `start`. A row that is itself a
+        # log line lies between the two.
         end = start = bisect_left(self.logged, row.time, key=attrgetter("time"))
         if row.source == "log":
             end = self.logged.index(LogLine(row.time, row.node, row.text), start)

@@ -1,5 +1,14 @@
 """What a page shows beyond a witness: the longest valid prefix, the anomalies by count, and lost elements.
 
+A *witness* is the few operations that show a violation. Three kinds of violation get more:
+
+    prefix_of      linearizability: the last steps of the longest valid order, and why no operation can follow
+    anomalies_of   isolation: how often each anomaly occurs, of which the checker shows only one example
+    lost_rows      a set: which node acknowledged the lost elements, and which final reads lack them
+
+The evidence names an operation by its *position*, the place of its invocation among all lines of the history.
+Its *index* counts only operations, and `history.invoke[index]` is its position.
+
 All of it is computed from the history when the page is made, within a few seconds, so checking costs no more.
 """
 
@@ -45,12 +54,15 @@ if TYPE_CHECKING:
     from ..documents.verdict import StoredVerdict
 
 SECONDS, SECONDS_IF_ASKED = 3.0, 15.0
+"""The time for one such computation: by default, and if the user has asked for it."""
 STEPS_SHOWN, OPTIONAL_SHOWN = 8, 3
 MAX_ROUNDS = 50
+"""How often `anomalies_of` checks the history again, at most."""
 MAX_LOST_ROWS = 200
 PAUSE = 10**9
 """Nanoseconds between two lost elements from which they get rows of their own."""
 NODE = re.compile(rb'(?:"node":|:node)\s*"([^"\\]{1,80})"')
+"""The field `node` in a line of JSON or EDN."""
 
 
 class StepRow(NamedTuple):
@@ -97,6 +109,7 @@ def prefix_of(
     """Return the longest valid prefix before a violation of linearizability, if there is one to show."""
     evidence = violation.evidence
     model = _model(verdict)
+    # A cut says at which operation the checker's search got `stuck`, and which `order` it had by then.
     cut = evidence.furthest or evidence.cut
     stuck = cut.stuck if cut else evidence.stuck
     is_about_an_order = violation.kind == "LIN" and evidence.anomaly is None
@@ -137,10 +150,11 @@ class Anomalies(NamedTuple):
 
 
 def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECONDS) -> Anomalies | None:
-    """Count the anomalies of transactions that share no transaction.
+    """Count the anomalies in a history of transactions, or return None if its verdict has none.
 
-    The checker shows one cycle of each class. So forget what the transactions of each witness have read,
-    which invents no anomaly, and check again.
+    The checker shows one cycle of each class. To find more, *forget* the transactions of each witness, and
+    check again. A forgotten transaction looks as if it had timed out: its reads are gone, which breaks its
+    cycle and invents no anomaly. The rounds end when the history passes, or nothing new shows.
     """
     found = [
         violation.evidence
@@ -154,6 +168,7 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
     model = _model(verdict)
     counts: Counter[str] = Counter()
     further: list[StoredViolation] = []
+    # The checker has counted some anomalies itself. `counts | totals` takes the larger number of each.
     totals = Counter[str]({str(evidence.anomaly): evidence.times or 1 for evidence in found})
     budget = Budget(seconds)
     forgotten = set[int]()
@@ -161,6 +176,8 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
         fresh = set[int]()
         for anomaly in found:
             members = {bisect_left(history.invoke, operation.position) for operation in anomaly.operations}
+            # Each witness of the verdict counts. A later one counts only if it has an ok transaction that no
+            # earlier witness had.
             is_new = any(history.status[index] == OK for index in members - forgotten - fresh)
             counts[str(anomaly.anomaly)] += is_new or not forgotten
             fresh |= members
@@ -192,6 +209,7 @@ def _named(counts: Counter[str]) -> list[tuple[str, int]]:
 
 
 def _without_reads(history: History, indices: Collection[int]) -> History:
+    """Return a history in which these transactions have an unknown outcome, and so no results."""
     status = array("q", history.status)
     results = list(history.results)
     for index in indices:
@@ -214,6 +232,7 @@ class LostRow(NamedTuple):
 
 def lost_rows(violations: Sequence[StoredViolation], history: History) -> tuple[list[LostRow], int]:
     """Return the rows of the table of lost elements, by node and time, and how many elements there are."""
+    # For each lost (key, element), the final reads that lack it. The stuck read lacks all of them.
     lacking: dict[Any, list[Operation]] = {}
     for evidence in (violation.evidence for violation in violations):
         if evidence.lost is not None and evidence.stuck is not None:
@@ -232,6 +251,8 @@ def lost_rows(violations: Sequence[StoredViolation], history: History) -> tuple[
         if value is not None and (element := (key, freeze(value))) in lacking and element not in adds:
             adds[element] = history[index]
     nodes = _nodes(history, [*adds.values(), *(read for reads in lacking.values() for read in reads)])
+    # For each lost element: the node that acknowledged it, the position of its add, the nodes whose reads
+    # lack it, and the index of its add. Neighbours with the same node and readers share a row.
     placed = sorted(
         (
             nodes[add.index],
@@ -257,6 +278,7 @@ def _final_reads(history: History, read: Operation) -> list[Operation]:
 
 
 def _runs(adds: Sequence[Operation]) -> Iterator[list[Operation]]:
+    """Split adds wherever more than `PAUSE` lies between two of them."""
     run: list[Operation] = []
     for add in adds:
         if run and (add.time or 0) - (run[-1].time or 0) > PAUSE:
@@ -277,6 +299,7 @@ def _nodes(history: History, operations: Sequence[Operation]) -> dict[int, str]:
     """Return by index the node that answered each operation, or else its client."""
     nodes = {}
     for operation in operations:
+        # Among the fields that the reader did not use, an address is taken for the node.
         unread = history.unread.get(operation.index, {}).values()
         named = (element for element in unread if isinstance(element, str) and ADDRESS.fullmatch(element))
         nodes[operation.index] = next(named, operation.by)

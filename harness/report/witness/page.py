@@ -2,6 +2,13 @@
 
 The page needs no network and no other file. The witnesses are text and SVG, and need no script. The history
 is drawn on a canvas, only as far as it is in view, so that 100,000 operations open at once.
+
+A *witness* is the few operations that show a violation, and each gets a `Section` of the page. An operation
+is named by its *position*, the index of its invocation in the history. A *spot* is a place on the timeline at
+which the script can open, with the operations to highlight there.
+
+`render_page` makes the page of a history's file. The page of a run has more, and shares `common_parts` with
+it.
 """
 
 from __future__ import annotations
@@ -39,7 +46,7 @@ if TYPE_CHECKING:
 
 MAX_WITNESSES = 10
 MIN_CHARTED, MAX_CHARTED_SECONDS = 50, 30 * 86_400
-"""Fewer operations get no charts of latency and throughput."""
+"""A history with fewer operations, or with more seconds, gets no charts of latency and throughput."""
 DATA_EDGES = ("reads", "overwrites")
 """The edges that say where a value came from."""
 
@@ -50,7 +57,10 @@ class OperationRow:
 
     event: WitnessEvent
     why: str
+    """Why it is part of the witness."""
     role: str
+    """"stuck" if no order explains it, "cycle" if it is on the cycle of contradicting edges, or else
+    "plain"."""
     unread: str = ""
 
 
@@ -95,7 +105,7 @@ def common_parts(
     violations = list(verdict.violations)
     lost, lost_in_all = lost_rows(violations, history)
     losses = [violation for violation in violations if violation.evidence.lost is not None]
-    if lost:  # the table has them all
+    if lost:  # the table of lost elements covers all losses, so only the first keeps its section
         violations = [
             violation for violation in violations if not any(violation is loss for loss in losses[1:])
         ]
@@ -103,6 +113,7 @@ def common_parts(
     violations += anomalies.further if anomalies else ()
     kinds = [violation.kind for violation in violations]
     firsts = {kinds.index(kind) for kind in set(kinds)}
+    # The first violation of each kind comes first, so that the limit leaves out repetitions before kinds.
     chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]
     sections = [section_of(violations[number], verdict.context, f"v{number + 1}") for number in chosen]
     for row in (row for section in sections for row in section.operations):
@@ -112,7 +123,9 @@ def common_parts(
     near = with_operations[0].focus if with_operations else None
     data = history_data(history, near, proof if verdict.valid is True else None)
     context = verdict.context
-    if with_charts:  # Jepsen may call a partition just "start"
+    if with_charts:
+        # Jepsen may call a partition just "start", so take the context's name for the fault that began in
+        # the same microsecond. `begin` and `end` are positions, and `began` and `ended` are times.
         names = {round(fault.began * 1e6): fault.fault for fault in context.faults or ()}
         data["faults"] = [
             (names.get(began, name), begin, end, began, ended)
@@ -152,7 +165,11 @@ def common_parts(
 
 
 def _lead(verdict: StoredVerdict, first: WitnessView | None) -> str:
-    """Return what the page opens with. A reader must not blame the faults if the system fails without."""
+    """Return the page's first paragraph: the summary of the first violation, or else of the verdict.
+
+    If the reason says that another violation came before any fault, that sentence is kept. A reader must not
+    blame the faults if the system fails without them.
+    """
     if first is None:
         return printable(paragraph(verdict, with_proof=False))
     _, words, earlier = verdict.reason.partition(f" {BEFORE_ANY_FAULT}")

@@ -2,6 +2,14 @@
 
 Checkers give evidence in several shapes: operations, notes of nodes, or plain fields such as a log. This is
 the only module of the reports that reads them. All texts in the view are safe to print.
+
+`witness_of` joins two sources. The violation's `Evidence` has the *witness*, the few operations that
+contradict each other, with the edges that order them. The verdict's `Context` adds what a checker doesn't
+know: the node and the time of each operation, and the faults. A *note* is an event that a node reports about
+itself.
+
+An operation is named by its *position*, the index of its invocation in the history. The evidence has its
+times in nanoseconds, and the view in seconds.
 """
 
 from __future__ import annotations
@@ -24,9 +32,11 @@ if TYPE_CHECKING:
     import networkx as nx
 
 DEPENDENCIES = ("ww", "wr", "rw")
+"""The edges between transactions: write-write, write-read and read-write."""
 MAX_DETAIL_CHARS = 2_000
 FAULT_LAG_SECONDS = 0.1
 """The last answer of a system may come this long before the fault that stops it."""
+# The fields of the evidence that are not listed among the `details`.
 NOT_SHOWN = (
     "explanation",
     "signature",
@@ -122,7 +132,9 @@ class WitnessView(NamedTuple):
     faults: Sequence[FaultWindow]
     edges: Sequence[Edge]
     cycle: Sequence[Edge]
+    """The edges that contradict each other."""
     story: Sequence[str]
+    """The checker's explanation, step by step."""
     details: Sequence[tuple[str, str]]
     """Any other evidence, by name; the text may have several lines."""
     key: Any = None
@@ -189,7 +201,9 @@ def witness_of(violation: StoredViolation | Json, context: Context | Json | None
     left_out = {op.position for op in evidence.operations} - {op.position for op in shown}
     edges = [_edge(edge) for edge in evidence.edges if left_out.isdisjoint((edge.source, edge.target))]
     cycle = [_edge(edge) for edge in evidence.circle]
+    # The words and numbers that the sentences use. Labels keep these when they shorten a long value.
     mentioned = tokens_of([summary, *story, *(edge.text for edge in edges)])
+    # In a stall, and in a cycle of transactions, no single operation is the wrong one.
     is_blameless = evidence.is_of_stall or any(edge.why in DEPENDENCIES for edge in cycle)
     blamed = None if is_blameless else _find_blamed(evidence)
     operations, cited = _events(evidence, shown, context, mentioned)
@@ -197,6 +211,7 @@ def witness_of(violation: StoredViolation | Json, context: Context | Json | None
     events = [*operations, *cited] or _crash(evidence)
     faults = [FaultWindow.of(fault) for fault in context.faults or ()]
     where, moment = _where(evidence, events, edges, context)
+    # A request that was accepted and never carried out may have been lost to a fault after its last note.
     is_open = violation.kind == "LOST" and evidence.notes is not None and moment is not None
     later = [fault for fault in faults if is_open and fault.began > (moment or 0.0)]
     if later:
@@ -233,7 +248,10 @@ def _edge(edge: OrderEdge) -> Edge:
 
 
 def _up_to_the_cut(evidence: Evidence) -> list[ShownOperation]:
-    """Return the operations in order. If a search got stuck at one, what began after that is no part."""
+    """Return the witness's operations by position.
+
+    If the checker's search got stuck at one (`cut`), those that began after its completion are left out.
+    """
     stuck = evidence.cut.stuck if evidence.cut and not evidence.circle else None
     end = next((op.complete for op in evidence.operations if op.position == stuck), None)
     shown = (op for op in evidence.operations if end is None or op.position < end)
@@ -257,7 +275,7 @@ def _events(
     if operations:
         beside = [event._replace(label=with_short_numbers(event.label, mentioned)) for event in beside]
     cited = [*_notes(evidence, context), *beside]
-    if context.faults is None:
+    if context.faults is None:  # a bare file, whose times may have any unit
         operations, cited = _with_telling_times(operations, cited, is_exact=context.in_nanoseconds)
     if all(event.time is not None for event in cited):
         cited.sort(key=lambda event: event.time or 0.0)
@@ -313,7 +331,9 @@ def _find_blamed(evidence: Evidence) -> int | None:
 def _operation(
     cited: ShownOperation, placed: ShownOperation, mentioned: Collection[str], elements: Sequence[object]
 ) -> WitnessEvent:
+    """Return the event of an operation, from what the checker has `cited` and the context has `placed`."""
     operation = cited.over(placed)
+    # The proof treats it as optional, but it did complete, so show its real result.
     if operation.returned is not UNSET:
         operation = replace(operation, status="ok", result=operation.returned)
     failed = operation.status == "fail"
@@ -360,6 +380,7 @@ def _crash(evidence: Evidence) -> list[WitnessEvent]:
 
 
 def _details(evidence: Json, mentioned: Collection[str]) -> Iterator[tuple[str, str]]:
+    """Yield the fields of the evidence as text, without those that other parts of the view tell already."""
     for name, value in evidence.items():
         text = value if isinstance(value, str) else as_json(value, MAX_DETAIL_CHARS)
         repeats_summary = name in ("node", "status", "time") and (
