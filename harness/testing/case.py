@@ -44,10 +44,13 @@ class Case:
     comments. Paste that into `@example(...)` to keep it. It holds the whole run, and not just a seed.
     """
 
-    spec: RunSpec
+    spec: RunSpec  # everything that decides the run: nodes, settings, faults, operations and seed
     _space: Space | None
+    """What the case was drawn from; None if it was decoded, or read from a file."""
     _lent: Mapping[tuple[str, str], type]
+    """The test's own classes that `spec` names, by kind and name, since no registry has them."""
     _tested: type[System | BaseNode] | str | None = None
+    """This and `_client` are kept only to be printed."""
     _client: type[Client] | None = None
 
     @classmethod
@@ -113,6 +116,7 @@ class Case:
     def faults(self) -> list[str]:
         """Each fault in a few words."""
         faults = [_in_words(incident) for incident in incidents(self.spec)]
+        # EVEN has fixed latencies, and overrides delay or drop single messages.
         if self.spec.environment != EVEN or self.spec.overrides:
             faults.append("uneven network, disks or clocks")
         return faults
@@ -122,7 +126,7 @@ class Case:
         lines += [f"fault: {fault}" for fault in self.faults]
         lines += [f"operation: {operation!r}" for operation in self.operations or ()]
         tested = self._tested or self.spec.system
-        # The system's name may be a path of this machine.
+        # The system's name may be a local path, so it is left out. `decode` takes it from `tested`.
         encoded = zlib.compress(msgspec.json.encode(replace(self.spec, system="")), 9)
         arguments = [
             f"{tested!r}," if isinstance(tested, str) else f"{tested.__name__},",

@@ -1,6 +1,10 @@
 """`Cluster`: a simulated cluster that a test drives step by step.
 
-This module reads its options. Its methods are in `driving/`, one module for each job.
+This module reads its options. Its methods are in `driving/`, one module for each job, in classes that each
+extend the previous one: `Lifecycle`, `Inspection`, `Waiting`, `Messages`, `Faults` and `Clients`.
+
+The options become a *case*, the description of a simulated run, which has no operations or faults yet. Each
+step of the test is added to that case, so that the run can be repeated without the test.
 """
 
 from __future__ import annotations
@@ -84,6 +88,8 @@ class Cluster(Clients):
         if clients < 1:
             raise UsageError(f"`clients` must be a whole number above 0, not {clients!r}.")
         workloads, lent_workloads = named("workloads", [] if workload is None else [workload])
+        # The test's own classes. A case names classes by text, so they are lent to the registry while it is
+        # read.
         lent = {**subject.lent, **lent_workloads}
         asked: dict[str, Any] = {
             "on": "sim",
@@ -95,7 +101,8 @@ class Cluster(Clients):
             "operation_timeout": operation_timeout,
         }
         with registry.lending(lent):
-            # Without the bugs, whose own sizes and settings would make the scenario another one.
+            # The bugs are added afterwards. `prepare` would also apply the cluster size and the settings
+            # that a bug prefers, and so change the scenario.
             spec = prepare(run_options(subject.name, asked)).spec
             spec = replace(spec, bugs=tuple(bug.name for bug in named_bugs(subject.system, listed(bugs))))
             resolved = resolve(spec)

@@ -1,4 +1,18 @@
-"""Ends a run that a test has driven: hands it to the judge, and keeps its files if the test fails."""
+"""Ends a run that a test has driven: hands it to the judge, and keeps its files if the test fails.
+
+A *driven* run is a simulation whose steps a test gives one by one. They add up to a *case* (`outcome.case`),
+from which the run's files and its replay are made by simulating it again. `assess` judges the outcome: it
+returns the `kinds` of its violations, and its `doubts`, the reasons why it can't pass.
+
+There are three ways to end:
+
+    judge_driven_run      the test has passed so far, and a violation fails it
+    kinds_of_violations   the test expects a violation
+    keep_for_reading      an assertion of the test has failed
+
+While Hypothesis only tries examples (`is_tried_by_hypothesis`), most failures are thrown away, so they are
+not simulated again here.
+"""
 
 from __future__ import annotations
 
@@ -59,6 +73,7 @@ def kinds_of_violations(run: DrivenRun) -> tuple[str, ...]:
 
 
 def _require_decision(outcome: SimulatedOutcome, assessment: Assessment) -> None:
+    """Raise `Inconclusive` if the run was aborted, or has a doubt other than a lack of things to check."""
     __tracebackhide__ = True
     if outcome.aborted:
         raise Inconclusive(outcome.aborted)
@@ -92,6 +107,7 @@ def keep_for_reading(run: DrivenRun, error: AssertionError, directory: Path | st
 def _violation(
     run: DrivenRun, outcome: SimulatedOutcome, assessment: Assessment, directory: Path | str | None
 ) -> ViolationFound:
+    """Return the error for a violation. It names no files if the case doesn't repeat without the test."""
     kinds = assessment.kinds
     if is_tried_by_hypothesis() or _repeats(run, outcome):
         return violation_of(outcome.case, kinds, directory)

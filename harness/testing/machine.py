@@ -23,6 +23,7 @@ USUAL_FAULTS = ("partition", "power-cut", "kill", "pause")
 WAITS = st.sampled_from([0.1, 0.001, 0.01, 0, 1.0])
 """Seconds after a step. After 1 ms a request has just arrived, and its writes are not synced yet."""
 TRIGGERS = st.sampled_from([None, "answer", "send", "persist"])
+"""A fault begins at once, or right after its node next answers a client, sends a message, or writes."""
 FAULT_SECONDS = st.sampled_from([0.01, 0.5, 2.0])
 IDLE_WITHIN = 600.0
 """Longer than any client waits for an answer."""
@@ -55,6 +56,7 @@ class ClusterMachine(RuleBasedStateMachine):
         self.invoked: list[Operation] = []
         """The operations of the rule `operate`."""
         self._used: set[int] = set()
+        """The indices of the sample operations that this example has taken."""
         self._earlier_error = sys.exception()
         """What the caller was handling already, which is no failure of a step."""
         if self.cluster.system.leaders:

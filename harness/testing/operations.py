@@ -1,4 +1,8 @@
-"""What a test holds of a driven cluster (`cluster.py`): its operations, and its choices of messages."""
+"""What a test holds of a driven cluster (`cluster.py`): its operations, and its choices of messages.
+
+A *driven cluster* is a simulation that a test runs step by step. Its history is a growing list of lines: one
+for each invocation, and one for each completion.
+"""
 
 from __future__ import annotations
 
@@ -51,6 +55,10 @@ class Operation:
         return " ".join([self._invocation["f"], *(repr(part) for part in operands if part is not None)])
 
     def _ending(self) -> Mapping[str, Any]:
+        """Return the line of its completion, or {} while it is open.
+
+        A process has one operation open at a time, so that is the next line of the same process.
+        """
         while not self._completion and self._next_line < len(self._history):
             line = self._history[self._next_line]
             self._next_line += 1
@@ -82,7 +90,7 @@ class Load:
         while self.has_idle_client():
             arguments = next(self._remaining, None)
             if arguments is None:
-                self._clients = 0
+                self._clients = 0  # no operations are left, so no client counts as idle any more
                 return
             operation = self._invoke(**arguments)
             self._open.append(operation)
@@ -112,6 +120,7 @@ class MessageChoice:
     destinations: Collection[str]
     where: Callable[[Message], object] | None
     nodes: Collection[str]
+    """All nodes of the cluster. Any other destination is a client."""
 
     def __call__(self, message: Message) -> bool:
         """Return whether a message is among those chosen."""

@@ -1,4 +1,13 @@
-"""Sends the operations of clients, and the requests of an administrator, to a driven cluster."""
+"""Sends the operations of clients, and the requests of an administrator, to a driven cluster.
+
+A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
+of it. From the layers below it uses `run_until`, which lets simulated time pass, and `begin` and `end` of
+faults. `_run` is the simulation, and `_case` its description.
+
+An administrator's request is carried out as a fault, `Administration`, so that it is in the run's plan and
+replays. A *span* is an entry of the plan without actions, which only tells the judge that something is going
+on.
+"""
 
 from __future__ import annotations
 
@@ -99,6 +108,7 @@ class Clients(Faults):
         if not self.system.membership or server not in self.nodes:
             return
         answered = None if answer is None else answer.get("type")
+        # A removal without an answer may have taken effect too.
         if request.get("type") == "remove_server" and answered != "error" and server not in self._spans:
             self._begin_span(server, Removal, (server,))
         elif answered == "add_server_ok":

@@ -1,4 +1,12 @@
-"""Begins and ends the faults of a driven cluster."""
+"""Begins and ends the faults of a driven cluster.
+
+A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
+of it. From the layers below it uses `run_until`, which lets simulated time pass, and `_members`, which turns
+names of nodes and roles into nodes. `_run` is the simulation.
+
+All methods go through `begin` and `end`. An `Occurrence` is one fault of the run. Its `Phase` is ARMED while
+it waits for a trigger, WAITING and BEGINNING until it is ON, and ENDING while it is being undone.
+"""
 
 from __future__ import annotations
 
@@ -55,6 +63,7 @@ class Faults(Messages):
             NeverHappened: it could not begin, as when its target is the leader and there is none.
         """
         __tracebackhide__ = True
+        # A fault that is given as a class is lent to the registry, so that the plan can name it.
         (name,), lent = named("faults", [fault])
         self._lent.update(lent)
         aim = target if target is None or isinstance(target, str) else self._members(target)
@@ -63,6 +72,7 @@ class Faults(Messages):
             if isinstance(aim, tuple) and len(aim) > 1:
                 raise UsageError("With `when`, the target must be one node, or one role.")
             trigger = Trigger(when, node=aim[0] if isinstance(aim, tuple) else aim or "any")
+            # The target has become the node to watch. The fault hits whichever node fires the trigger.
             aim = "triggered"
         elif when is not None:
             trigger = from_json(Trigger, when, "`when`")
@@ -97,6 +107,7 @@ class Faults(Messages):
                     f"{fault.entry.id} still waits for its trigger, so it can't end. Wait for it with "
                     "`run_until(lambda: fault.began)`."
                 )
+        # Each rule has an entry in the plan, its span, which tells the judge that it is on.
         self._end_spans(rule for rule in ended if isinstance(rule, Rule))
         self._run.end_faults(faults)
         what = f"the end of {' and '.join(fault.entry.id for fault in faults)}"

@@ -1,4 +1,12 @@
-"""What a test can see of a driven cluster. Nothing here changes the run."""
+"""What a test can see of a driven cluster. Nothing here changes the run.
+
+A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
+of it. `Lifecycle` supplies `_case`, the description of the run, and `_seen`, the simulation, which can be
+looked at even after its end. In the simulation's `world`, each node has a *host* with its timers and its
+disk. A host's `node` is None while it is down.
+
+A *note* is an event that a node reports about itself, and a *record* is a value that it writes to its disk.
+"""
 
 from __future__ import annotations
 
@@ -125,9 +133,11 @@ class Inspection(Lifecycle):
         return self._seen.nemesis.leading()[kind or next(iter(kinds))]
 
     def _members(self, names: Names) -> tuple[str, ...]:
+        """Return the nodes that some names of nodes, roles or groups stand for."""
         return members_named(names, self._sets)
 
     def _node(self, name: str) -> str:
+        """Return the single node that a name stands for."""
         nodes = self._members([name])
         if len(nodes) > 1:
             raise UsageError(f"{name!r} is not one node; choose from {', '.join(nodes)}.")

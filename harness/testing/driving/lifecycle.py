@@ -1,4 +1,12 @@
-"""The start of a driven cluster, and its end with a verdict or without."""
+"""The start of a driven cluster, and its end with a verdict or without.
+
+A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. `Lifecycle` is its lowest
+layer, and holds the state that the other layers share. How a `with` block ends decides how the run does:
+
+    without an error      `check` judges it
+    by an assertion       `explain` judges it, and keeps its files for the failure's message
+    by any other error    `close` drops it
+"""
 
 from __future__ import annotations
 
@@ -22,7 +30,12 @@ if TYPE_CHECKING:
 
 
 class Lifecycle:
-    """A run that starts once and ends once. `lent` has the classes that its case names."""
+    """A run that starts once and ends once.
+
+    `case` describes the run, and names its classes by text; `resolved` has those classes. `lent` has the
+    test's own classes among them, which the registry finds only within `registry.lending`. The files of a
+    failure go to `directory`.
+    """
 
     def __init__(
         self,
@@ -36,12 +49,17 @@ class Lifecycle:
         self._lent = dict(lent)
         self._directory = directory
         self._sets = {**{node: (node,) for node in case.names}, **resolved.cluster(case).sets}
+        """The nodes that the name of each node, role and group stands for."""
         self._started: DrivenRun | None = None
         self._is_over = False
         self._faults: list[Occurrence] = []
         self._spans: dict[object, Occurrence] = {}
-        """The `Span`s that are on, each by its cause: a rule, or the name of a removed server."""
+        """The entries of the plan that only tell the judge of a rule about messages, or of a removed server.
+
+        Each is kept by its cause, the rule or the server's name, while it is on.
+        """
         self._loads: list[Load] = []
+        """The clients of each `keep_busy` that has not been ended."""
 
     def __enter__(self) -> Self:
         return self.start()

@@ -1,4 +1,12 @@
-"""Chooses which messages of a driven cluster arrive. `backends/sim/chosen_messages.py` applies the rules."""
+"""Chooses which messages of a driven cluster arrive. `backends/sim/chosen_messages.py` applies the rules.
+
+A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
+of it. `_run` is the simulation, and `_seen` is the same for looking only, which also works after its end.
+
+A `Rule` is an action and a `MessageChoice`, the predicate that selects its messages. The first rule that
+matches applies, so a new one is put in front. While a rule harms messages, the run's plan has a *span* for
+it: an entry without actions, without which the verdict would say that there were no faults.
+"""
 
 from __future__ import annotations
 
@@ -131,6 +139,7 @@ class Messages(Waiting):
             self._run.end_faults(spans)
 
     def _choice(self, kind: Names | None, which: MessageKeywords) -> MessageChoice:
+        """Return the predicate for some types of message and the keywords of `hold`, after checking them."""
         known = MessageKeywords.__annotations__
         for name in which.keys() - known:
             raise UsageError(f"Messages are chosen by {', '.join(known)}, and not by {name!r}.")

@@ -1,4 +1,9 @@
-"""Lets the time of a driven cluster pass. A wait that is in vain says what may be in the way."""
+"""Lets the time of a driven cluster pass. A wait that is in vain says what may be in the way.
+
+A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
+of it. `_run` is the simulation, whose times are nanoseconds. `_loads` are the clients of `keep_busy`, which
+get their next operations during each wait.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +80,10 @@ class Waiting(Inspection):
         return found()[0]
 
     def _wait(self, condition: Callable[[], object], seconds: float | str) -> bool:
-        """Run until a condition holds or the time is up, and return which. A node's crash fails the test."""
+        """Run until a condition holds or the time is up, and return whether it holds.
+
+        A node's crash fails the test.
+        """
         __tracebackhide__ = True
         run = self._run
         limit = self.now + (as_seconds(seconds, "The time to wait") if seconds else 0)
@@ -83,7 +91,7 @@ class Waiting(Inspection):
             raise UsageError(f"A simulated run may last {MAX_CASE_SECONDS:,} s, with its recovery.")
         holds = self._run_with_loads(condition, round(limit * SECOND))
         if run.has_crashed:
-            self.check()
+            self.check()  # raises if the crash is a violation
             raise self._failure("A node crashed, after a fault that its system need not survive.")
         return holds
 
@@ -97,6 +105,7 @@ class Waiting(Inspection):
             holds = bool(condition())
             return holds or any(load.has_idle_client() for load in self._loads)
 
+        # That returns False when the time is up.
         while run.run_until(has_to_stop, limit):
             if holds or run.has_crashed or run.world.now() >= limit:
                 break
