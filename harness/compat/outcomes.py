@@ -1,6 +1,11 @@
 """Supplies what the judge needs, and older runs did not record: the lives of their nodes, and their phases.
 
 Real runs have both since 0.5.0, and simulated ones since 0.11.0. A run whose controller died has neither.
+
+An `Outcome` is what a run has recorded about itself. A *life* is one process of a node, from its start to its
+exit. An `Ending` has the times at which the run's phases changed, such as when the last fault was `healed`.
+Only a simulated run has a `reach`: a list of which nodes were silent, and which links impaired, from which
+time on.
 """
 
 from __future__ import annotations
@@ -23,7 +28,11 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 ASKED_SHARE = 0.8
-"""Real runs before 0.5.0 stopped asking by the clock, so they asked for only this share of their wait."""
+"""The share of its patience for which the clients of an old real run are taken to have kept asking.
+
+The *patience* is how long a system may fail to serve after the faults. Before 0.5.0, clients stopped at a
+fixed time, whether or not they had been served.
+"""
 ASKED_BY_THE_CLOCK = Timing(
     is_exact=False, patience=lambda recovery: round(ASKED_SHARE * real_patience(recovery))
 )
@@ -35,7 +44,7 @@ def asked_by_the_clock(outcome: Outcome) -> bool:
 
 
 def with_nodes_and_ending(outcome: Outcome, spec: RunSpec, system: type[System]) -> Outcome:
-    """Return an outcome that has both."""
+    """Return an outcome in which missing `nodes` and a missing `ending` are reconstructed."""
     if not outcome.nodes:
         is_server = outcome.reach is None and can(system, OWN_CLIENT)
         protocol = OWN_PROTOCOL if is_server else STEPS_PROTOCOL
@@ -51,7 +60,10 @@ def with_nodes_and_ending(outcome: Outcome, spec: RunSpec, system: type[System])
 
 
 def _with_effect(fault: FaultRecord, outcome: Outcome) -> FaultRecord:
-    """The first release did not record what a fault disturbs. A simulation's reachability tells it."""
+    """Add which nodes and links a fault disturbed, which the first release did not record.
+
+    They are taken from the simulation's reachability at the time when the fault began.
+    """
     if fault.began is None or fault.silent or fault.impaired:
         return fault
     earlier = [reach for reach in outcome.reach or () if reach.time <= fault.began]
@@ -72,5 +84,6 @@ def _lives(node: str, outcome: Outcome) -> list[Life]:
 
 
 def _time_of_healing(outcome: Outcome) -> int | None:
+    """Return when the last fault was cleared: 0 without faults, and None if one never was."""
     ends = [fault.cleared for fault in outcome.faults if fault.began is not None]
     return None if None in ends else max(filter(None, ends), default=0)

@@ -1,6 +1,16 @@
 """The phases of a simulated run up to 0.10.0, which a stored case needs for its trace to repeat.
 
-They went by the clock. Such a run is judged like any other, as one whose clients did not insist on answers.
+A *case* is the description of a simulated run, and its *trace* the list of all its steps. The phases are:
+
+1. The main phase, with the faults, for the plan's `duration`. Then all faults are healed.
+2. Recovery, for at least the plan's `recovery` (`_await_recovery`). Then open operations may finish.
+3. The final operations: the rest of the case's script if it lists its operations, or else the workload's.
+
+These phases mostly went by the clock. Such a run is judged like any other, as one whose clients did not
+insist on answers.
+
+A case's `mix` is the version of the generators of its operations. It is UNSET before 0.8.0, and `is_wide` if
+it has unusual operations. Times are nanoseconds, except in the case, which has seconds for its durations.
 """
 
 from __future__ import annotations
@@ -43,7 +53,10 @@ def has_old_phases(case: RunSpec) -> bool:
 
 @dataclass(frozen=True)
 class OldPhases:
-    """Drives one run. `lines` is its growing history, and `reach` has the fields of each `Reach` so far."""
+    """Drives one run. `lines` is its growing history.
+
+    `reach` grows too, by an entry for each change in which nodes are silent and which links impaired.
+    """
 
     phases: Phases
     case: RunSpec
@@ -69,6 +82,11 @@ class OldPhases:
         return Ending(warm=0, healed=healed)
 
     def _await_recovery(self) -> None:
+        """Keep the load on for the plan's `recovery`, and then until a new operation has succeeded.
+
+        The wait for that success ends about `patience` after the phase began. A single node that seems stuck
+        prolongs the phase, but not beyond `give_up`.
+        """
         began = self.phases.backend.now()
         recovery = round(self.case.plan.recovery * SECOND)
         patience = round(self.case.patience * SECOND)
@@ -82,6 +100,7 @@ class OldPhases:
             if now < began + recovery:
                 return False
             has_served = has_served or seen_served(now)
+            # `since` is the first look after `recovery` had passed, so this counts from about `began`.
             is_late = now >= seen_served.since - recovery + patience
             return ((has_served or is_late) and not stuck.is_undecided(now, self.reach)) or now >= give_up
 
@@ -99,6 +118,7 @@ class OldPhases:
         return gen.phases(gen.sleep(PAUSE_SECONDS), final, *rounds) if rounds or final is not None else None
 
     def _read_back(self, options: Mapping[str, Any]) -> Liftable:
+        """Return operations that read, through each node, every key on which an operation was ok."""
         keys = {
             repr(line["key"]): line["key"] for line in self.lines if "key" in line and line["type"] == "ok"
         }
@@ -139,7 +159,10 @@ class OldPhases:
 
 
 class _Served:
-    """Detects whether an operation has succeeded that began after the first call."""
+    """Detects whether an operation has succeeded that began after this object was first called.
+
+    `since` is the time of that first call.
+    """
 
     def __init__(self, lines: Sequence[Mapping[str, Any]]) -> None:
         self._lines = lines

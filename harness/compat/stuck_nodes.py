@@ -1,7 +1,14 @@
 """Lets a simulation of the releases 0.8.0 to 0.10.0 wait for a node that seems stuck, as it did then.
 
-It waited for a node whose last operations of some kind had failed, one of them while no node was down or cut
-off, and others went on. This decides only how long such a run lasts, so that its trace repeats.
+This decides only how long such a run lasts, so that a stored run repeats step by step. A node *seems stuck*
+if all of these hold:
+
+- Its last operations of some kind, such as writes, have failed. These are its *refusals*.
+- One of them ran while no node was down and no link was cut, so no fault explains it.
+- Some operation has been served since, so the system as a whole works.
+
+The run goes on until no node seems stuck, or until one has refused for a whole *patience*: the time for which
+a system may fail to serve after the faults. Times are nanoseconds.
 """
 
 from __future__ import annotations
@@ -36,6 +43,7 @@ class StuckNodes:
     def __init__(self, case: RunSpec, resolved: Resolved, lines: Sequence[Mapping[str, Any]]) -> None:
         self._lines = lines
         self._homes = list(islice(cycle(resolved.served(case)), case.concurrency))
+        """By client thread, the node that it asks."""
         self._patience = simulated_patience(resolved.system.recovery)
         self._next_look = 0
         # Right after the faults, a few failures mean nothing.
@@ -45,12 +53,17 @@ class StuckNodes:
         self.longest_wait = MAX_PATIENCES * self._patience if may_wait else 0
 
     def is_undecided(self, now: int, changes: Sequence[tuple[Any, ...]]) -> bool:
-        """Return whether to go on. `changes` are the fields of each `Reach` so far."""
+        """Return whether the run should go on. After a yes, the next look is half a patience later.
+
+        `changes` are the fields of each `Reach` so far: from its time on, some nodes are silent and some
+        links impaired. A `strained` link is impaired, but still delivers.
+        """
         if now < self._next_look:
             return True
         if not (self.longest_wait and self._ends_in_failures()):
             return False
         reaches = [Reach(*change) for change in changes]
+        # The periods in which a node was silent or a link was cut.
         disrupted = [
             (reach.time, following.time)
             for reach, following in pairwise([*reaches, Reach(FOREVER, (), ())])
@@ -64,22 +77,26 @@ class StuckNodes:
         for refusals in _last_refusals(attempts):
             ended = [attempt for attempt in refusals if attempt.ended < FOREVER]
             unexplained = [
-                each
-                for each in ended
-                if all(each.ended < start or end <= each.invoked for start, end in disrupted)
+                refusal
+                for refusal in ended
+                if all(refusal.ended < start or end <= refusal.invoked for start, end in disrupted)
             ]
             if (
                 len(ended) >= self._least_failures
                 and unexplained
                 and attempts.all.first_served(unexplained[0].invoked)
             ):
+                # Only refusals since the last change of reachability count.
                 if has_lasted(ended, self._patience, reaches[-1].time):
                     return False
                 self._next_look = now + self._patience // 2
         return now < self._next_look
 
     def _ends_in_failures(self) -> bool:
-        """Most runs end here, without the cost of reading their history."""
+        """Return whether the last operations of some function at some node have failed.
+
+        This is a cheap first test, which spares most runs the cost of building their history.
+        """
         in_a_row: Counter[tuple[str, str]] = Counter()
         for line in self._lines:
             if line["type"] != "invoke" and isinstance(line["process"], int):

@@ -1,4 +1,13 @@
-"""Tells whether the code of a real run is still what it was. Only then can passes show that a bug is gone."""
+"""Tells whether the code of a real run has changed. Only then can later passes show that a bug is gone.
+
+A `RunRecord` describes a run's code in four ways: the digests of the user's source files (`code`), the
+system's `revision`, the installed `libraries`, and the `programs` that its nodes ran, each with the digests
+of the files that it `executed`. `ship` is the list of further files that the adapter of a server names as its
+own.
+
+`may_differ` compares the records of two runs. `is_change_in_sight` compares one record with the files as they
+are now, before a new run is made.
+"""
 
 from __future__ import annotations
 
@@ -39,6 +48,7 @@ def is_change_in_sight(record: RunRecord, system: type) -> bool:
     recorded = {file.original: file.sha256 for file in record.code}
     if record.outcome:
         for program in record.outcome.programs:
+            # Of the files on SSH hosts, only those that were uploaded can be looked at here.
             on_this_machine = program.uploaded if record.spec.hosts else program.executed
             recorded |= {path: program.executed[path] for path in on_this_machine}
     is_edited = any(_digest(Path(path)) != digest for path, digest in recorded.items())
@@ -54,6 +64,7 @@ def has_newer_listed_file(record: RunRecord, system: type) -> bool:
 
 
 def _is_unrecorded(record: RunRecord) -> bool:
+    """Return whether a run tested a system that was running already, or a compose project."""
     return bool(record.spec.endpoints or record.spec.is_of_compose_project)
 
 
@@ -64,7 +75,10 @@ def _digest(file: Path) -> str:
 
 
 def _versions(record: RunRecord) -> dict[tuple[str, ...], str]:
-    """Return what is known of the version of each part. It is chance whether a short program is seen."""
+    """Return what a record knows of versions, by keys such as ("revision",) or (node, stage, "image").
+
+    It is chance whether a short-lived program is seen. So only the keys that two records share are compared.
+    """
     versions: dict[tuple[str, ...], str] = {
         ("revision",): record.revision,
         ("libraries",): " ".join(record.libraries),

@@ -3,6 +3,19 @@
 A shrunk plan strikes at one call, and the usual fix removes that call or adds others around it. The plan
 would then never strike, or miss a bug that has only moved. So the replay also strikes before and after each
 call that the server now makes, or only at the new ones if the recorded call is still there.
+
+A *plan* lists a run's faults, and a *shrunk* one has only those that its failure needs. A fault *strikes*
+when its trigger (`fault.when`) sees a call on the server's disk. A call is named by its `effect`, such as
+`fsync wal/*.log`, and by the call that it `follows`. The trigger's `where` may hold:
+
+    follows    the previous call on the file
+    phase      whether to strike before or after the call
+    recovery   strike while the server restarts, and not while it serves
+    failing    the fault makes the call fail, which is possible only before it, and only for `FAILING_CALLS`
+    besides    files whose calls don't count
+
+The replay calls `Aims.look` after a run, and `next_aim` and `plan_for` before the next. It counts the
+`passes` itself.
 """
 
 from __future__ import annotations
@@ -42,6 +55,7 @@ class Aims:
         self._plan = plan
         self._recorded = {(call.effect, call.follows) for call in recorded_calls}
         self._moving = [fault for fault in plan.faults if _aims_at_a_call(fault)]
+        """The faults that `plan_for` gives a new aim."""
         self.removed: list[str] = []
         """The calls at which the plan aims, and that the server no longer makes."""
         self.passes: Counter[Aim] = Counter()
@@ -49,9 +63,14 @@ class Aims:
         self._has_looked = False
 
     def look(self, calls: Sequence[DiskPoint], *, has_fired: bool) -> bool:
-        """Learn the calls of the first run with a verdict. Return whether they have changed the aims."""
+        """Learn the calls of the first run with a verdict. Return whether they have changed the aims.
+
+        `has_fired` says whether all triggers of that run fired. If one didn't although the server still makes
+        its call, the run teaches nothing, and the next one is looked at.
+        """
         missing = [fault for fault in self._moving if not any(_fits(fault.when, call) for call in calls)]
-        if self._has_looked or not self._moving or not (has_fired or missing):
+        is_telling = has_fired or missing
+        if self._has_looked or not self._moving or not is_telling:
             return False
         self._has_looked = True
         if not has_fired:
@@ -88,6 +107,7 @@ def _aims_at_a_call(fault: PlannedFault) -> bool:
 
 
 def _fits(trigger: Trigger | None, call: DiskPoint) -> bool:
+    """Return whether a trigger matches a call that was made. A bare `fsync` matches that of any file."""
     assert trigger is not None
     effect = trigger.effect if " " in trigger.effect else f"{trigger.effect} *"
     is_made = call.recovering if trigger.where.get("recovery") else call.serving

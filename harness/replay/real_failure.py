@@ -10,7 +10,10 @@ fails, or until so many repetitions have passed that luck is an unlikely reason 
     undecided       too few passed, since time ran out or the others had no verdict          exit 2
 
 If the plan aims at a call on the disk, the repetitions also aim at those that a fix has put in its place
-(`moved_calls.py`).
+(`moved_calls.py`). An *aim* is one such call, with whether the fault strikes before or after it. A repetition
+without an aim uses the recorded plan. While the server still makes the recorded call, only passes of that
+plan count towards `passes_needed`. If the call was removed, passes at the new aims count instead. Either way,
+each new aim needs some passes of its own.
 """
 
 from __future__ import annotations
@@ -81,7 +84,8 @@ def passes_needed(before: Rate) -> int:
     """Return how many passes in a row a bug that is still there would give only once in a hundred times.
 
     The chance of each further pass follows Laplace's rule of succession, which allows for how little a few
-    runs say about a rate. A failure that was seen once needs 13 passes.
+    runs say about a rate: (passes so far + 1) / (runs so far + 2), with the earlier runs included. After one
+    run that failed, that gives 1/3 * 2/4 * 3/5 and so on, which takes 13 passes.
     """
     passes = 0
     chance = 1.0
@@ -142,7 +146,7 @@ class _Repetitions:
         self.aims = Aims(record.spec.plan, record.outcome.crash_points if record.outcome else ())
         self._passed = self._undecided = 0
         self._passed_elsewhere = 0
-        """The passes at other calls while the recorded call is still made. They say nothing about that."""
+        """Passes at other calls while the recorded call is still made. They don't count towards `needed`."""
 
     def add(self, verdict: Verdict, made: RunDirectory, aim: Aim | None) -> Result | None:
         """Count a repetition, and return the result if there now is one."""
@@ -153,6 +157,7 @@ class _Repetitions:
         has_fired = all(gate.held for gate in verdict.gates if gate.gate == "triggers-fired")
         has_changed = self._has_changed(made)
         outcome = stored_record(made).outcome
+        # A run that only tested too little, as when its trigger never fired, still shows the server's calls.
         is_whole = verdict.valid is True or set(verdict.causes) == {Cause.TESTED_TOO_LITTLE}
         may_look = self._may_aim and has_changed and is_whole
         if may_look and outcome and self.aims.look(outcome.crash_points, has_fired=has_fired):
@@ -162,6 +167,8 @@ class _Repetitions:
         elif aim and is_whole and not has_fired and not self.aims.passes[aim]:
             del self.aims.passes[aim]
             self._say(f"The server does not make the call `{aim.effect}` while the fault is due.")
+        # The recorded plan can't strike once its call is removed, so such a run is not held against the
+        # replay.
         elif aim or not self.aims.removed:
             self._undecided += 1
             self._say(f"This run does not count: {verdict.reason}")
@@ -218,7 +225,12 @@ class _Repetitions:
 
 
 def rate_before(directory: RunDirectory) -> Rate:
-    """Count the run itself, the runs of its plan that `shrink` made, and its replays with unchanged code."""
+    """Count the run itself, the runs of its plan that `shrink` made, and its replays with unchanged code.
+
+    `shrink` stores that the shrunk plan failed in `failed` out `of` its runs, and the same pair for the
+    `original` plan. It keeps a failing run of the shrunk plan as `shrunk-KIND`, inside the original run's
+    folder. Replays lie beside the original run, and have its seed in their names.
+    """
     record = stored_record(directory)
     recorded = recorded_violations(directory)
     shrunk = read_shrunk(directory).get(nearest(recorded)["kind"], {})
@@ -229,7 +241,7 @@ def rate_before(directory: RunDirectory) -> Rate:
         folder = folder.parent
     else:
         failed, runs = shrunk.get("original", (0, 0))
-    if not failed:
+    if not failed:  # then the recorded run is the only failure that is known
         failed = 1
         runs = runs + 1
     for other in map(RunDirectory, folder.glob(f"*-{record.spec.seed}*")):
@@ -253,7 +265,11 @@ def _recurs(recorded: Violations, found: Violations) -> bool:
 
 
 def _are_alike(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
-    """Compare two violations as the findings of one run are compared. The faults are the same anyway."""
+    """Return whether two violations are the same failure. The faults of their runs are the same anyway.
+
+    They must be of one kind. If both have a signature, which describes the shape of a failure, two crashes
+    must have the same shape, and any other two must blame the same thing.
+    """
     if old["kind"] != new["kind"] or not all(SIGNATURE in one.get("evidence", {}) for one in (old, new)):
         return bool(old["kind"] == new["kind"])
     before = grouped_shape(old)

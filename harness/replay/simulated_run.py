@@ -1,4 +1,13 @@
-"""`splitbrain run SYSTEM --on sim`: one simulated run, judged from the files it leaves, like a real one."""
+"""`splitbrain run SYSTEM --on sim`: one simulated run, judged from the files it leaves, like a real one.
+
+A *case* is the whole description of a simulated run, and its *trace* the list of its steps.
+`execute_simulated` takes these steps:
+
+1. It simulates the case, while another process does the same. A difference between their traces, a
+*divergence*, shows that the nodes are not deterministic.
+2. It writes the history, the faults and the nodes' notes as a real run would, and judges those files.
+3. For a violation without a divergence, it writes a replay file, with which the run repeats exactly.
+"""
 
 from __future__ import annotations
 
@@ -61,10 +70,12 @@ def execute_simulated(
     resolved = prepared.resolved
     case = with_hash_seed(prepared.spec, resolved.system)
     check_simulable_programs(resolved.system, case.settings)
+    # EVEN, the default, has fixed latencies. Unless the case lists its operations, let them vary.
     if case.environment == EVEN and case.operations is None:
         case = replace(case, environment=USUAL)
     directory, written = begin_record(dataclasses.replace(prepared, spec=case), store, started)
     with interrupts() as interrupted:
+        # `compare_traces` calls `here` once, which leaves its outcome and any early violation in these lists.
         outcomes: list[SimulatedOutcome] = []
 
         found: list[str] = []
@@ -173,6 +184,8 @@ def _keep(
     )
     finish(directory, record, recorded)
     verdict = judge(directory)
+    # A check may have failed only because clients gave up too soon. If `only_slow` shows that, store it with
+    # the run, and judge again.
     if verdict.valid is False and (slow := only_slow(outcome, resolve(record.spec), verdict.checks)):
         SecondRun(only_slow=slow).keep(directory)
         verdict = judge(directory)
