@@ -4,6 +4,16 @@ The controller sends each action with a *ticket*, a number that comes back in th
 outcome. An action that must wait (for a process to be reaped, stopped or ready) leaves its ticket in a list
 of its node, and is completed by a later event. Each event also completes the tickets whose condition has
 become impossible, so every ticket is completed exactly once.
+
+The *supervisor* runs on the nodes' host, as the parent of their processes. The *controller* is the process
+that drives the test. An *incarnation* is one process of a node, from its start until it is reaped, so
+`node.incarnation` is None while the node is down. An incarnation is `ready` once it has said so, and
+`stopped` while it is paused. Its `ending` says why it is about to die, if it was asked to.
+
+    action            its ticket waits in   until the supervisor calls
+    Kill, PowerCut    _awaiting_death       died
+    Restart           _awaiting_start       started
+    Pause, Resume     _pause_queues         advance_pauses
 """
 
 from __future__ import annotations
@@ -89,6 +99,8 @@ class Actions:
         """Carry out an action on a node that need not wait, and return its outcome."""
         devices = node.devices
         match command["action"]:
+            # A trigger waits for an effect, such as a message or a disk call, and holds the node there until
+            # "Release", so that a fault can strike at that very point.
             case "Arm":
                 trigger = {name: command[name] for name in ("trigger", "effect", "where", "skip")}
                 if is_disk_effect(command["effect"]):  # the disk keeps it, also while the node is down
@@ -130,6 +142,7 @@ class Actions:
         self._supervisor.pipe.write({"done": {"ticket": ticket, "outcome": outcome, "error": error}})
 
     def _kill(self, ticket: int, node: NodeProcess, how: str, power_cut: dict[str, Any] | None) -> None:
+        """Kill a node. `power_cut` is the command of a power cut, whose loss `died` applies to the disk."""
         incarnation = node.incarnation
         if incarnation is None:
             node.is_due = False  # the fault holds it down, whatever its restart policy says
@@ -162,6 +175,7 @@ class Actions:
             self._supervisor.start(node)  # the restart was requested before the old incarnation was reaped
 
     def _restart(self, ticket: int, node: NodeProcess) -> None:
+        """Start a node unless it is up. If it is starting or being killed, the ticket only waits."""
         incarnation = node.incarnation
         if incarnation is not None and incarnation.ready is not None and incarnation.ending is None:
             self._complete(ticket, {"pid": incarnation.pid})
@@ -183,12 +197,14 @@ class Actions:
             self.advance_pauses(node)
 
     def _note_paused(self, node: NodeProcess, incarnation: Incarnation) -> None:
+        """Remember which processes of a node are stopped, for `_check_still_paused`."""
         self._paused.pop(node.name, None)
         if incarnation.stopped:
             tree = [incarnation.pid, *process_tree.descendants(incarnation.pid)]
             self._paused[node.name] = list(filter(process_tree.is_stopped, tree))
 
     def _check_still_paused(self, ticket: int, node: NodeProcess) -> None:
+        """Before a resume, record a *lapse* for the ticket if something else has ended the pause."""
         paused = self._paused.pop(node.name, ())
         is_being_killed = node.incarnation is None or node.incarnation.ending is not None
         if not is_being_killed and any(map(process_tree.is_running, paused)):

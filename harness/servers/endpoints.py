@@ -7,6 +7,10 @@ If the URL has a password, the command restarts itself at once, so that `ps` doe
 URL is hidden too if its name, or a part of its value, mentions a password, secret, token, credential or
 private key. The token of temporary S3 credentials may also come from `AWS_SESSION_TOKEN`, unless
 `AWS_ACCESS_KEY_ID` names another key than the URL.
+
+Secrets travel in the environment variable `HIDDEN`, as a JSON object from each URL without its secrets to the
+URL as it was typed. `Endpoint.parse` looks there first, so the public URL is enough for this process and its
+children.
 """
 
 from __future__ import annotations
@@ -32,6 +36,7 @@ HIDDEN = "SPLITBRAIN_HIDDEN_URLS"
 MASK = "***"
 
 _URL = re.compile(r"([A-Za-z][A-Za-z0-9+.-]*):(//[^/?#]*)?([^?]*)(?:\?(.*))?", re.DOTALL)
+"""The scheme, the authority with its slashes, the path and the query."""
 _SECRET = re.compile(
     r"passw|pwd|passphrase|secret|token|credential|signature|(api|access|private|scram_\w+)[-_]?key",
     re.IGNORECASE,
@@ -69,7 +74,7 @@ class Endpoint:
     @property
     def hosts(self) -> list[tuple[str, int | None]]:
         """Each host of the URL's list, with its port."""
-        return [_host_and_port(each) for each in self.address.split(",")]
+        return [_host_and_port(place) for place in self.address.split(",")]
 
     @property
     def socket(self) -> str:
@@ -87,16 +92,20 @@ class Endpoint:
             UsageError: it is no URL. The message doesn't repeat it, since it may hold a password.
         """
         found = _URL.fullmatch(with_secrets(text))
+        # Without slashes, `user:password@host` would pass as a URL with the scheme `user`.
         if found is None or (found[2] is None and re.match(r"[^/]*@", found[3])):
             raise UsageError("An endpoint must be a URL, such as postgresql://user@host:5432/database.")
         scheme, authority, path, query = (part or "" for part in found.groups())
         login, _, address = authority.removeprefix("//").rpartition("@")
-        host, port = [_host_and_port(each) for each in address.split(",")][0]  # noqa: RUF015  all are checked
+        host, port = [_host_and_port(place) for place in address.split(",")][0]  # noqa: RUF015  all are checked
         # MongoDB's drivers also take a semicolon between options.
         pairs = re.split("[&;]" if scheme.lower().startswith("mongodb") else "&", query)
+        # An unescaped / or ? in a password ends the authority early, and the rest of the password would be
+        # shown.
         if address and "@" in path + "".join(pair.partition("=")[0] for pair in pairs):
             raise UsageError(f"The URL has an @ after its host: {_ESCAPE}.")
         user, _, password = login.partition(":")
+        # A plus stays a plus, and is not read as a space.
         options = dict(parse_qsl("&".join(pairs).replace("+", "%2B"), keep_blank_values=True))
         public = [pair for pair in pairs if not _secrets_in(*map(unquote, pair.partition("=")[::2]))]
         shown = f"{scheme}:{authority and '//'}{user}{user and '@'}{address}{path}"
@@ -114,8 +123,14 @@ class Endpoint:
 
     def scrub(self, text: object) -> str:
         """Return a text, such as a driver's error, without the secrets of this endpoint."""
-        hidden = [self.password, *(each for pair in self.options.items() for each in _secrets_in(*pair))]
-        forms = {form for each in filter(None, hidden) for form in (each, quote(each, ""), repr(each)[1:-1])}
+        hidden = [self.password, *(secret for pair in self.options.items() for secret in _secrets_in(*pair))]
+        # A driver may print a secret as it is, percent-encoded, or escaped as by `repr`. The longest form is
+        # masked first, since a shorter one may be part of it.
+        forms = {
+            form
+            for secret in filter(None, hidden)
+            for form in (secret, quote(secret, ""), repr(secret)[1:-1])
+        }
         scrubbed = str(text)
         for form in sorted(forms, key=len, reverse=True):
             scrubbed = scrubbed.replace(form, MASK)
@@ -135,6 +150,7 @@ def _secrets_in(option: str, value: str) -> list[str]:
     if _SECRET.search(option) or option.lower() in _SECRET_OPTIONS:
         return [value]
     parts = re.findall(r"([\w.-]+) *[:=] *['\"]?([^\s,;'\"]+)", value)
+    # The parts with a secret's name, and the password of any URL inside the value.
     return [secret for name, secret in parts if _SECRET.search(name)] + re.findall(
         r"://[^/@]*:([^/@]+)@", value
     )
@@ -199,6 +215,7 @@ def hide_passwords() -> None:
         if shown != url and "://" in url:
             words[place] = option + shown
             hidden[shown] = url
+    # The restarted command has the variable set, so it never restarts again.
     if hidden and HIDDEN not in os.environ:
         environment = {**os.environ, HIDDEN: json.dumps(hidden)}
         os.execve(sys.executable, [sys.executable, *words[1:]], environment)  # noqa: S606  this very command

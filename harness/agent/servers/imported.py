@@ -20,9 +20,12 @@ if TYPE_CHECKING:
 
 MAX_FILES = 1000
 MAX_SOURCE_BYTES = 1_000_000
+# Paths of the operating system and of package managers, which are not the user's code.
 _INSTALLED = re.compile(r"^/(usr/)?(local/)?(lib|share|s?bin)/|/(site-packages|dist-packages|node_modules)/")
 _IMPORT = re.compile(r"^[ \t]*import +([\w., ]+)", re.MULTILINE)
+# The dots, the package and the names of `from ..package import a, b`.
 _FROM = re.compile(r"^[ \t]*from +(\.*)([\w.]*) +import +(\([^)]*|.*)", re.MULTILINE)
+# The quoted path in other languages, as in `require("./db")` or `source "lib.sh"`.
 _RELATIVE = re.compile(r"""(?:\b(?:from|import|require\w*|include\w*|source)[ (]+)["']([\w./-]+)["']""")
 
 
@@ -45,7 +48,10 @@ def imported_files(
 
 
 def files_of_module(name: str, folders: Sequence[Path], exists: Callable[[Path], bool]) -> Iterator[Path]:
-    """Yield the files that may be executed for a Python module, from the first folder that has it."""
+    """Yield the files that may be executed for a Python module, from the first folder that has it.
+
+    For `a.b` they are `a/__init__.py`, `a.py`, `a/b/__init__.py` and `a/b.py`. Not all of them exist.
+    """
     parts = name.split(".")
     for folder in folders:
         places = [folder.joinpath(*parts[:length]) for length in range(1, len(parts) + 1)]
@@ -56,6 +62,7 @@ def files_of_module(name: str, folders: Sequence[Path], exists: Callable[[Path],
 
 
 def _named_by(script: Path, folders: Sequence[Path], exists: Callable[[Path], bool]) -> Iterator[Path]:
+    """Yield the paths that the imports of one script may mean. The caller drops those that don't exist."""
     source = ""
     with suppress(OSError), script.open("rb") as file:
         source = file.read(MAX_SOURCE_BYTES).decode(errors="replace")
@@ -65,6 +72,8 @@ def _named_by(script: Path, folders: Sequence[Path], exists: Callable[[Path], bo
                 script.parent / f"{name}{end}" for end in ("", script.suffix, f"/index{script.suffix}")
             )
         return
+    # Pairs of the leading dots and a module's name. `from p import a` may run p/__init__.py and the module
+    # p.a.
     modules = [("", name) for names in _IMPORT.findall(source) for name in re.findall(r"[\w.]+", names)]
     for dots, package, names in _FROM.findall(source):
         modules += [
@@ -72,6 +81,7 @@ def _named_by(script: Path, folders: Sequence[Path], exists: Callable[[Path], bo
         ]
     for dots, name in modules:
         if dots:
+            # One dot is the script's folder, two are the folder above, and so on.
             yield from files_of_module(name, script.parents[len(dots) - 1 : len(dots)], exists)
         elif name.partition(".")[0] not in sys.stdlib_module_names:
             yield from files_of_module(name, folders, exists)

@@ -1,6 +1,7 @@
 """Lists the TCP sockets that listen on a port, without connecting to them.
 
-A server may take any connection for that of a peer, or count it against a limit.
+A connection would disturb a server, which may take it for that of a peer, or count it against a limit. So
+the kernel is asked: through netlink, or else through `/proc/net/tcp` and `/proc/net/tcp6`.
 """
 
 from __future__ import annotations
@@ -18,6 +19,7 @@ if TYPE_CHECKING:
 
 TABLES = {socket.AF_INET: "tcp", socket.AF_INET6: "tcp6"}
 TCP_LISTEN = 10
+"""The kernel's number for the state LISTEN."""
 
 # The kernel's interface is described in sock_diag(7).
 NETLINK_SOCK_DIAG = 4
@@ -55,6 +57,7 @@ def listeners_on(port: int) -> list[Listener]:
 
 def is_listening(host: str, port: int) -> bool:
     """Return whether a socket listens on a port of one of this machine's addresses, or of all of them."""
+    # An IPv6 socket on ::ffff:10.0.0.1 counts as one on 10.0.0.1.
     listening = {getattr(one.address, "ipv4_mapped", None) or one.address for one in listeners_on(port)}
     if not listening or any(address.is_unspecified for address in listening):
         return bool(listening)
@@ -64,6 +67,7 @@ def is_listening(host: str, port: int) -> bool:
 
 
 def _from_netlink(family: int) -> Iterator[Listener]:
+    """Ask the kernel for its listening sockets. It answers with a message for each, and then NLMSG_DONE."""
     request = REQUEST.pack(family, socket.IPPROTO_TCP, 1 << TCP_LISTEN)
     with socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_SOCK_DIAG) as kernel:
         kernel.send(
@@ -80,10 +84,15 @@ def _from_netlink(family: int) -> Iterator[Listener]:
                 port, address, inode = SOCKET.unpack_from(messages, HEADER.size)
                 packed = address[:4] if family == socket.AF_INET else address
                 yield Listener(ip_address(packed), int.from_bytes(port, "big"), inode)
-                messages = messages[(length + 3) & ~3 :]
+                messages = messages[(length + 3) & ~3 :]  # messages are padded to a multiple of 4 bytes
 
 
 def _from_table(table: str) -> Iterator[Listener]:
+    """Parse `/proc/net/tcp` or `tcp6`. Field 1 is the local address, 3 the state, and 9 the inode.
+
+    An address is hexadecimal, in 32-bit words of the host's byte order. On x86, `0100007F:1F90` is
+    127.0.0.1:8080.
+    """
     for fields in map(str.split, table.splitlines()[1:]):
         if int(fields[3], 16) == TCP_LISTEN:
             address, _, port = fields[1].partition(":")

@@ -4,10 +4,14 @@ A file would not do as the server's output. C, Perl, Ruby and others hold back w
 kill loses that. A script that writes to /dev/stderr opens the file anew, and so empties it. Therefore:
 
 - Standard output is a terminal, to which such programs print each line at once. Colours are taken out.
-- Standard error is a pipe. Nobody holds that back, and loggers change their format if it is a terminal.
+- Standard error is a pipe. Programs don't buffer it, and loggers change their format if it is a terminal.
 
 A process of its own copies both into the log, and does nothing else. So the server waits neither for the
-agent nor for its launcher, and no fault hits the process while it has a line in hand.
+agent (the harness's process on this host) nor for its launcher, and no fault hits the copying process while
+it has a line in hand.
+
+The agent talks to the copying process over a *control* socket. A byte on it asks for a flush, and is sent
+back when that is done. Closing the socket asks for a last flush and the end of the process.
 """
 
 from __future__ import annotations
@@ -36,11 +40,17 @@ UNFINISHED_SECONDS = 0.05
 FLUSH_TIMEOUT_SECONDS = 2.0
 
 TERMINAL, TERMINAL_INPUT, PIPE, CONTROL, LOG = range(5)
-"""The descriptors of the copying process. It holds the terminal's input open, or reads would fail."""
+"""The descriptors of the copying process: `fork` renumbers the `streams` that it is given from 0.
+
+TERMINAL is the master of the pseudo-terminal, and TERMINAL_INPUT the side to which the server prints. The
+process holds that side open, or reads of the master would fail.
+"""
 
 
 class Output:
-    """The output of one incarnation. `pipe` is to be its standard error, and is the caller's to close.
+    """The output of one incarnation, which is a server's process from its start to its exit.
+
+    `pipe` is to be its standard error, and is the caller's to close.
 
     Raises:
         OSError: the process can't be created.
@@ -121,9 +131,11 @@ def _copy() -> int:
         awaited = [CONTROL, *(stream.descriptor for stream in streams if stream.is_open)]
         ready = select.select(awaited, (), (), timeout)[0]
         for stream in streams:
+            # An unfinished line is written when nothing has come for `UNFINISHED_SECONDS`, or for a flush.
             stream.copy(also_unfinished=not ready or CONTROL in ready)
         if CONTROL in ready:
             try:
+                # Send the byte back. If the agent has closed the socket, there is none, and 0 are written.
                 if not os.write(CONTROL, os.read(CONTROL, 1)):
                     return 0
             except OSError:

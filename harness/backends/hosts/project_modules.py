@@ -2,6 +2,11 @@
 
 On this machine such an import works because the project is installed, perhaps in editable form. A host would
 answer it with its own installed copy, of whatever age.
+
+So these packages have to be uploaded too. A `Bundle` describes the upload of one run to its SSH hosts: its
+`files` so far, the folders of the user's `projects`, the paths that the server's adapter has `listed` for
+upload, and the adapter's own source (`system_files`). `environment_of` returns the virtual environment or the
+installation of Python that a path is part of, if any. Nothing in one counts as the project's own.
 """
 
 from __future__ import annotations
@@ -26,16 +31,19 @@ if TYPE_CHECKING:
 SOURCE_FOLDERS = (".", "src", "lib", "python")
 """Where projects keep their packages."""
 MAX_SCRIPT_BYTES = 1_000_000
+# The module in `python3 -u -m server`.
 _RUN_AS_MODULE = re.compile(r"python[\d.]*[\"']?(?: +-\w+)*? +-\w*m +(\w+)")
+# The package in an import at the start of a line, or inside a command such as `python -c "import server"`.
 _IMPORT = re.compile(r"(?:^\s*|[;\"'] *|-c )(?:from|import) +(\w+)", re.MULTILINE)
 
 
 def project_modules(bundle: Bundle, commands: Iterable[str] = ()) -> dict[str, Path]:
     """Return the files or folders of those packages by their names, with what they import in turn."""
     found: dict[str, Path] = {}
+    # Pairs of a top-level name and the script that imports it. A command has no script.
     wanted = [(name, None) for command in commands for name in _named_in(command)]
     waiting: list[tuple[str, Path | None]] = [*wanted, *_imports(bundle.files)]
-    for name, script in waiting:  # it grows
+    for name, script in waiting:  # the loop also visits what it appends
         if name not in found and (place := _in_project(name, script, bundle)):
             found[name] = place
             waiting += _imports(code_files(place))
@@ -43,6 +51,7 @@ def project_modules(bundle: Bundle, commands: Iterable[str] = ()) -> dict[str, P
 
 
 def _imports(files: Iterable[Path]) -> Iterator[tuple[str, Path]]:
+    """Yield each top-level module that some files import or run, with the file that does."""
     for file in sorted(files):
         if environment_of(file):
             continue
@@ -59,6 +68,11 @@ def _named_in(text: str) -> set[str]:
 
 
 def _in_project(name: str, script: Path | None, bundle: Bundle) -> Path | None:
+    """Return the project's file or package folder for a module, or None if it needs no upload of its own.
+
+    The place from which this Python would import it is tried first. Then come the `SOURCE_FOLDERS` of each
+    folder above the script, and of each project.
+    """
     if name == "splitbrain" or name in sys.stdlib_module_names or not name.isidentifier():
         return None
     is_in_package = script is not None and script.with_name("__init__.py").exists()
@@ -72,7 +86,8 @@ def _in_project(name: str, script: Path | None, bundle: Bundle) -> Path | None:
         file for folder in folders for file in (folder / name / "__init__.py", folder / f"{name}.py")
     )
     for file in (*_as_installed(name), *by_layout):
-        # An adapter is often named after the client library that it imports.
+        # An adapter is often named after the client library that it imports. If the adapter redis.py says
+        # `import redis`, it does not mean itself.
         if (
             _is_ours(file, bundle)
             and file.exists()
@@ -83,6 +98,7 @@ def _in_project(name: str, script: Path | None, bundle: Bundle) -> Path | None:
 
 
 def _as_installed(name: str) -> list[Path]:
+    """Return where this Python finds a module: the folders of a package, or else its file."""
     with suppress(ImportError, ValueError):
         if spec := find_spec(name):
             return [Path(place) for place in spec.submodule_search_locations or [spec.origin or ""]]

@@ -1,8 +1,18 @@
 """Holds, drops and copies the messages that a test chooses, and records that as overrides.
 
-A message is chosen when it would arrive, so a rule also meets those that are in flight. Its fate becomes an
-`Override` at its address, with which the same run repeats without the test. For that, a message that arrives
-late keeps the place in the queue that an override would give it.
+A message is chosen when it would arrive, so a rule also meets those that are in flight. What happened to it
+is its *fate*: a pair of delays in nanoseconds, of the message and of a copy. With the network's latency L:
+
+    (None, None)    dropped, or still held
+    (L + w, None)   held for w, and then delivered
+    (L, L + w)      delivered at once, and its copy w later
+
+Each fate becomes an `Override`, with which the same run repeats without the test. Its `Address` names the
+message by its link, its type, and how many of that type went over the link before. For an exact repeat, a
+message that arrives late keeps the place among simultaneous events that an override would give it.
+
+A fault may duplicate a message too. Such a duplicate, an *echo*, has the number of its original, and is lost
+or delayed with it.
 """
 
 from __future__ import annotations
@@ -72,6 +82,7 @@ class ChosenMessages:
         self._fates: dict[int, tuple[int | None, int | None]] = {}
         """By number, the delays of a message and of its duplicate."""
         self._arrived: set[int] = set()
+        """The numbers of the messages that have come. A second arrival of one is an echo."""
         self._echoes: dict[int, list[int]] = {}
         """By the number of a held message, when the duplicates that a fault made of it would have arrived."""
         network.to_node = partial(self._arrive, network.to_node)
@@ -83,6 +94,8 @@ class ChosenMessages:
         delay = self._latency + at - held.due
         self._fates[message.number] = (self._latency, delay) if held.is_copy else (delay, None)
         arrive = partial(held.receive, message.source, message.dest, json_copy(message.body), message.number)
+        # Simultaneous events run in the order of their numbers, and a message got its number when it was
+        # sent.
         self._queue.in_place_of(message.number, at, arrive)
         for due in self._echoes.pop(message.number, ()):
             echo = (message.source, message.dest, json_copy(message.body), message.number)
@@ -113,6 +126,7 @@ class ChosenMessages:
         return tuple(overrides)
 
     def _arrive(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:
+        """Apply the first matching rule to a message that is due now. `receive` would deliver it."""
         if number in self._arrived:
             self._follow_original(receive, source, dest, body, number)
             return

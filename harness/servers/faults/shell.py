@@ -1,4 +1,12 @@
-"""The faults of a system that is already running: the user's own commands (`running/`)."""
+"""The faults of a system that is already running: the user's own commands (`running/`).
+
+splitbrain has not started such a system, so it can't kill or partition its nodes by itself. The user gives a
+command that begins a fault, and may give one that ends it and a *probe*, whose output shows whether the fault
+is on. The nodes are the system's *endpoints*, the URLs that the user has named.
+
+Like any fault, a `ShellFault` only describes what to do. `draw` chooses its target for a random plan, and
+`begin` returns the actions that begin and end it.
+"""
 
 from __future__ import annotations
 
@@ -39,15 +47,17 @@ class ShellFault(Fault):
         node, *_ = resolve(entry, view, random, default=1)
         begin, end = (RunCommand(node, entry.id, self.name, step) for step in ("begin", "end"))
         nodes = (node,) if self.is_aimed else tuple(view.cluster.sets.get(self.role, view.nodes))
+        # `lost` says that these nodes may fail to answer while the fault is on.
         return Injection(nodes, (begin,), (end,), took_effect=Evidence(_probe_changed), lost=nodes)
 
 
 def _probe_changed(observations: Sequence[Observation]) -> bool | None:
+    """Return True if the probe's answer changed, and otherwise None: the effect is not known."""
     return any(seen.outcome.get("changed") for seen in observations) or None
 
 
 @cache
 def shell_fault(name: str, role: str, *, is_aimed: bool) -> type[ShellFault]:
-    """Return the fault of one name."""
+    """Return a subclass of `ShellFault` for one of the user's faults. Equal arguments give the same class."""
     attributes = {"name": name, "summary": "your own commands", "role": role, "is_aimed": is_aimed}
     return type(ShellFault.__name__, (ShellFault,), {**attributes, "__module__": __name__})

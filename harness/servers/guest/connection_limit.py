@@ -2,6 +2,14 @@
 
 Each timeout brings a new session. Without a bound, a server that hangs would get a new connection from each
 client every few seconds, until its owner's application is refused.
+
+A *session* is one client's connection. Two rules apply to a new one:
+
+- It is refused while as many calls hang beyond their deadlines as the endpoint has clients. So there are
+  about `CONNECTIONS_PER_CLIENT` for each client at most.
+- After an attempt to connect has failed slowly, clients try one at a time, until one succeeds or fails fast.
+
+`Failed` tells the caller that its operation certainly had no effect.
 """
 
 from __future__ import annotations
@@ -30,9 +38,11 @@ class ConnectionLimit:
     def __init__(self, clients: int) -> None:
         self._clients = clients
         self._deadlines: dict[Session, float] = {}
+        """For each session with a call under way, when that call times out."""
         self._is_silent = False
         """Whether the last attempt to connect has timed out."""
         self._dialling = Lock()
+        """Held by the one client that may try to connect while the server is silent."""
 
     @contextmanager
     def counting(self, session: Session, seconds: float) -> Iterator[None]:
@@ -47,7 +57,9 @@ class ConnectionLimit:
     def connecting(self, seconds: float) -> Iterator[None]:
         """Allow an attempt to connect, which may take some `seconds`, or raise `Failed`."""
         began = time.monotonic()
-        if sum(deadline < began for deadline in list(self._deadlines.values())) >= self._clients:
+        # A copy, since other threads change the dictionary.
+        hanging = sum(deadline < began for deadline in list(self._deadlines.values()))
+        if hanging >= self._clients:
             time.sleep(min(BACKOFF_SECONDS, seconds / 2))
             raise Failed(AT_CONNECTION_LIMIT)
         # A frozen server queues each attempt, and accepts them all at once when it wakes.
@@ -60,6 +72,7 @@ class ConnectionLimit:
             yield
             is_connected = True
         finally:
+            # A refusal comes at once. A failure that took a good part of the time counts as a timeout.
             self._is_silent = not is_connected and time.monotonic() - began > seconds / 4
             if takes_turns:
                 self._dialling.release()

@@ -1,4 +1,11 @@
-"""What the client process does on a running system before the clients begin: connect, inspect, set up."""
+"""What the client process does on a running system before the clients begin: connect, inspect, set up.
+
+A *running system* is one that somebody else has started, so we are its *guest*. Its *endpoints* are the URLs
+that the user has named, and there is a `Session` for each. `session.db()` returns the client library's
+connection, and opens it at first use. `call` runs a method of the *adapter*, the class that knows this kind
+of server, with a timeout. A *hazard* is a way in which our data or connections would harm other users of the
+system.
+"""
 
 from __future__ import annotations
 
@@ -37,8 +44,9 @@ def inspect_endpoints(
     def connect(session: Session) -> None:
         session.db()
         node = session.node
-        # A library may connect only for its first request. Ours don't, and MariaDB counts such a probe as an
-        # error of this host.
+        # A library may connect only for its first request, so probe the port with a bare TCP connection.
+        # The built-in adapters connect at once and need no probe, which MariaDB would count as an error of
+        # this host.
         is_ours = adapter.connect.__module__.startswith(f"{__package__}.")
         if not is_ours and node.address and not node.address.startswith("/"):
             socket.create_connection((node.address, node.port), call.timeout).close()
@@ -61,20 +69,28 @@ def inspect_endpoints(
     for session in sessions:
         on_any([session], inspect, "Inspecting {} failed", "Nothing was written.")
     remarks = [remark for inspection in inspections for remark in inspection.conclude()]
-    return {"connected": remarks, "warnings": [warning for each in inspections for warning in each.warnings]}
+    warnings = [warning for inspection in inspections for warning in inspection.warnings]
+    return {"connected": remarks, "warnings": warnings}
 
 
 def set_up(form: Callable[..., Any], sessions: Sequence[Session], call: Caller) -> None:
-    """Create our data through the first endpoint that takes it. Raises UsageError if none does."""
+    """Create our data through the first endpoint that takes it. Raises UsageError if none does.
+
+    `form` is the adapter's method for that. It gets all connections, with the one to write through first.
+    """
 
     def through(first: Session) -> None:
-        call(form, [each.db() for each in sorted(sessions, key=lambda each: each is not first)])
+        call(form, [session.db() for session in sorted(sessions, key=lambda session: session is not first)])
 
     on_any(sessions, through, "The test's data can't be created at {}", RIGHTS_ADVICE)
 
 
 def on_any(sessions: Sequence[Session], step: Callable[[Session], None], failure: str, advice: str) -> None:
-    """Take a step on one endpoint after the other, until it passes. Raises UsageError otherwise."""
+    """Take a step on one endpoint after the other, until it passes. Raises UsageError otherwise.
+
+    The error's message is `failure` with the endpoint filled in, then the cause without secrets, then
+    `advice`.
+    """
     errors = []
     for session in sessions:
         try:
@@ -83,6 +99,7 @@ def on_any(sessions: Sequence[Session], step: Callable[[Session], None], failure
             raise
         except Exception as error:  # noqa: BLE001  of any client library
             errors.append((session.node.endpoint, error))
-    endpoint, cause = min(errors, key=lambda each: isinstance(each[1], Failed))  # rather than a replica's
-    scrub = scrubber(each.node.endpoint for each in sessions if each.node.endpoint is not None)
+    # A replica refuses writes with `Failed`, so any other error says more about what is wrong.
+    endpoint, cause = min(errors, key=lambda attempt: isinstance(attempt[1], Failed))
+    scrub = scrubber(session.node.endpoint for session in sessions if session.node.endpoint is not None)
     raise UsageError(f"{failure.format(endpoint)}: {error_text(cause, scrub).rstrip('.?')}. {advice}")
