@@ -4,6 +4,14 @@ Every verdict is made by `conclude`, so all follow the same rules. Invalid outra
 valid. A failed sanity check turns valid into unknown and never hides invalid. A missed requirement leaves a
 run valid but changes the exit code. The violations get their order here, once, and the reason tells of the
 first (`findings/leading.py`). The JSON form is what `--json` prints and what `verdict.json` holds.
+
+A verdict has four sources:
+
+    checks         the result of each checker, with its violations and perhaps a *certificate*, its proof
+    gates          sanity checks of the test itself, such as that its faults took effect
+    requirements   bounds on measurements that the user has asked for
+    remarks        sentences below the verdict. An `Aside` may explain an unknown verdict, a `Caveat` says
+                   what was not tested, and an `Alarm` tells of what may be a bug
 """
 
 from __future__ import annotations
@@ -97,6 +105,7 @@ GATES = {
 
 
 BEFORE_ANY_FAULT = "Another violation came earlier, before any fault:"
+"""Begins the sentence of `_before_any_fault`. Pages find that sentence in a reason by these words."""
 
 REMARK_KINDS: dict[str, type[str]] = {"asides": Aside, "caveats": Caveat, "alarms": Alarm}
 """For each of these, the JSON form has the indices of the remarks of that kind."""
@@ -104,6 +113,7 @@ REMARK_KINDS: dict[str, type[str]] = {"asides": Aside, "caveats": Caveat, "alarm
 
 def remarks_of(document: Mapping[str, Any]) -> list[str]:
     """Return the remarks of a verdict in its JSON form, each as an instance of its kind."""
+    # Older verdicts don't list their caveats, which are then recognised by their words.
     places = document if "caveats" in document else {**document, "caveats": old_caveats(document)}
     kinds = {place: kind for name, kind in REMARK_KINDS.items() for place in places.get(name, ())}
     return [kinds.get(place, str)(text) for place, text in enumerate(document.get("remarks", ()))]
@@ -383,6 +393,7 @@ def ordered_violations(checks: Sequence[CheckResult]) -> list[Violation]:
 
 
 def _with_clearest_first(checks: Sequence[CheckResult], *, is_of_file: bool) -> Sequence[CheckResult]:
+    """Order the violations within each check. The order of the checks stays."""
     if all(len(check.violations) <= 1 for check in checks):
         return checks
     from .findings.leading import put_clearest_first
@@ -393,6 +404,7 @@ def _with_clearest_first(checks: Sequence[CheckResult], *, is_of_file: bool) -> 
 
 
 def _put_leading_check_first(checks: Sequence[CheckResult]) -> Sequence[CheckResult]:
+    """Put the check first whose violation the reason and the reports should tell of."""
     if sum(bool(check.violations) for check in checks) <= 1:
         return checks
     from .findings.leading import leading_check
@@ -422,6 +434,10 @@ def _before_any_fault(
 def _reason(
     valid: Valid, checks: Sequence[CheckResult], gates: Sequence[Gate], requirements: Sequence[Requirement]
 ) -> str:
+    """Return the reasons of all checks for a pass, and otherwise that of the first check with this result.
+
+    If no check has it, only a sanity check made the verdict unknown, and the reason names that.
+    """
     if valid is True:
         # Several properties may give the same reason. Report it once.
         kept = " ".join(dict.fromkeys(check.reason for check in checks))

@@ -1,6 +1,10 @@
 """Turns a question about several fields of a log into one file to confirm.
 
-Options for several fields make a long list, in which no offer shows what a field holds. So the command
+`check` guesses a *reading* of a foreign log: what each of its fields means. If the verdict depends on a
+doubtful field, its reason is a *question*. That lists *offers*, the command-line options that would settle
+it.
+
+The offers for several fields make a long list, in which no offer shows what a field holds. So the command
 writes the reading beside the log, with sample values, and names that file instead. It never overwrites a
 file, which may hold somebody's answers. The list stays where no file can be written, and in the Python API,
 which writes nothing unasked. `--json` keeps the offers too, for programs that answer with options.
@@ -34,6 +38,7 @@ def ask_by_file(verdict: Verdict, path: Path) -> Verdict:
     """Return a verdict whose question names a reading file, if it is about several fields."""
     if verdict.history is None or not verdict.checks:
         return verdict
+    # The question is the reason of the first check, which the verdict's own reason quotes.
     first, *others = verdict.checks
     question = question_with_file(first.reason, first.offers, verdict.history, path)
     reason = verdict.reason.replace(first.reason, question)
@@ -45,11 +50,14 @@ def question_with_file(question: str, offers: Sequence[Offer], history: History,
     log = history.log
     if log is None or ALL_THAT_APPLY not in question or not offers or not path.is_file():
         return question
-    # Rivals for one role are one question, although each has its field.
+    # Fields that compete for one role, such as two that may be the key, count once. Their questions share
+    # the same assumption.
     paths = {asked.assumed: asked.path for asked in log.questions}.values()
     fields = [show_name(log.table.short_name(field)) for field in dict.fromkeys(paths)]
     if len(fields) <= 1 or (file := _write_beside(path, reading_text(log, history, path))) is None:
         return question
+    # The list of offers begins with the words `ALL_THAT_APPLY`, and ends with the last offer. Keep the text
+    # around it.
     before = question.partition(ALL_THAT_APPLY)[0]
     after = question.rpartition(str(offers[-1]))[2]
     name = shlex.quote(str(file))
@@ -60,7 +68,10 @@ def question_with_file(question: str, offers: Sequence[Offer], history: History,
 
 
 def _write_beside(log: Path, text: str) -> Path | None:
-    """Return a file with this text, under the first name that holds no other; None if there is no way."""
+    """Write `LOG.reading.toml`, or else `LOG.reading-2.toml` and so on. Return it, or None if that fails.
+
+    A file that has this very text already is used again.
+    """
     content = f"{text}\n".encode(errors="replace")
     for number in range(1, MAX_FILES + 1):
         suffix = "" if number == 1 else f"-{number}"

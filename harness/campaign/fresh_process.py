@@ -3,8 +3,16 @@
 A worker lives for weeks, and would keep the code of its first night. It also runs its tasks in threads, where
 the simulator's watchdog can't stop a node that loops. So each campaign gets a process of its own there.
 
-That is no child of `multiprocessing`, which the daemons that Dask's nanny starts may not have. It answers
-each request with the runs as they end, and then with None, or with the error for which it refuses them.
+It is started with `subprocess`: Dask's workers are daemons, which `multiprocessing` allows no children.
+`FreshProcess` is the worker's end of a pipe, and `serve` runs at the other:
+
+    worker sends            process answers
+    (sys.path, digest)      nothing. At the first request it refuses if its code has another digest
+    (runs, work)            a `Done` for each run as it ends; then None, or the text of a refusal
+    STOP                    nothing. It stops the slice that is running
+
+`runs` describes all runs that the campaign could have. `work` is the number of one simulated run, or a
+`Slice`: a limited part of one test's search on real processes.
 """
 
 from __future__ import annotations
@@ -43,7 +51,10 @@ STOP = "stop"
 
 
 class Done(NamedTuple):
-    """A finished run. `files` is its zipped directory, under the last two names of its `where`."""
+    """A finished run, and its directory (`run.where`) as a zip file.
+
+    For the directory `/tmp/a/b/c`, the paths in the zip file begin with `b/c/`.
+    """
 
     run: RunResult
     files: bytes
@@ -96,6 +107,7 @@ class FreshProcess:
             self._process.wait()
 
     def _ask(self, runs: Runs, work: int | Slice, waiting: Callable[[], object]) -> Iterator[Done]:
+        """Send a request, and yield its runs. `waiting` is called after each `POLL_SECONDS` of silence."""
         try:
             self._pipe.send((runs, work))
             while True:
@@ -117,6 +129,7 @@ class FreshProcess:
 
 def serve(descriptor: int) -> None:
     """Answer the worker's requests until it closes the pipe."""
+    # All runs test the code as it is first loaded, even if its files are edited later.
     keep_one_version()
     searches = Searches()
     is_checked = False
@@ -137,6 +150,7 @@ def serve(descriptor: int) -> None:
 
 
 def _refusal(runs: Runs, code: str) -> str:
+    """Return why this machine can't make the runs, or "" if its code has the digest `code`."""
     try:
         if code_of(runs.tests) == code:
             return ""
@@ -152,6 +166,7 @@ def _carry_out(runs: Runs, work: int | Slice, searches: Searches, pipe: Connecti
     """Send the runs of a request, and return why the rest can't be made, if so."""
     if isinstance(work, Slice):
         try:
+            # During a slice the worker sends nothing but STOP, so anything in the pipe means that.
             searches.run_slice(runs, work, report=partial(_send, pipe), is_stopped=pipe.poll)
         except UsageError as error:
             return str(error)

@@ -12,6 +12,11 @@ Parameters are the fields of a dataclass, each with a default:
         summary = "delay messages"
         delay: Annotated[float, Meta(gt=0)] = 0.1
 
+A *plan* lists the faults of a run, each as a `PlannedFault` with a time, a target such as "leader", and
+parameters. The *nemesis* carries the plan out, on a *backend* such as the simulator or SSH hosts. A fault's
+methods are called in this order: `draw` if the plan is random, `check` before the run, and `begin` when the
+entry is due.
+
 A plan's values are checked against the field types, and `splitbrain faults` lists the parameters.
 """
 
@@ -210,6 +215,7 @@ def check_size(name: str, fault: Fault, nodes: int) -> None:
 
 def check_usable(name: str, fault: Fault, backend: str, system: type[System]) -> None:
     """Raise `UsageError` unless both the backend and the system support a fault."""
+    # `WHERE` has all capabilities that any backend offers.
     for capability in sorted(set(fault.capabilities()).difference(WHERE)):
         raise UsageError(
             f"The fault {name} asks for {capability!r}, which no backend has; `asks` may name "
@@ -262,6 +268,7 @@ def not_promised(system: type[System], faults: Collection[str]) -> str:
 
 
 def _implied_by(name: str) -> str | None:
+    """Return the fault of which a registered one is a special case, or None. No user's file is loaded."""
     if name not in registry.names("faults") and ("faults", name) not in registry.UNLISTED:
         return None
     fault: type[Fault] = registry.find("faults", name).value

@@ -1,6 +1,14 @@
 """The steps of a test that drives a cluster. Each is an entry of the plan, so that its run replays.
 
 No random plan can have them, so the registry finds them by name but does not list them.
+
+A `Cluster` is the simulated cluster that such a test drives by hand, and the *plan* is the list of a run's
+faults. Like any fault, an intervention only describes what to do. Its `begin` resolves the entry's target to
+nodes, and returns an `Injection`: those nodes, the actions that begin it, and the actions that end it.
+
+The class attributes are those of `Fault`. A system that tolerates the fault in `implied_by` has to tolerate
+this one too. `acts_like` names the plain faults whose place it can take, and `asks` the capabilities that it
+needs of a backend.
 """
 
 from __future__ import annotations
@@ -65,6 +73,10 @@ class Forgery(Intervention):
 
 
 def _stopping(nodes: tuple[str, ...], actions: list[base.Action]) -> Injection:
+    """Return an injection that stops nodes by some actions, and ends by restarting them.
+
+    It took effect if their processes died, and has ended if they run again.
+    """
     restarts = tuple(map(base.Restart, nodes))
     return Injection(nodes, tuple(actions), restarts, Evidence(processes_died), Evidence(processes_run))
 

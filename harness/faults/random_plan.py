@@ -5,6 +5,8 @@ A plan is a sequence of slots with quiet gaps between them. A slot holds one fau
     quiet | AAAAAA | gap | BBBBBBBB     | gap | DDDDD | ... recovery
                              CCCCCCCC
 
+A slot's *window* is the time for which all its faults are on. A *round* has each kind of fault once.
+
 A system claims to serve again within `recovery` seconds of each change. A window or gap is *long* if it
 exceeds that time by some slack; only then can the claim be tested. Each fault is placed at least twice, in
 rounds, so that its occurrences lie apart. If not everything can be long, the first window of each fault is
@@ -113,8 +115,8 @@ def draw_plan(
 
     `faults` are the kinds to use, under their own names or those of the mapping. `serves` tells whether the
     system claims to serve while only some members are up, `clock_bound` the drift that it tolerates, as a
-    share. Faults go round `roles` in an order that is drawn too, or else round all roles from one
-    that the seed chooses.
+    share. Successive occurrences of a fault hit successive `roles`, in an order that is drawn too. Without
+    `roles` they go through all roles, beginning with one that the seed chooses.
 
     Raises:
         UsageError: the cluster is too small for a fault, the time too short for two of each, or so long
@@ -142,29 +144,35 @@ def draw_plan(
             paced=paced,
             roles=roles,
         )
+        # The rooms of the chosen roles. All count if none were chosen, or if the cluster has only one role.
         exposed = [room for room in rooms if not (roles and room.aim) or room.aim in roles]
         plan = _ending_with(
             final, named[final], exposed, draw_others, duration=duration, recovery=recovery, random=random
         )
         return replace(plan, paced=True, limit=plan.duration) if paced else plan
+    # Two overlapping faults need a spare node each.
     may_pair = all(room.spare >= 2 for room in rooms)
     slots = _arrange_periods(named, random, duration, recovery, paced=paced, may_pair=may_pair)
     entries: list[PlannedFault] = []
     start = QUIET_START_SECONDS + _spread(slots, duration - _total(slots) - 0.001, random, gaps=not paced)
     kinds = list(named)
+    # The n-th kind of fault begins its rotation `n * lead` roles further on.
     lead = 1
     if roles and len(rooms) > 1:
         rooms = [room for room in rooms if room.aim in roles]
         random.shuffle(rooms)
-        lead = -(-len(rooms) // len(kinds))  # kinds begin far apart, so that together they soon hit all roles
+        # Rounded up. Kinds begin far apart, so that together they soon hit all roles.
+        lead = -(-len(rooms) // len(kinds))
     else:  # a run has few occurrences of each fault, so consecutive seeds begin with consecutive roles
         rooms = [*rooms[seed % len(rooms) :], *rooms[: seed % len(rooms)]]
     for slot in slots:
-        # Each kind takes turns over the roles; where there is a leader, every other turn is for that.
+        # Each kind takes turns over the roles. If the system has a leader, every other turn is for the
+        # leader, so the role changes only after two turns.
         first = slot.members[0]
         turn = first.turn // 2 if cluster.leaders else first.turn
         entries += _fill(slot, start, random, rooms[(turn + lead * kinds.index(first.name)) % len(rooms)])
         start += slot.length + slot.gap
+    # Number the entries of each kind (kill-1, kill-2), and take the aim off a name such as `kill@worker`.
     numbers: Counter[str] = Counter()
     named_entries = []
     for entry in sorted(entries, key=lambda entry: entry.instant):
@@ -185,7 +193,10 @@ def _ending_with(
     recovery: float,
     random: Random,
 ) -> Plan:
-    """Return a plan of the other faults, after which a final one takes each spare node in turn."""
+    """Return a plan of the other faults, after which a final one takes each spare node in turn.
+
+    Each loss begins one window after the previous one, and all of them last to the end of the plan.
+    """
     losses = [room._replace(spare=1) for room in rooms for _ in range(room.spare)] or [rooms[0]]
     window = round(max(SHORT_WINDOW, min(recovery + SLACK_WINDOW, duration / 3 / len(losses))), 3)
     gap = max(SHORT_GAP, min(recovery + SLACK_GAP, duration / 6))
@@ -206,10 +217,14 @@ def _ending_with(
 
 
 def rooms_of(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float) -> list[Room]:
-    roles = dict.fromkeys(each.role for each in cluster.members)
+    """Return a `Room` for each role: the nodes that a fault may hit, and how many the system can spare.
+
+    A room's `aim` is the name of its role, or "" if the cluster has only one role.
+    """
+    roles = dict.fromkeys(member.role for member in cluster.members)
     rooms = []
     for role in roles:
-        nodes = tuple(each.name for each in cluster.members if each.role == role)
+        nodes = tuple(member.name for member in cluster.members if member.role == role)
         spare = _spare(cluster, nodes, serves)
         rooms.append(Room(cluster, role if len(roles) > 1 else "", nodes, spare, 0, clock_bound))
     return rooms
@@ -234,6 +249,7 @@ def _arrange_periods(
     paced: bool,
     may_pair: bool,
 ) -> list[_Slot]:
+    """Divide the duration into equal periods, and return the slots of all. Turns count on across periods."""
     long_round = len(named) * (2 * recovery + SLACK_WINDOW + SLACK_GAP)
     periods = max(1, int(duration / max(PERIOD_SECONDS, ROUNDS_IN_A_PERIOD * long_round)))
     arrange = _arrange_paced if paced else _arrange
@@ -257,15 +273,16 @@ def _arrange(
     rounds = int((duration - QUIET_START_SECONDS) / (window + gap) / len(named))
     rounds = max(2, rounds)
     order = _rounds(named, random, rounds)
-    most = len(_pair(order, len(order))) if may_pair else len(order)
-    least = [_Slot(members) for members in _pair(order, len(order) - most)]
-    if _total(least) > duration:
+    fewest_slots = len(_pair(order, len(order))) if may_pair else len(order)
+    most_pairs = len(order) - fewest_slots
+    tightest = [_Slot(members) for members in _pair(order, most_pairs)]
+    if _total(tightest) > duration:
         raise UsageError(
             f"{duration:g} s is too short to inject each fault twice ({', '.join(named)}); use a "
-            f"--time-limit of at least {-(-_total(least) // 0.1) / 10:.1f}."
+            f"--time-limit of at least {-(-_total(tightest) // 0.1) / 10:.1f}."
         )
     # At least one overlap where there may be one; more of them only where time is short.
-    for pairs in range(min(1, len(order) - most), len(order) - most + 1):
+    for pairs in range(min(1, most_pairs), most_pairs + 1):
         slots = [_Slot(members) for members in _pair(order, pairs)]
         if _lengthen(slots, duration, window, gap):
             break
@@ -275,7 +292,12 @@ def _arrange(
 def _arrange_paced(
     named: Mapping[str, Fault], random: Random, duration: float, recovery: float, *, may_pair: bool
 ) -> list[_Slot]:
+    """Choose the slots of a paced plan: the first few have long windows, and all have short gaps.
+
+    If fewer than two rounds would fit, the slots are arranged as in an ordinary plan.
+    """
     window = max(SHORT_WINDOW, recovery + SLACK_WINDOW)
+    # As many long windows as fit into half of the time, or else a single one that takes a little more.
     long_ones = min(len(named), int(duration / 2 / window) or int(window <= 0.6 * duration))
     half = duration / 2
     if not long_ones and half >= LEAST_CUT_WINDOW and _paced_occurrences(duration, 1, half) >= 2 * len(named):
@@ -352,6 +374,7 @@ def _lengthen(slots: list[_Slot], duration: float, window: float, gap: float) ->
 
 def _spread(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps: bool = True) -> float:
     """Distribute the remaining time randomly over windows and gaps; return the extra time at the start."""
+    # Slot n has share 2n for its window and 2n + 1 for its gap. The last share is for the quiet start.
     shares = [random.random() for _ in range(2 * len(slots) + 1)]
     if not gaps:
         shares[1::2] = [0.0] * len(slots)
@@ -365,22 +388,25 @@ def _spread(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps: boo
 
 def _fill(slot: _Slot, start: float, random: Random, room: Room) -> list[PlannedFault]:
     """Draw targets and parameters for a slot's faults, within what the system can spare."""
+    # How many nodes each fault may take. Two faults divide the spare nodes between them.
     shares = [room.spare]
     if len(slot.members) == 2:
         one = random.randint(1, room.spare - 1)
         shares = [one, room.spare - one]
     # A fault that stops nodes may be wild only when alone, since it would hide its neighbour's effect.
-    tame = len(slot.members) > 1
-    wild = [
-        member.turn > 0 and random.random() < WILD_PROBABILITY and not (tame and member.fault.stops_nodes)
+    is_paired = len(slot.members) > 1
+    drawn_wild = [
+        member.turn > 0
+        and random.random() < WILD_PROBABILITY
+        and not (is_paired and member.fault.stops_nodes)
         for member in slot.members
     ]
     entries = []
     for number, member in enumerate(slot.members):
         # At most one wild fault per slot: a later wild neighbour would void the first one's claim.
-        free = wild[number] and not any(wild[:number])
-        share = len(room.nodes) if free else max(1, shares[number])
-        drawn = member.fault.draw(random, room._replace(spare=share, turn=member.turn, wild=free))
+        is_wild = drawn_wild[number] and not any(drawn_wild[:number])
+        share = len(room.nodes) if is_wild else max(1, shares[number])
+        drawn = member.fault.draw(random, room._replace(spare=share, turn=member.turn, wild=is_wild))
         if not isinstance(drawn, Draw):
             raise UsageError(f"The fault {member.name}: `draw` must return a Draw, not {drawn!r}.")
         offset = STAGGER_SECONDS if len(slot.members) > 1 else 0.0

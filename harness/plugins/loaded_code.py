@@ -35,10 +35,16 @@ FILE_MODULE_PREFIX = "splitbrain_file_"
 BYTECODE_HEADER_BYTES = 16
 
 _SOURCES: dict[Path, bytes] = {}
+"""What each file held when it was loaded."""
 _IMPORTS: dict[str, tuple[object, bytes]] = {}
-"""The specification and the source of each module that the user has imported. A reload makes a new one."""
+"""By name, the `__spec__` and the source of each module that the user has imported.
+
+`importlib.reload` makes a new `__spec__`, by which we notice it.
+"""
 _CACHES: list[Callable[[], object]] = []
+"""The functions that clear a cache."""
 _SETTLED: ContextVar[set[object] | None] = ContextVar("_SETTLED", default=None)
+"""The files and classes that were found up to date within this `one_version`; None outside of one."""
 
 
 @contextmanager
@@ -87,7 +93,10 @@ def forget_on_reload(clear: Callable[[], object]) -> None:
 
 
 def drop_older_bytecode(files: Iterable[Path]) -> None:
-    """Python compares whole seconds and sizes, so it would take that for a file that was edited quickly."""
+    """Delete the cached bytecode of each file that is not older than its bytecode.
+
+    Python compares only whole seconds and sizes, so after a quick edit it could run the stale bytecode.
+    """
     for file in files:
         with suppress(OSError, NotImplementedError):
             bytecode = Path(cache_from_source(file))
@@ -103,7 +112,10 @@ def refuse_if_edited(value: type) -> None:
         file = Path(module.__file__ or "").resolve()
         source = file.read_bytes()
         spec, imported = _IMPORTS.get(module.__name__, (None, b""))
-        if imported != source if spec is module.__spec__ else _has_other_bytecode(module, source):
+        # At our first look, or after a reload, only the bytecode can tell what was imported.
+        was_seen_before = spec is module.__spec__
+        is_edited = imported != source if was_seen_before else _has_other_bytecode(module, source)
+        if is_edited:
             raise UsageError(
                 f"{file} was edited after this process had imported it, so the old code would be tested. "
                 f"Restart the process, or call importlib.reload on {module.__name__} and on what imports it."
@@ -114,7 +126,11 @@ def refuse_if_edited(value: type) -> None:
 
 
 def imported_modules(value: type) -> list[ModuleType]:
-    """Return the user's modules of which a class is made, and that Python's own import has loaded."""
+    """Return the user's modules of which a class is made, and that Python's own import has loaded.
+
+    These are the modules of its base classes and, for a system, of the node classes of its `roles`, with all
+    of the user's modules that they import in turn.
+    """
     roles: Any = getattr(value, "roles", None)
     nodes = [getattr(role, "node", None) for role in roles.values()] if isinstance(roles, dict) else []
     classes = (base for part in (value, *nodes) if isinstance(part, type) for base in part.__mro__)
@@ -131,6 +147,7 @@ def imported_modules(value: type) -> list[ModuleType]:
 
 
 def _is_users(module: ModuleType, own_packages: set[str]) -> bool:
+    """Return whether a module is the user's. An installed one is only if it is in `own_packages`."""
     package = getattr(module, "__name__", "").partition(".")[0]
     file = Path(vars(module).get("__file__") or "")
     if package == "splitbrain" or package in sys.stdlib_module_names or not file.is_file():
@@ -139,7 +156,10 @@ def _is_users(module: ModuleType, own_packages: set[str]) -> bool:
 
 
 def _is_plain_import(module: ModuleType) -> bool:
-    """A script and a module that pytest has rewritten are the test itself, and not what it tests."""
+    """Return whether Python's usual loader has imported a module, and we have not loaded it by its path.
+
+    That leaves out a script and a module that pytest has rewritten: they are the test, not what it tests.
+    """
     is_ours_to_load = module.__name__.startswith(FILE_MODULE_PREFIX)
     return not is_ours_to_load and type(getattr(module.__spec__, "loader", None)) is SourceFileLoader
 
@@ -156,7 +176,10 @@ def _names_imported_by(module: ModuleType) -> Iterator[str]:
 
 
 def _has_other_bytecode(module: ModuleType, source: bytes) -> bool:
-    """An import leaves the bytecode that it has run, if it may write that."""
+    """Return whether a module's cached bytecode is older than its file, and differs from `source`.
+
+    An import leaves the bytecode that it has run. If it may not write that, the cache proves nothing.
+    """
     bytecode = Path(vars(module).get("__cached__") or "")
     file = Path(module.__file__ or "")
     with suppress(OSError, ValueError, EOFError):

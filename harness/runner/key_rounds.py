@@ -1,9 +1,20 @@
 """The last phase of a run: a round that reads every key, and one for each way to change it.
 
-The round of writes also creates keys, which are then read. A brief run changes only the keys that have
-failed, and its clients stay with their nodes.
+A fault may damage a single key while the system as a whole serves. So after the faults, each *round* performs
+one operation on the keys, through each node:
 
-`read_back.py` has what a client does in one round, and `judging/rules/keys.py` judges the result.
+1. Read every key.
+2. Write a sample of the keys, those that have failed, and some new ones.
+3. Read the new keys.
+4. Change the old keys of round 2 in each other way that has worked in this run, such as cas or delete.
+
+Between rounds, `wants_keys_written` says whether to go on. It says no once a key seems damaged, since a write
+could repair the key and destroy the evidence.
+
+A *brief* run looks only into what has failed. It changes only those keys and one that works, and its clients
+stay with their nodes. `Facts` is what has been recorded of the run so far, and an `Attempt` is one operation
+with its node and outcome. `read_back.py` has what a client does in one round, and `judging/rules/keys.py`
+judges the result.
 """
 
 from __future__ import annotations
@@ -72,6 +83,7 @@ class KeyRounds:
 
     def _write_back(self, keys: list[Any]) -> int:
         """Write the keys, and then change them in each other way that has worked. Count the new keys."""
+        # Each write takes the next of these numbers, from which the workload makes its value.
         numbers = count(FIRST_PROBE)
         attempts = self._recorder.attempts
 
@@ -96,7 +108,8 @@ class KeyRounds:
             if last is None or not waiting.wants_keys_written(self._facts()):
                 continue
             # Some adapters raise when the comparison of a cas fails, as it does here for every key, or when a
-            # key is deleted a second time.
+            # key is deleted a second time. So first try the change on one key, and skip its round unless
+            # that is answered.
             tries = 2 if f == "delete" else 1
             if all(self._is_answered(partial(change, f, last.key)) for _ in range(tries)):
                 self._visit(keys, partial(change, f), reads=False)
@@ -142,14 +155,18 @@ class KeyRounds:
         last = facts.attempts.all.last_served()
         visits = Round(
             operation,
+            # A key that works. A client uses it to tell a damaged key from a node that is out.
             control=last.key if last is not None and last.key in keys else keys[-1],
             patience=waiting.patience_with_keys(facts),
             must_serve_kind=lambda: waiting.must_serve_kind(self._facts(), kind, facts.now),
+            # If keys seem to be sharded, it is enough that any one node serves each.
             is_divided=divides_keys(facts, kind) and not _has_only_failed(facts, kind),
-            needs_ok=kind
-            not in ("cas", "delete"),  # the comparison is meant to fail, and the key may be gone
+            # The comparison of a cas is meant to fail, and the key of a delete may be gone.
+            needs_ok=kind not in ("cas", "delete"),
         )
         nodes = len(facts.system.served_by(facts.members))
+        # With fewer clients than nodes this takes several passes, and the clients move on to the next nodes
+        # in between. For 5 nodes and 2 clients, `first` is 0, 2 and 4.
         for first in range(0, 1 if facts.is_brief else nodes, interpreter.concurrency):
             if first and interpreter.done and not self._phases.cut_short:
                 self._recorder.clients_moved(self._phases.backend.now())
@@ -172,7 +189,7 @@ def _has_only_failed(facts: Facts, kind: str) -> bool:
 
 
 def keys_to_change(keys: list[Any], attempts: Iterable[Attempt], most: int) -> list[Any]:
-    """Return an evenly spread sample of at `most` so many keys, and all that may be broken."""
+    """Return every n-th key, so that these are no more than `most`, and also all that may be broken."""
     if len(keys) <= most:
         return keys
     suspects = suspect_keys(attempts)
@@ -187,7 +204,10 @@ def suspect_keys(attempts: Iterable[Attempt]) -> set[str]:
 
 
 def unused_keys(keys: Sequence[Any], how_many: int) -> list[Any]:
-    """Return the keys that a built-in workload would have used next: it numbers them, after some prefix."""
+    """Return the keys that a built-in workload would have used next: it numbers them, after some prefix.
+
+    After "k7" they are "k8", "k9" and so on.
+    """
     last = keys[-1]
     prefix = str(last).rstrip(string.digits)
     if prefix == str(last):

@@ -1,4 +1,14 @@
-"""Finds out whether this machine, or a host of the nodes, is too busy for a silent system to be blamed."""
+"""Finds out whether this machine, or a host of the nodes, is too busy for a silent system to be blamed.
+
+The *controller* is splitbrain's own process, which drives the run. A *stall* is a time in which its loop did
+not turn. There are two measurements, and each returns a sentence as its reason, or "" if all was well:
+
+    Starvation   while the run waits for a system that doesn't serve: samples of processor, memory and disk,
+                 here and on each host. `forget` begins it anew.
+    Holdups      over the whole run: the controller's longest stall, and how long it waited for a core
+
+A run uses both through `RealMachine`.
+"""
 
 from __future__ import annotations
 
@@ -24,6 +34,7 @@ if TYPE_CHECKING:
     from .loop import Phases
 
 INTERVAL = SECOND
+"""The time between two samples."""
 
 
 @runtime_checkable
@@ -34,7 +45,7 @@ class HasHosts(Protocol):
 
 
 class Machine:
-    """Tells how the machines held a run up. This one, a simulator's, never does."""
+    """Tells how the machines held a run up. This base class is for simulated runs, which never are."""
 
     def forget(self) -> None:
         """Let a busy moment excuse nothing that comes after the system has served again."""
@@ -66,6 +77,7 @@ class RealMachine(Machine):
         self._phases.longest_stall = 0
 
     def measure(self, now: int) -> None:
+        # Samples go by real time, so leave out the idle time that the run has skipped.
         self._starvation.measure(now - self._phases.interpreter.skipped)
 
     def starvation(self) -> str:
@@ -109,7 +121,8 @@ class Starvation:
         """Return how a machine was starved, or "". `longest_stall` is that of the controller's loop."""
         if longest_stall > MAX_STALL:
             return _describe_stall(longest_stall)
-        # A scheduler favours a process that has slept, so a sample may get a core while others wait.
+        # A scheduler favours a process that has slept, so a sample may get a core while others wait. So the
+        # controller's own waiting is asked about too.
         if self._own_loads:
             shortage = _shortage(self._own_loads) or self._holdups.reason(STARVED_SHARE_WAITING)
             if shortage:
@@ -134,7 +147,11 @@ class Holdups:
         self._longest_stall = max(self._longest_stall, nanoseconds)
 
     def reason(self, share: float = BUSY_SHARE_WAITING) -> str:
-        """Return how it was held up, or "". It may have waited for a core for a `share` of its time."""
+        """Return how the controller was held up, or "".
+
+        It was if it stalled for longer than `MAX_STALL`. It also was if it waited for a core for more than a
+        second, and for more than `share` of the time in which it wanted to run.
+        """
         if self._longest_stall > MAX_STALL:
             return _describe_stall(self._longest_stall)
         worked, waited = (now - before for now, before in zip(_scheduled(), self._before, strict=True))

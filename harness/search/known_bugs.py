@@ -1,15 +1,25 @@
 """Finds out the scope of a known finding (`findings/scope.py`) from the runs that have shown it.
 
-A group of faults is needed if each of those runs had it, and none fails without it. Only simulation can show
+A *finding* is a set of failures that look alike. A *known* one has been accepted by the user, and excuses the
+failures within its `Scope`. `Marks` holds the user's known findings. A scope has three parts:
+
+    symptoms       what the violations looked like
+    needs          the faults that a run must have had. Each `Need` lists *groups*, of which one is enough.
+                   A group holds the faults that can replace each other: a power cut is in the group "kill"
+    consequences   other violations that followed in the same runs, and are excused with it
+
+A *case* is the description of a simulated run, and a *trial* is a run of a changed case.
+
+A group is needed if each run of the finding had it, and none fails without it. Only simulation can show
 the second part. Leaving a fault out also changes the timing, so each run is tried under several seeds. If no
 single group is needed, the bug needs one of several, as a stale read needs a partition or a pause.
 
-A night has few runs, so it may be chance that all had one fault. New cases are therefore drawn with nothing
-but kills, pauses or partitions, to see whether another fault does as well. They have the workloads and
-settings of the finding's runs.
+With few runs, it may be chance that all had one fault. New cases are therefore drawn with nothing but kills,
+pauses or partitions, to see whether another fault does as well. They have the workloads and settings of the
+finding's runs.
 
 No run is used that today's code doesn't repeat exactly, since that code may have a second bug, which would
-then count as known. One that shows in a trial is still taken for the first.
+then count as known. A second bug that shows only in a trial is still taken for the first.
 
 Of real runs it is known only which faults came before the violation. Until such a finding is shrunk, any one
 of those that its runs have in common will do.
@@ -53,7 +63,7 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 MAX_CASES, TRIALS = 8, 24
-"""A need is put to so many trials, which vary so many of the finding's runs."""
+"""Each need is tested in `TRIALS` trials, which are made from at most `MAX_CASES` of the finding's runs."""
 SUBSTITUTES = ("kill", "pause", "partition")
 """Each is tried by itself in `TRIALS` new cases."""
 LAST_TO_EXCUSE_RUNS = (0, 10, 0)
@@ -81,8 +91,8 @@ def marks_for_search(
         grouping = Grouping(index, marks.today, before)
     for finding in found:
         for name in (finding.id, *finding.also):
-            before_now = marks.scope_of(name)
-            is_complete = before_now is not None and before_now.consequences is not None
+            stored_scope = marks.scope_of(name)
+            is_complete = stored_scope is not None and stored_scope.consequences is not None
             is_due = marks.is_known(name, finding.former_ids) and not is_complete
             if is_due and (scope := completed_scope(name, grouping, store, is_marked=True)):
                 change_remark(store, name, **scope._asdict())
@@ -105,6 +115,7 @@ def completed_scope(
 
 
 def _was_excused_whole(run: Path) -> bool:
+    """Return whether a run is from a release in which a known finding could excuse all its violations."""
     release = RunDirectory(run).read("run.json").get("splitbrain", "")
     return tuple(map(int, re.findall(r"\d+", release)[:3])) <= LAST_TO_EXCUSE_RUNS
 
@@ -138,9 +149,12 @@ def _symptoms_and_needs(finding: str, failures: Mapping[str, Failure], store: Pa
     symptoms = tuple(sorted({failure.symptom for failure in failures.values()} - {""}))
     failed_under = [groups_of(failure.faults) for failure in failures.values()]
     simplest_first = sorted(failures, key=lambda path: len(failures[path].faults))
+    # The finding's shrunk case comes first, if it has one.
     replays = [store / SMALLEST / f"{finding}.json", *(store / path / REPLAY for path in simplest_first)]
     if cases := list(islice(_repeating(replays), MAX_CASES)):
         return Scope(symptoms, _Trials(cases, failures.values(), failed_under).needs())
+    # No case repeats, so there can be no trials. If some run failed without faults, none is needed. Otherwise
+    # any group that all runs share will do, or else any group of any run.
     if not all(failed_under):
         return Scope(symptoms)
     suspects = frozenset.intersection(*failed_under) or frozenset.union(*failed_under)
@@ -174,6 +188,8 @@ class _Trials:
         needed = [(group,) for group in groups if self._is_needed((group,))]
         # A later trial may have failed without a group that seemed to be needed.
         if needed := list(filter(self._was_always_met, needed)):
+            # A power cut is in the group "kill" too, so a need for both says no more than that for the power
+            # cut.
             return tuple(need for need in needed if need != ("kill",) or ("power-cut",) not in needed)
         choices = (need for size in range(2, len(groups) + 1) for need in combinations(groups, size))
         return tuple(islice(filter(self._is_needed, choices), 1))
@@ -198,12 +214,15 @@ class _Trials:
         return surveyed(self._cases[0].system, self._cases[0].bugs, Limits()).vocabulary
 
     def _was_always_met(self, need: Need) -> bool:
+        """Return whether every run that has shown the finding had one of the groups of a need."""
         return not any(groups.isdisjoint(need) for groups in self._failed_under)
 
     def _is_needed(self, need: Need) -> bool:
+        """Return whether all failing runs met a need, and no trial fails without the faults of its groups."""
         if not self._was_always_met(need):
             return False
         for trial in range(TRIALS):
+            # Go through the cases with their own seeds, then with each seed plus 1, and so on.
             reseeds, place = divmod(trial, len(self._cases))
             case = without_faults(self._cases[place], need)
             if self._fails(structs.replace(case, seed=case.seed + reseeds)):

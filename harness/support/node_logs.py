@@ -1,6 +1,14 @@
 """Puts the lines of the nodes' logs on the run's clock, and chooses those that tell most.
 
 Every excerpt of a span of time is made here: for the story of a failure, an outage, or a trial of a sweep.
+
+A line gets its time in one of two ways. Beside a node's log, a file `LOG_TIMES` records each size that the
+log had, and when; a line has *arrived* when the log first grew beyond its start. Without that file, the time
+stamp in the line itself is used.
+
+The *kind* of a line (`kind_of`) is its text without what differs from one occurrence to the next. A
+*complaint* is a line with a word such as "error" or "failed". A caller's `closeness` says how closely a line
+belongs to the failure, from 0 up.
 """
 
 from __future__ import annotations
@@ -22,12 +30,14 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 ROUTINE_PER_SECOND, MIN_ROUTINE = 2, 6
+"""A kind of line is routine if it comes more often than this rate, and more than `MIN_ROUTINE` times."""
 NEAR_SECONDS = 2.0
 LAG_SECONDS = 3 * POLL_SECONDS
 """A line may be seen this long after the answer that it belongs to."""
 BYTES_BEFORE, BYTES_AFTER = 2 << 20, 256 << 10
 """How much of a log is read on each side of a violation."""
 JOURNAL_NAME = re.compile(r"(?i)\d{3}|wal|journal|raft|commit|data|redo|append")
+"""File names that suggest a store's data, such as 000012.log, and not a log for people."""
 MAX_OWN_LOGS = 3
 """Of a node's own logs, those that were written last are read."""
 
@@ -79,9 +89,14 @@ class NodeLog(NamedTuple):
         return sizes, times
 
     def _by_arrival(self, sizes: list[int], times: list[float], moment: float) -> Iterator[LogLine]:
+        """Yield the lines from `BYTES_BEFORE` before the log's end at `moment` to `BYTES_AFTER` after it.
+
+        With the `sizes` 100 and 250 at the `times` 1.0 and 2.0, a line that begins at byte 120 gets 2.0.
+        """
         size_then = sizes[max(0, bisect_left(times, moment) - 1)]
         with self.path.open("rb") as file:
             offset = file.seek(max(0, size_then - BYTES_BEFORE))
+            # Skip the rest of a line that the seek has cut.
             offset += len(file.readline(BYTES_AFTER)) if offset else 0
             lines = file.read(size_then + BYTES_AFTER - offset).splitlines(keepends=True)
         for line in lines:
@@ -141,7 +156,11 @@ def own_logs_of_run(run: Path, clocks: RunClocks) -> list[NodeLog]:
 
 
 def _is_text(file: Path) -> bool:
-    """Many stores call their journal a log too. That is binary, or its lines have no times of day."""
+    """Return whether a file is a log for people to read.
+
+    Many stores call their journal a log too. A journal is binary, or has a `JOURNAL_NAME` and no times of
+    day.
+    """
     with suppress(OSError), file.open("rb") as content:
         start = content.read(SAMPLE_BYTES)
         lines = start.decode("utf-8", "replace").splitlines()
@@ -196,6 +215,7 @@ def most_telling(
     repeats = Counter[tuple[str, str, int]]()
     ranks = {}
     is_far = [all(abs(line.time - time) > NEAR_SECONDS for time in events) for line in lines]
+    # A node's first line of a kind in this order counts as not repeated: the latest of those near an event.
     for number in sorted(range(len(lines)), key=lambda number: (is_far[number], -number)):
         line = lines[number]
         kind = kind_of(line.text)

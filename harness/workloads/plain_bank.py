@@ -6,6 +6,13 @@ until its successor is open, so transfers go on under a fault that keeps that fr
 
 At the end every account is read. A transfer may be half done for a while after a fault, so a bank whose total
 is wrong is read again until the system's `recovery` has passed. `checkers/workloads/banks.py` has the rules.
+
+Each bank is one key of the history. `banks` of them are in use at a time, and the oldest is replaced after
+`lifetime` operations.
+
+The two generators are immutable. `next` returns an operation and the generator that follows it. In place of
+an operation it may return `PENDING` (ask again after the next event) or `Pending(time)`, and `EXHAUSTED` ends
+the generator. `after` and `update` return the generator that follows a completion.
 """
 
 from __future__ import annotations
@@ -88,6 +95,8 @@ def _balance_in(done: Completion) -> int:
 
 
 class _Bank(NamedTuple):
+    """A bank in use, which has had `used` operations."""
+
     name: str
     largest_amount: int
     used: int = 0
@@ -116,7 +125,9 @@ class _Transfers(Operations):
     """The banks in use, the oldest first."""
     new: _NewBank | None = None
     begun: int = 0
+    """How many banks have been begun. The next is named after this number."""
     number: int = 0
+    """How many operations have been drawn. With `seed`, it decides the next."""
 
     def next(self, context: Context) -> Answer:
         if self.new is None and self._needs_a_bank():
@@ -125,6 +136,7 @@ class _Transfers(Operations):
             )
         random = Random(self.seed + self.number)
         following = replace(self, number=self.number + 1)
+        # `context.wanted` is a function that the run asks for now, which only a bank in use can supply.
         is_turn_of_new = not self.live or (context.wanted is None and random.random() < OPENING_SHARE)
         if self.new is not None and self.new.unsent and is_turn_of_new:
             account, *unsent = self.new.unsent
@@ -145,14 +157,17 @@ class _Transfers(Operations):
         )
 
     def _needs_a_bank(self) -> bool:
+        """Return whether there are too few banks, or the oldest has reached its `lifetime`."""
         return len(self.live) < self.banks or 0 < self.lifetime <= self.live[0].used
 
     def after(self, done: Completion) -> Generator:
+        """Take an answer about the new bank, and put that bank in use once all its balances are known."""
         new = self.new
         if new is None or done.invocation.key != new.name:
             return self
         if done.type == "info" and self.opening is not None:
-            return replace(self, new=None)  # it may yet take effect, and would then undo transfers
+            # Give this bank up: an opening that timed out may yet take effect, and would undo transfers.
+            return replace(self, new=None)
         if done.type != "ok":
             return replace(self, new=new._replace(unsent=(*new.unsent, done.invocation.value[0])))
         balances = (*new.balances, _balance_in(done) if self.opening is None else self.opening)
@@ -170,7 +185,12 @@ Place = tuple[str, str]
 
 @dataclass(frozen=True, slots=True)
 class _FinalReads(Operations):
-    """Reads all accounts in rounds, through any node that answers. Times are nanoseconds."""
+    """Reads all accounts in rounds, through any node that answers. Times are nanoseconds.
+
+    The first round reads every bank, and each later one only the banks whose total is still wrong. A read
+    that fails goes to the back of `unread`. `found` has the balances of this round, and `found_before` those
+    of the previous one.
+    """
 
     accounts: tuple[str, ...]
     totals: Mapping[str, int]
@@ -214,10 +234,15 @@ class _FinalReads(Operations):
         return read, replace(self, unread=self.unread[1:], under_way=self.under_way + 1)
 
     def _due(self, thread: int) -> int:
+        """Return when a thread may read next: once the round has begun, and the thread has rested."""
         return max(self.round_began, self.resting.get(thread, 0))
 
     def _unsettled_banks(self, waited: int) -> list[str]:
-        """Return the banks whose total is wrong, unless they have had their time and no longer change."""
+        """Return the banks whose total is wrong, unless they have had their time and no longer change.
+
+        `waited` is the time from the first round to this one. A bank gets `recovery`, and `GIVE_UP_SECONDS`
+        more while its balances still change.
+        """
         unsettled = []
         for bank, total in self.totals.items():
             places = [(bank, account) for account in self.accounts]

@@ -4,6 +4,11 @@ A client that gets no answer retries, perhaps at another leader, although the fi
 Each server therefore keeps the answer to each session's last operation. That table is replicated state: every
 node builds it from the same entries. A session has one operation open at a time, with increasing numbers, so
 one answer is enough. A lower number is a late copy of an operation that its client has completed.
+
+`self.sessions` is that table: for each client, the `msg_id` and the answer of its last operation. On a
+leader, `leadership.clients` has the requests that wait for an answer, by their index in the log. A *note*
+reports an event to the harness. `after=None` lets a note or a reply leave without waiting for the disk. A
+*step* is the handling of one event, after which `end_step` calls `apply_committed`.
 """
 
 from __future__ import annotations
@@ -96,6 +101,7 @@ class ClientSessions(Replication):
 
     def execute(self, command: Json) -> None:
         """Apply one command to the state machine, unless it was before (thesis 6.3)."""
+        # A new leader's empty entry, and a change of members, are not for the state machine.
         if command is None or is_configuration(command):
             return
         client, msg_id, operation, time = command

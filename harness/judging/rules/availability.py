@@ -27,6 +27,10 @@ noticed the fault.
 
 The system has `Facts.recovery` to get used to a fault. After one it also has the time that `--skip-idle`
 grants, and the sum is `_time_to_recover`.
+
+Each check returns a `Gate`: whether it held, and what it observed. Times are nanoseconds. An `Attempt` is one
+operation of a client, and a *track* holds attempts in order, such as those of one function. An attempt is
+*served* if it was ok, or if the system answered by aborting it.
 """
 
 from __future__ import annotations
@@ -57,6 +61,8 @@ if TYPE_CHECKING:
     from ...faults.occurrence import FaultRecord
 
 LATE = "late after"
+"""This and `NOT_ASKED` are keys in what `after_faults` has observed. Each lists the faults that it
+excused."""
 NOT_ASKED = "not asked after"
 
 
@@ -96,6 +102,8 @@ class Availability:
         A system that claims too little can't fail this check, so the result also says how many those are.
         """
         missing: dict[str, list[str]] = {}
+        # By fault, `missing` has the functions that fail the check. `absent` has all that were never ok in
+        # some stretch, among which `with_gaps` looks for gaps.
         absent: dict[str, set[str]] = defaultdict(set)
         testable_stretches = claimed_faults = ended_faults = 0
         stretches_by_fault = self._stretches_by_fault()
@@ -139,6 +147,7 @@ class Availability:
         faults_by_stretch = self._faults_before_stretches()
         recoveries = sum(map(len, faults_by_stretch.values()))
         late_ones_allowed = recoveries // FAULTS_FOR_A_LATE_RECOVERY
+        # By function, the start of the last testable stretch in which it was ok.
         last_ok = {
             f: stretch.start for stretch, counts in self._successes.items() for f in counts if counts[f]
         }
@@ -150,6 +159,8 @@ class Availability:
             if self._waited_only_for_lost_requests(stretch, until=stretch.end):
                 unserved = []
             deadline = stretch.start + self._time_to_recover
+            # Nothing was ok in time. That is excused if no client was free to ask, or as one of the few late
+            # recoveries that a long run may have.
             if self._was_silent(Span(stretch.start, deadline)):
                 late_deadline = min(stretch.end, stretch.start + LATE_FACTOR * self._time_to_recover)
                 if self._waited_only_for_lost_requests(stretch, until=deadline):
@@ -275,7 +286,11 @@ class Availability:
         ]
 
     def _was_singled_out(self, f: str, stretch: Stretch) -> bool:
-        """Return whether it is no chance that all attempts of a function failed, once another had been ok."""
+        """Return whether it is no chance that all attempts of a function failed, once another had been ok.
+
+        Two comparisons must both be significant: with the other functions in this stretch, and with this
+        function's own usual share of failures. `chance_of_rise` gives the p-value of each.
+        """
         others = [attempt for name in self._functions if name != f for attempt in self._tries(name, stretch)]
         resumed_at = min((attempt.invoked for attempt in others if attempt.status == "ok"), default=FOREVER)
         tries = [attempt for attempt in self._tries(f, stretch) if attempt.invoked >= resumed_at]
@@ -357,7 +372,10 @@ def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterato
 
 
 def _last_chance(span: Span) -> int:
-    """Return the time after which an operation is sent too late to succeed within a span."""
+    """Return the time after which an operation is sent too late to succeed within a span.
+
+    That is `IN_FLIGHT` before its end, but never earlier than its middle.
+    """
     return max(span.end - IN_FLIGHT, (span.start + span.end) // 2)
 
 

@@ -7,6 +7,20 @@
 
 They have low thresholds of compaction and small chunks, so that nodes recover by snapshots of several parts.
 None is specific to a protocol. `extra_cases.py` gives each the case without faults from which it starts.
+
+A *case* is the description of one simulated run. The `Space` says what a search may vary, such as its
+`faults`, and `space.described` is the system under test. Times are seconds from the start of the run, and
+faults begin at `SETTLED`, when most systems are serving. `WAYS` are the faults that take a node out.
+`random.spread` draws log-uniformly.
+
+The target of a fault is a tuple of nodes, or a word that is resolved when the fault begins:
+
+    "one"           any one node
+    "leader"        the node that leads then (the first of the system's kinds of `leaders`)
+    "triggered"     the node at which the fault's `Trigger` fired
+    "cut-off"       a node that a partition has cut off
+
+The fault "membership" removes its target from the cluster, and adds it again when it ends.
 """
 
 from __future__ import annotations
@@ -79,6 +93,7 @@ class _Script:
         """Seconds in which a system has to show that it works."""
 
     def add(self, fault: str, start: float | Trigger, lasts: float, target: Target, **how: Any) -> None:
+        """Plan a fault that begins at a second or by a trigger. `how` are its parameters."""
         at = None if isinstance(start, Trigger) else round(start, 3)
         when = start if isinstance(start, Trigger) else None
         how |= {"shape": "one-node"} if fault == "partition" else {}
@@ -123,6 +138,7 @@ def _calm_end(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     script = _Script(space, case, random)
     behind = random.choice(case.names)
     duration = script.take_out(behind, SETTLED) + script.long
+    # The case gets one to two times the workload's `most_operations`, however long it is.
     rate = random.uniform(1.0, 2.0) * space.workloads[case.workload].most_operations / duration
     return script.finish(duration, rate=rate, remote=[behind])
 
@@ -161,7 +177,13 @@ def _hurt_newcomer(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 def _forgotten(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     """Remove a leader that is stopped in the middle of a step, and replace another machine.
 
-    When it goes on, it reaches all but its successor. It still takes the new machine for the old one.
+    When the old leader goes on, it reaches all but its successor. It still takes the new machine for the old
+    one. In order:
+
+    1. The leader is paused just after it has sent its commonest message, and is cut off.
+    2. The others elect a successor, and the old leader is removed.
+    3. One machine is replaced by one with an empty disk.
+    4. Just before the old leader wakes, its successor is cut off instead.
     """
     script = _Script(space, case, random)
     leader = next(iter(space.described.leaders))
@@ -175,4 +197,5 @@ def _forgotten(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     script.add("membership", SETTLED + REPLACEMENT_SECONDS, 0.6 + awake, "one", empty_disk=True)
     script.add("partition", SETTLED + asleep - 0.1, awake, leader)
     finished = script.finish(SETTLED + asleep + awake, rate=random.uniform(30.0, 60.0))
+    # Many impatient clients, so that some are free while the others wait for the sleeping leader.
     return replace(finished, concurrency=CROWD, operation_timeout=min(TIMEOUTS))
