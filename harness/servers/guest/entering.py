@@ -47,8 +47,8 @@ def inspect_endpoints(
         # A library may connect only for its first request, so probe the port with a bare TCP connection.
         # The built-in adapters connect at once and need no probe, which MariaDB would count as an error of
         # this host.
-        is_ours = adapter.connect.__module__.startswith(f"{__package__}.")
-        if not is_ours and node.address and not node.address.startswith("/"):
+        is_built_in = adapter.connect.__module__.startswith("splitbrain.")
+        if not is_built_in and node.address and not node.address.startswith("/"):
             socket.create_connection((node.address, node.port), call.timeout).close()
 
     def inspect(session: Session) -> None:
