@@ -57,7 +57,7 @@ def _imports(files: Iterable[Path]) -> Iterator[tuple[str, Path]]:
             continue
         names = {name.partition(".")[0] for name in imports_of(file)}
         with suppress(OSError), file.open("rb") as script:
-            if file.suffix != ".py" and (script.read(2) == b"#!" or file.suffix == ".sh"):
+            if file.suffix != ".py" and (script.peek().startswith(b"#!") or file.suffix == ".sh"):
                 names = _named_in(script.read(MAX_SCRIPT_BYTES).decode(errors="replace"))
         yield from ((name, file) for name in sorted(names))
 

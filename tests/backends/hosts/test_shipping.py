@@ -259,6 +259,7 @@ def test_a_needed_file_may_lie_where_any_distribution_has_it(tmp_path):
         ("src/engine/serve.py", "import engine.table"),
         ("bin/serve", "#!/usr/bin/python3\nimport engine"),
         ("bin/serve", "#!/bin/sh\nexec python3 -u -m engine.serve"),
+        ("bin/serve.sh", "python3 -m engine.serve"),
     ],
 )
 def test_the_projects_packages_that_a_script_imports_are_found(tmp_path, script, text):
