@@ -42,6 +42,8 @@ if TYPE_CHECKING:
 
 MAX_WORDS, MAX_OFFERED_WORDS = 6, 3
 """A field with more words, or more doubtful ones, is offered as an outcome as a whole, not word by word."""
+MIN_STEPS_OF_A_SERIES = 6
+"""A shorter series of numbers may rise by chance, so it has to rise as often as one of this length."""
 MOSTLY = 0.8
 """The share of the steps in which a number must rise to look like a fencing token."""
 PREDICATES = {
@@ -292,10 +294,8 @@ def ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
         numbers = [answer for answer in guess.answered(path, calls) if answer is not None]
         if len(numbers) < 2 or not all(type(number) is int for number in numbers):
             continue
-        # A short series rises by chance, so it is held to the count that `MAX_WORDS` steps would need.
-        rises = sum(one < other for one, other in pairwise(numbers)) >= MOSTLY * max(
-            len(numbers) - 1, MAX_WORDS
-        )
+        steps_up = sum(one < other for one, other in pairwise(numbers))
+        rises = steps_up >= MOSTLY * max(len(numbers) - 1, MIN_STEPS_OF_A_SERIES)
         is_bookkeeping = BOOKKEEPING.fits(path) or path == "index"
         if vocabulary.TOKEN.fits(path) or (rises and not is_bookkeeping):
             name = guess.table.short_name(path)
