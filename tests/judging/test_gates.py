@@ -8,7 +8,11 @@ from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
 from splitbrain.judging.gather import attempt_of
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track, unseen
-from splitbrain.judging.rules.availability import remarks_on_slower_recoveries, remarks_on_untimed_recoveries
+from splitbrain.judging.rules.availability import (
+    remarks_on_slowed_service,
+    remarks_on_slower_recoveries,
+    remarks_on_untimed_recoveries,
+)
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.gaps import remarks_on_gaps
 from splitbrain.judging.rules.sanity_checks import sanity_checks
@@ -678,3 +682,33 @@ def test_a_fault_that_something_else_ended_is_not_made_good_by_another_of_its_ki
     assert failed(records=[record(), record("b", took_effect=False, evidence=evidence)]) == {
         "faults-took-effect"
     }
+
+
+def under_lossy_links(*, silent, lasts=1.0, strained=(("n1", "n2"),)):
+    """Return the check of three faults of 4 s each, if so many of them let no operation succeed."""
+    starts = (2, 10, 18)
+    faults = [
+        record(f"l{start}", start, start + 4, lost=(), fault="lossy", impaired=strained, strained=strained)
+        for start in starts
+    ]
+
+    def outcome(_f, at):
+        return "info" if any(start - 0.5 <= at < start + 4 for start in starts[:silent]) else "ok"
+
+    return gates(operations(until=28, outcome=outcome, lasts=lasts), faults)["served-during-faults"]
+
+
+def test_timeouts_under_one_of_three_lossy_links_pass_and_are_named():
+    gate = under_lossy_links(silent=1)
+    assert gate.held
+    (remark,) = remarks_on_slowed_service([gate])
+    assert remark.startswith("Requests kept timing out under l2, ")
+
+
+@pytest.mark.parametrize(
+    "difference",
+    [{"silent": 2}, {"silent": 1, "lasts": 0.01}, {"silent": 1, "strained": ()}],
+    ids=["under most of them", "refused at once", "no link was slow or lossy"],
+)
+def test_bad_links_excuse_nothing_else(difference):
+    assert "l2" in under_lossy_links(**difference).observed["missing"]

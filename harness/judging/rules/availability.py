@@ -36,7 +36,7 @@ operation of a client, and a *track* holds attempts in order, such as those of o
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import defaultdict
+from collections import Counter, defaultdict
 from functools import cached_property
 from itertools import dropwhile
 from typing import TYPE_CHECKING, Any
@@ -61,6 +61,7 @@ if TYPE_CHECKING:
     from ...faults.occurrence import FaultRecord
 
 LATE = "late after"
+SLOWED = "only timeouts under"
 """This and `NOT_ASKED` are keys in what `after_faults` has observed. Each lists the faults that it
 excused."""
 NOT_ASKED = "not asked after"
@@ -120,8 +121,33 @@ class Availability:
                 in_vain = self._functions_tried_in_vain(stretch, ok_under_kind[fault.fault])
                 if unserved := in_vain or self._functions_served_only_at_first(stretch):
                     missing[fault.id] = [*dict.fromkeys([*missing.get(fault.id, ()), *unserved])]
-        counts = {"asked": testable_stretches, "claimed": claimed_faults, "of": ended_faults}
+        counts: dict[str, Any] = {"asked": testable_stretches, "claimed": claimed_faults, "of": ended_faults}
+        if slowed := self._faults_that_only_slowed(missing, tested=absent):
+            counts[SLOWED] = slowed
+            for fault_id in slowed:
+                del missing[fault_id], absent[fault_id]
         return with_gaps(gate_with("served-during-faults", counts, missing), absent)
+
+    def _faults_that_only_slowed(self, failed: Collection[str], *, tested: Collection[str]) -> list[str]:
+        """Return those of the `failed` faults under which even a correct system may serve nothing in time.
+
+        A leader with slow or lossy links is still heard, so it stays, and all requests may time out
+        (`healthy_spans.py`). That is excused if nothing was refused at once, and the system did serve under
+        most of the `tested` faults of that kind.
+        """
+        faults = [fault for fault in self._facts.faults if fault.id in tested]
+        tests = Counter(fault.fault for fault in faults)
+        failures = Counter(fault.fault for fault in faults if fault.id in failed)
+        suspects = [fault for fault in faults if fault.id in failed and fault.strained]
+        return [
+            fault.id
+            for fault in suspects
+            if 2 * failures[fault.fault] < tests[fault.fault] and not self._has_prompt_refusal(fault)
+        ]
+
+    def _has_prompt_refusal(self, fault: FaultRecord) -> bool:
+        attempts = self._facts.attempts.all.within(fault.began or 0, fault.ended or FOREVER)
+        return any(attempt.is_prompt and not attempt.served for attempt in attempts)
 
     def _functions_ok_by_kind_of_fault(
         self, stretches_by_fault: Mapping[str, Sequence[Stretch]]
@@ -342,6 +368,17 @@ def remarks_on_late_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[
             yield (
                 f"The system took longer than the {facts.system.recovery:g} s that it claims to recover from "
                 f"{listed(gate.observed[LATE])}. Among {gate.observed['asked']:,} faults, that may be chance."
+            )
+
+
+def remarks_on_slowed_service(gates: Sequence[Gate]) -> Iterator[str]:
+    """Name the slow or lossy links under which a passing system's requests timed out."""
+    for gate in gates:
+        if gate.gate == "served-during-faults" and SLOWED in gate.observed:
+            yield (
+                f"Requests kept timing out under {listed(gate.observed[SLOWED])}, though not under most such "
+                "faults. That happens if the links of a leader are bad, but good enough for it to stay in "
+                "office. To see whether the system is only slow then, raise --operation-timeout."
             )
 
 

@@ -23,6 +23,7 @@ from ... import parts
 from ...verdict import Cause, Gate
 from .availability import (
     remarks_on_late_recoveries,
+    remarks_on_slowed_service,
     remarks_on_slower_recoveries,
     remarks_on_untimed_recoveries,
 )
@@ -115,6 +116,7 @@ def _collect_remarks(
         remarks += remarks_on_excused_failures(facts)
         remarks += remarks_on_late_recoveries(facts, gates)
         remarks += remarks_on_untimed_recoveries(facts, gates)
+        remarks += remarks_on_slowed_service(gates)
         remarks += remarks_on_gaps(gates, facts.faults)
     return remarks
 
