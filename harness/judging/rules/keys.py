@@ -15,7 +15,8 @@ A shrunk run only replays a list of operations, and has no such *read-back*. The
 key are judged instead. No client has insisted on the key, so those count only if they prove a violation.
 
 `facts.ending` has the times of these phases: from `healed` on all faults were over, and at `read_back` the
-read-back began. `final_reads_answered` is the sanity check that the final reads took place.
+read-back began. Patience counts from `facts.horizon`: the end of the last fault, plus any time that
+`--skip-idle` grants. `final_reads_answered` is the sanity check that the final reads took place.
 """
 
 from __future__ import annotations
@@ -128,13 +129,23 @@ def _refusals_of_only_this_key(facts: Facts, attempts: Sequence[Attempt]) -> dic
     refusing = {}
     for node in sorted({attempt.node for attempt in attempts}):
         at_node = [attempt for attempt in attempts if attempt.node == node]
-        track = facts.attempts.by_kind[at_node[0].kind][node]
-        next_served = track.first_served(at_node[0].invoked)
-        if next_served is not None and not any(attempt.served for attempt in at_node):
-            # Until it served that other key, the whole node may have been out.
-            since_then = [attempt for attempt in at_node if attempt.invoked >= next_served.invoked]
-            refusing[node] = since_then or at_node[-1:]
+        if refusals := _refusals_while_serving(facts, at_node):
+            refusing[node] = refusals
     return refusing
+
+
+def _refusals_while_serving(facts: Facts, attempts: Sequence[Attempt]) -> list[Attempt]:
+    """Return those of one node's attempts on a key that count against the key, and not the whole node."""
+    first = attempts[0]
+    on_other_key = facts.attempts.by_kind[first.kind][first.node].first_served(first.invoked)
+    if on_other_key is None or any(attempt.served for attempt in attempts):
+        return []
+    # Until it served that other key, the whole node may have been out.
+    since_then = [attempt for attempt in attempts if attempt.invoked >= on_other_key.invoked]
+    if since_then:
+        return since_then
+    # The node was not asked for this key again. One refusal can raise a doubt, but can't prove a violation.
+    return [attempts[-1]]
 
 
 def _judge_key(
@@ -150,32 +161,18 @@ def _judge_key(
     first, last = refusals[0], refusals[-1]
     earlier = [attempt for attempt in history if attempt.invoked < first.invoked]
     written = _last_write(earlier)
-    # A client may report an error for a key that doesn't exist: one that was never written, or was deleted.
-    # That doesn't excuse a refused write, since a store that took other new keys has to take this one.
-    if written is None and first.kind not in WRITES:
-        return
-    needs_the_key = first.kind == "delete" or first.kind not in CHANGES
-    if written and needs_the_key and not is_served and _may_be_deleted(earlier, written):
+    if _may_not_exist(first, earlier, written, is_served=is_served):
         return
     through = f" through {listed(list(refusing))}" if is_served else ""
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
     summary = _describe_refusals(refusals, through, error, is_new_key=written is None)
     still_serves = facts.attempts.by_kind[last.kind][last.node].first_served(last.invoked) is not None
-    if not (has_lasted(refusals, facts.patience, facts.horizon) and still_serves):
+    has_outlasted_patience = has_lasted(refusals, facts.patience, since=facts.horizon)
+    if not (has_outlasted_patience and still_serves):
         yield Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")
         return
 
-    success_times = [
-        attempt.ended
-        for attempt in history
-        if attempt.served and attempt.node == first.node and attempt.kind == first.kind
-    ]
-    excuse = excuse_for_errors(refusals) or excuse_for_silence(
-        facts, max(success_times, default=0), (), refusals
-    )
-    works_only_elsewhere = is_served and not success_times
-    if excuse is None and works_only_elsewhere and _count_redirections(facts, first.kind):
-        excuse = Excuse(Cause.DID_NOT_SERVE, "the key may belong to another node")
+    excuse = _excuse_for_key(facts, refusals, history, is_served=is_served)
     cited = [(first, str(first.error)), (last, str(last.error))]
     if written is not None:
         cited.insert(0, (written, "acknowledged"))
@@ -189,6 +186,41 @@ def _judge_key(
     }
     kind = "UNWRITABLE" if first.kind in CHANGES else "UNREADABLE"
     yield unless(excuse, Violation(kind, summary, evidence))
+
+
+def _may_not_exist(
+    refusal: Attempt, earlier: Sequence[Attempt], written: Attempt | None, *, is_served: bool
+) -> bool:
+    """Return whether a client may have reported an error only because the key doesn't exist.
+
+    `earlier` are the attempts on the key before `refusal`, and `written` is their last acknowledged write.
+    """
+    if written is None:
+        # That doesn't excuse a refused write, since a store that took other new keys has to take this one.
+        return refusal.kind not in WRITES
+    needs_the_key = refusal.kind == "delete" or refusal.kind not in CHANGES
+    return needs_the_key and not is_served and _may_be_deleted(earlier, written)
+
+
+def _excuse_for_key(
+    facts: Facts, refusals: Sequence[Attempt], history: Sequence[Attempt], *, is_served: bool
+) -> Excuse | None:
+    """Return why one node's lasting refusals of a key are only a doubt, if there is a reason."""
+    first = refusals[0]
+    success_times = [
+        attempt.ended
+        for attempt in history
+        if attempt.served and attempt.node == first.node and attempt.kind == first.kind
+    ]
+    last_success = max(success_times, default=0)
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, last_success, (), refusals)
+    if excuse is not None:
+        return excuse
+    works_only_elsewhere = is_served and not success_times
+    # One redirection is enough for a doubt. `divides_keys` needs more, because it lets the key pass.
+    if works_only_elsewhere and _count_redirections(facts, first.kind) >= 1:
+        return Excuse(Cause.DID_NOT_SERVE, "the key may belong to another node")
+    return None
 
 
 def _describe_refusals(refusals: Sequence[Attempt], through: str, error: str, *, is_new_key: bool) -> str:
@@ -223,42 +255,83 @@ def _may_be_deleted(attempts: Sequence[Attempt], written: Attempt) -> bool:
 
 
 def final_reads_answered(facts: Facts) -> list[Gate]:
-    """Check that every key was read at the end, and that every node which serves answered a final read."""
-    observed: dict[str, Any] = {}
+    """Check that every key was read at the end, and that every node which serves answered a final read.
+
+    A run that owes neither keys nor answers has no such gate.
+    """
     ending = facts.ending
-    held = True
-    must_answer = set(facts.must_converge).difference(facts.dead)
     finals = [attempt for f in FINAL_READS for attempt in facts.attempts.by_function[f]]
+    must_answer = set(facts.must_converge).difference(facts.dead)
+    keys_read: int | None = None
     if ending.healed is not None and must_serve(facts):
         must_answer |= _nodes_that_must_answer(facts, finals, ending.healed)
-        if ending.read_back is not None:
-            reads = facts.attempts.all.invoked_during(ending.read_back, FOREVER)
-            keys = _by_key(read for read in reads if read.status == "ok" and read.kind not in CHANGES)
-            observed = {"keys": len(keys), "of": ending.keys}
-            held = len(keys) >= ending.keys
-    missing = sorted(must_answer - {attempt.node for attempt in finals if attempt.status == "ok"})
-    if must_answer and not observed:
-        observed = {"answered": len(must_answer) - len(missing), "of": len(must_answer)}
-    if missing:
-        observed["missing"] = missing
-    return [Gate("final-reads-answered", held and not missing, observed)] if observed else []
+        keys_read = _count_keys_read_back(facts)
+    if keys_read is None and not must_answer:
+        return []
+
+    missing_nodes = sorted(must_answer - _nodes_that_answered(finals))
+    have_all_nodes_answered = not missing_nodes
+    were_all_keys_read = keys_read is None or keys_read >= ending.keys
+    observed = _describe_final_reads(facts, keys_read, must_answer, missing_nodes)
+    return [Gate("final-reads-answered", were_all_keys_read and have_all_nodes_answered, observed)]
+
+
+def _count_keys_read_back(facts: Facts) -> int | None:
+    """Count the keys that the read-back has read. Return None if the run had no read-back."""
+    if facts.ending.read_back is None:
+        return None
+    attempts = facts.attempts.all.invoked_during(facts.ending.read_back, FOREVER)
+    reads = (attempt for attempt in attempts if attempt.status == "ok" and attempt.kind not in CHANGES)
+    return len(_by_key(reads))
+
+
+def _describe_final_reads(
+    facts: Facts, keys_read: int | None, must_answer: set[str], missing_nodes: list[str]
+) -> dict[str, Any]:
+    """Return what the gate shows: the count of keys if there was a read-back, and else that of nodes."""
+    observed: dict[str, Any]
+    if keys_read is not None:
+        observed = {"keys": keys_read, "of": facts.ending.keys}
+    else:
+        observed = {"answered": len(must_answer) - len(missing_nodes), "of": len(must_answer)}
+    if missing_nodes:
+        observed["missing"] = missing_nodes
+    return observed
+
+
+def _nodes_that_answered(finals: Sequence[Attempt]) -> set[str]:
+    return {attempt.node for attempt in finals if attempt.status == "ok"}
 
 
 def _nodes_that_must_answer(facts: Facts, finals: Sequence[Attempt], healed: int) -> set[str]:
     """Return the nodes that have to answer a final read.
 
-    No final read is sent before the faults, so there is no baseline. The nodes that still served the usual
-    operations must answer. If any other node answered too, so must each running node that has ever served.
+    No final read is sent before the faults, so nothing shows which nodes of a healthy cluster answer one.
+    That is inferred from the nodes that did answer, and those that still served the usual operations:
+
+        who answered                           who must answer
+        a node that no longer served           each running node that has ever served
+        exactly as many as lead at a time      only those
+        otherwise                              each node that still served
     """
+    # A fault has killed the `dead` nodes for good, so nothing is expected of them in any case.
     asked = {attempt.node for attempt in finals}.difference(facts.dead)
     serving = {node for node in asked if _has_served_to_the_end(facts, node, healed)}
-    answered = {attempt.node for attempt in finals if attempt.status == "ok"} & asked
-    if answered <= serving:
-        # If only leaders serve, it is enough that as many answered as lead at a time: the lead may have moved
-        # on since the others were last asked.
-        return answered if len(answered) == holders_of_a_role(facts) else serving
-    # A follower has answered, so having lost the lead is no reason to refuse.
-    return {node for node in asked - facts.gone() if facts.attempts.by_node[node].last_served()}
+    answered = _nodes_that_answered(finals) & asked
+
+    has_follower_answered = not answered.issubset(serving)
+    if has_follower_answered:
+        # So having lost the lead is no reason to refuse. But a node that served at some time may have exited
+        # long ago. `gone` has such nodes as well as the dead ones.
+        running = asked - facts.gone()
+        return {node for node in running if facts.attempts.by_node[node].last_served()}
+
+    leaders_at_a_time = holders_of_a_role(facts)  # None unless only leaders serve
+    # Fewer answers mean that a leader is missing. More mean that answering is not limited to the leaders.
+    have_just_the_leaders_answered = len(answered) == leaders_at_a_time
+    if have_just_the_leaders_answered:
+        return answered  # the others in `serving` may have lost the lead since their last usual operation
+    return serving
 
 
 def _has_served_to_the_end(facts: Facts, node: str, since: int) -> bool:
