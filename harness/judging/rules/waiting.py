@@ -11,17 +11,26 @@ what one node was asked of one kind of operation. The bounds of the waits are, w
     patience           the time after which its silence is a violation                     12 s
     longest_patience   `patience`, or the longest time that a node may take to start up    30 s, say
 
-Each wait ends as soon as it has its answer.
+Patience counts from `facts.horizon`: the end of the last fault, plus any time that `--skip-idle` grants.
 
-    waits for                         from                  for at most
-    any first success                 the start             `recovery`; for a load, `longest_patience`
-    each node to show what it serves  the first success     `recovery`; a node that still refuses stands by
-    the first job                     the start             `longest_patience`, or the workload's patience
-    an open doubt to be settled       the end of a fault    `WAIT_FACTOR` times `longest_patience`
-    each node to be asked again       the end of a fault    `patience`; if silent, its time to start if longer
-    servers to fail again             the last fault's end  `SETTLE` (2 s)
-    an idle worker to end a job       the end of a fault    `longest_patience`, or the workload's patience
-    a key to be served                its first failure     `patience`
+Each wait ends as soon as it has its answer. These functions decide the waits:
+
+    _awaits_first_success   for any success, from the start
+                            at most `recovery`; with `--load`, `longest_patience`
+    _awaits_roles           for each node to show what it serves, from the first success
+                            at most `recovery`; `SETTLE` (2 s) while some node has yet to be asked
+    _awaits_first_jobs      for the first job, from the start
+                            at most `longest_patience`, or the workload's patience if that is longer
+    _wait_or_stop           for an open doubt to be settled, from the end of a fault
+                            at most `WAIT_FACTOR` times `longest_patience`
+    _has_more_to_ask        for each node to be asked again, from the end of a fault
+                            at most `patience`; for a silent node, its time to start if that is longer
+    _may_relapse            for servers to fail again, from the end of the last fault
+                            at most `SETTLE`
+    between_faults          for an idle worker to end a job, from the end of a fault
+                            at most `longest_patience`, or the workload's patience if that is longer
+    patience_with_keys      for a key to be served, from its first failure
+                            at most `patience`
 
 The doubts are those of `service.py`, `staying_up.py` and `rates.py`, which say what settles them.
 
@@ -54,6 +63,9 @@ if TYPE_CHECKING:
 
     from .facts import Facts, Span
 
+STAY_UP_BETWEEN_FAULTS = 0
+"""The `stay_up` of a wait that another fault follows. After the last fault it is at least `SETTLE`."""
+
 
 class Next(Enum):
     """What a run should do."""
@@ -79,7 +91,7 @@ def fatal_exit(facts: Facts, since: int = -FOREVER) -> Objection | None:
 
 def before_faults(facts: Facts) -> Next:
     """Say whether the first fault may begin: the nodes must be at work, and have shown what they serve."""
-    if not any(node.is_server for node in facts.nodes.values()):
+    if not _has_servers(facts):
         return Next.GO_ON  # our own nodes work when they are ready, and a plan may aim at their first steps
     if unsteady := judge_staying_up(facts, SETTLE):
         return _wait_or_stop(facts, unsteady, facts.now)
@@ -88,29 +100,56 @@ def before_faults(facts: Facts) -> Next:
     return Next.GO_ON
 
 
+def _has_servers(facts: Facts) -> bool:
+    return any(node.is_server for node in facts.nodes.values())
+
+
 def _awaits_first_service(facts: Facts) -> bool:
     """Return whether to wait for a first success, or for each node to show whether it serves or stands by."""
-    first = facts.attempts.all.first_served()
-    if first is None and facts.has_load_command:
+    first_success = facts.attempts.all.first_served()
+    if first_success is None:
+        return _awaits_first_success(facts)
+    return _awaits_roles(facts, waited=facts.now - first_success.ended)
+
+
+def _awaits_first_success(facts: Facts) -> bool:
+    """Return whether to go on waiting in a run in which nothing has been served yet."""
+    if facts.has_load_command:  # one operation is a whole run of the user's `--load` command
         return facts.now < facts.longest_patience
-    if first is None:
-        # Each node has said that it is ready. So if nothing works by then, a longer wait would not help.
-        return facts.now < facts.recovery
-    waited = facts.now - first.ended
-    nodes = {node for tracks in facts.tracks.values() for node in tracks}
-    is_all_asked = (
-        nodes.issuperset(facts.system.served_by(facts.members))
-        and facts.tracks.keys() >= set(facts.functions)
-        and all(tracks.keys() == nodes for tracks in facts.tracks.values())
-    )
-    if not is_all_asked and waited < SETTLE:
+    # Each node has said that it is ready. So if nothing works by then, a longer wait would not help.
+    return facts.now < facts.recovery
+
+
+def _awaits_roles(facts: Facts, waited: int) -> bool:
+    """Return whether to wait for each node to show whether it serves. `waited` is since the first success."""
+    if not _is_all_asked(facts) and waited < SETTLE:
         return True
     if facts.system.leaders and _only_a_leader_serves(facts):
         return False
-    # A node that still refuses after the time for a recovery is a standby.
-    return waited < facts.recovery and any(
-        most_at_once(tracks.values(), facts.quiet) < len(tracks) for tracks in facts.tracks.values()
+    if waited >= facts.recovery:
+        return False  # a node that still refuses after the time for a recovery is a standby
+    return not _do_all_serve_at_once(facts)
+
+
+def _is_all_asked(facts: Facts) -> bool:
+    """Return whether each node that clients talk to has been asked for each kind of operation."""
+    asked_nodes = {node for tracks in facts.tracks.values() for node in tracks}
+    return (
+        asked_nodes.issuperset(facts.system.served_by(facts.members))
+        and facts.tracks.keys() >= set(facts.functions)
+        and all(tracks.keys() == asked_nodes for tracks in facts.tracks.values())
     )
+
+
+def _do_all_serve_at_once(facts: Facts) -> bool:
+    """Return whether all nodes that were asked for a kind of operation have served it at the same time."""
+    spans_without_faults = facts.quiet
+    for track_by_node in facts.tracks.values():
+        nodes_asked = len(track_by_node)
+        nodes_serving_at_once = most_at_once(track_by_node.values(), spans_without_faults)
+        if nodes_serving_at_once < nodes_asked:
+            return False
+    return True
 
 
 def _only_a_leader_serves(facts: Facts) -> bool:
@@ -129,51 +168,62 @@ def _awaits_first_jobs(facts: Facts) -> bool:
         return False
     if not facts.jobs:
         return facts.now < max(facts.longest_patience, facts.job_patience)
-    # Another node without a port may be a slower worker, or a scheduler that never ends a job.
-    first = min(ends[0] for ends in facts.jobs.values())
-    others = [node for name, node in facts.nodes.items() if name not in facts.jobs and not node.has_finished]
-    may_have_slower_worker = any(node.up_when == "running" for node in others)
-    # Give it twice the time that the first worker needed, and that of a recovery.
-    return may_have_slower_worker and facts.now < 2 * first + facts.recovery
+    first_job_ended = min(ends[0] for ends in facts.jobs.values())
+    # Give a slower worker twice the time that the first one needed, and that of a recovery.
+    return _may_have_slower_worker(facts) and facts.now < 2 * first_job_ended + facts.recovery
+
+
+def _may_have_slower_worker(facts: Facts) -> bool:
+    """Return whether a node that has ended no job yet may be a worker."""
+    jobless = [node for name, node in facts.nodes.items() if name not in facts.jobs and not node.has_finished]
+    # A node with no port and no health check may be a worker, or a scheduler that never ends a job.
+    return any(not node.shows_readiness for node in jobless)
 
 
 def after_faults(facts: Facts, since: int, *, stay_up: int, is_asking: bool = True) -> Next:
     """Say whether the system has recovered: it has served from `since` on, and its nodes stay up.
 
-    `stay_up` is how long each node must have been up, which is 0 if another fault will follow. `is_asking`
-    says whether clients are still sending the workload's usual operations.
+    `stay_up` is how long each node must have been up, or `STAY_UP_BETWEEN_FAULTS` if another fault will
+    follow. `is_asking` says whether clients are still sending the workload's usual operations.
     """
-    quiet = facts.after_faults
-    if quiet is None:  # a fault is on, and waiting helps only if it will end by itself
+    span_after_faults = facts.after_faults
+    if span_after_faults is None:  # a fault is on, and waiting helps only if it will end by itself
         return Next.WAIT if facts.is_healing else Next.GO_ON
-    since = max(since, quiet.start)
+    since = max(since, span_after_faults.start)
     objections = judge_staying_up(facts, stay_up)
-    for view in facts.with_and_without_aborts:
-        if is_asking and (found := outages(view, quiet, since)):
-            objections.append(objection_to(view, quiet, found))
-            break
+    if is_asking:
+        objections += _judge_outages(facts, span_after_faults, since)
     if is_asking and not objections and (rise := rise_since_last_fault(facts)):
         objections.append(rise)
     if objections:
         return _wait_or_stop(facts, objections, _patience_used(facts, since))
     if facts.is_brief or not (is_asking and must_serve(facts)):
         return Next.GO_ON
-    is_last_fault = stay_up > 0
-    if _has_more_to_ask(facts, since) or (is_last_fault and _may_relapse(facts, quiet)):
+    if _has_more_to_ask(facts, since):
         return Next.WAIT
-    return Next.GO_ON
+    if stay_up == STAY_UP_BETWEEN_FAULTS:
+        return Next.GO_ON
+    return Next.WAIT if _may_relapse(facts, span_after_faults) else Next.GO_ON
 
 
-def _may_relapse(facts: Facts, quiet: Span) -> bool:
+def _judge_outages(facts: Facts, span_after_faults: Span, since: int) -> list[Objection]:
+    """Return one objection to all the outages that are still going on, or none."""
+    # An abort first counts as an answer. If nothing is wrong then, it counts as a refusal.
+    for view in facts.with_and_without_aborts:
+        if found := outages(view, span_after_faults, since):
+            return [objection_to(view, span_after_faults, found)]
+    return []
+
+
+def _may_relapse(facts: Facts, span_after_faults: Span) -> bool:
     """Return whether it is too early to trust servers that have served again."""
     # A pause or a partition restarts nothing, so no node has had to stay up.
-    has_servers = any(node.is_server for node in facts.nodes.values())
-    return facts.had_faults and has_servers and facts.now - quiet.start < SETTLE
+    return facts.had_faults and _has_servers(facts) and facts.now - span_after_faults.start < SETTLE
 
 
 def between_faults(facts: Facts, since: int, *, is_asking: bool = True) -> Next:
     """Say whether the next fault may begin. The last one ended at `since`."""
-    step = after_faults(facts, since, stay_up=0, is_asking=is_asking)
+    step = after_faults(facts, since, stay_up=STAY_UP_BETWEEN_FAULTS, is_asking=is_asking)
     if step is not Next.GO_ON or not is_asking or not idle_workers(facts, since):
         return step
     if _patience_used(facts, since) < max(facts.longest_patience, facts.job_patience):
@@ -183,7 +233,8 @@ def between_faults(facts: Facts, since: int, *, is_asking: bool = True) -> Next:
 
 def _patience_used(facts: Facts, since: int) -> int:
     """Return how much patience a wait has used up. The time that `--skip-idle` grants uses none."""
-    return facts.now - max(since, facts.horizon)
+    patience_counts_from = max(since, facts.horizon)
+    return facts.now - patience_counts_from
 
 
 def _wait_or_stop(facts: Facts, objections: Sequence[Objection], waited: int) -> Next:
@@ -244,7 +295,8 @@ def patience_with_keys(facts: Facts) -> int:
     """Return how long to insist on a key at the end."""
     if facts.ending.healed is None or not must_serve(facts):
         return 0
-    return max(0, facts.horizon - facts.now) + facts.patience
+    idle_time_left = max(0, facts.horizon - facts.now)  # of that which `--skip-idle` grants
+    return idle_time_left + facts.patience
 
 
 def must_serve_kind(facts: Facts, kind: str, since: int) -> bool:
