@@ -1,15 +1,19 @@
 """The one order of a verdict's violations. Every command, page and remark leads with the first.
 
-The violation that decides a run's finding leads (`fingerprint.nearest`): of a real server the first in time,
-and else the one nearest to the cause. Among the witnesses of that same finding, the easiest to follow leads,
-so this order never changes a finding's ID. A file has no finding, so there the shortest cycle may lead too.
-
 A *check* is the result of one checker, with its violations. A *witness* is the few operations that prove a
-violation. `put_clearest_first` replaces the leading violation by an equivalent one in two cases:
+violation. A *finding* is all failures that look like the same bug. It has an ID and a title, and a failed run
+is filed under one finding. The leading violation is chosen in two steps.
 
-- A *missed write*, such as a stale read, has a `SYMPTOM` in its evidence. Unless it is a real server's, which
-  has a `SIGNATURE`, the witness with ordinary values and the fewest operations leads.
-- For an anomaly of isolation in a history file, the shortest cycle (`circle`) of the same class leads.
+First, `fingerprint.nearest` picks the violation that decides the run's finding. Of a real server that is the
+first in time. Otherwise it is the one nearest to the cause: a crash, then a violation in the nodes' notes,
+then one in the history, and then an outage.
+
+Second, `put_clearest_first` may replace it by an equivalent one that is easier to follow:
+
+- For a *missed write*, such as a stale read, the witness with ordinary values and the fewest operations
+  leads. It must have the same finding, so this never changes a finding's ID. A real server's is not replaced.
+- For an anomaly of isolation in a history file, the shortest cycle (`circle`) of the same class leads. A file
+  has no finding that could change.
 """
 
 from __future__ import annotations
@@ -42,12 +46,10 @@ def put_clearest_first(check: CheckResult, *, is_of_file: bool = False) -> Check
     """Return a check that begins with its leading violation, and whose reason tells of that one."""
     violations = check.violations
     leading = violations[_nearest(violations)]
-    if SYMPTOM in leading.evidence and SIGNATURE not in leading.evidence:
+    if _is_missed_write(leading) and not _is_of_real_server(leading):
         leading = _simplest_missed_write(leading, violations)
     elif is_of_file and _anomaly(leading):
-        # Only an anomaly of the same class rules out the same levels, which the reason names.
-        alike = (violation for violation in violations if _anomaly(violation) == _anomaly(leading))
-        leading = min(alike, key=lambda violation: len(violation.evidence.get("circle", ())))
+        leading = _shortest_cycle(leading, violations)
     first = violations[0]
     if leading is first:
         return check
@@ -64,18 +66,49 @@ def _nearest(violations: Sequence[Violation]) -> int:
     return documents.index(dict(nearest(documents)))
 
 
-def _simplest_missed_write(first: Violation, violations: Sequence[Violation]) -> Violation:
-    """Choose the key with ordinary values and the fewest operations, if it bears out the finding's title."""
-    finding = _finding(first)
-    alike = [other for other in violations if SYMPTOM in other.evidence and _finding(other) == finding]
-    agreeing = agreeing_with_title([violation.to_json() for violation in alike])
-    return min((violation for violation in alike if violation.to_json() in agreeing), key=_difficulty)
+def _is_missed_write(violation: Violation) -> bool:
+    """Return whether a read or a cas missed a write. `judging/symptoms.py` gives only those a symptom."""
+    return SYMPTOM in violation.evidence
 
 
-def _finding(violation: Violation) -> tuple[str, str, set[str]]:
-    """Return all that the ID of a missed write depends on, in any system."""
-    edges = {edge["why"] for edge in violation.evidence.get("circle", ())}
-    return violation.kind, shape_of(violation.to_json()), edges
+def _is_of_real_server(violation: Violation) -> bool:
+    """Return whether a real server violated it. `judging/signatures.py` gives only those a signature."""
+    return SIGNATURE in violation.evidence
+
+
+def _simplest_missed_write(leading: Violation, violations: Sequence[Violation]) -> Violation:
+    """Return the easiest witness of the same finding as `leading`, which is one of the `violations`."""
+    missed_writes = [violation for violation in violations if _is_missed_write(violation)]
+    same_finding = [violation for violation in missed_writes if _have_same_finding(violation, leading)]
+    return min(_fitting_the_title(same_finding), key=_difficulty)
+
+
+def _fitting_the_title(witnesses: Sequence[Violation]) -> list[Violation]:
+    """Return the witnesses of one finding that don't contradict its title.
+
+    If the title is "lost write", a witness of a "stale read" must not lead. The title is that of one of the
+    witnesses, so at least that one is returned.
+    """
+    agreeing = agreeing_with_title([witness.to_json() for witness in witnesses])
+    return [witness for witness in witnesses if witness.to_json() in agreeing]
+
+
+def _have_same_finding(one: Violation, other: Violation) -> bool:
+    """Return whether two missed writes of one run get the same ID, whatever the system is.
+
+    Without a signature, an ID is made of the system, the kind of violation and its *shape*: the evidence
+    without names and values. For some systems the shape also has the reasons of the cycle's edges. The
+    system is not known here, so those reasons are always compared.
+    """
+    return (
+        one.kind == other.kind
+        and shape_of(one.to_json()) == shape_of(other.to_json())
+        and _reasons_of_edges(one) == _reasons_of_edges(other)
+    )
+
+
+def _reasons_of_edges(violation: Violation) -> set[str]:
+    return {edge["why"] for edge in violation.evidence.get("circle", ())}
 
 
 def _difficulty(violation: Violation) -> tuple[bool, int]:
@@ -83,6 +116,13 @@ def _difficulty(violation: Violation) -> tuple[bool, int]:
     operations = violation.evidence["operations"]
     values = ascii([violation.evidence.get("key"), *((op["value"], op["result"]) for op in operations)])
     return bool(UNUSUAL_VALUE.search(values)), len(operations)
+
+
+def _shortest_cycle(leading: Violation, violations: Sequence[Violation]) -> Violation:
+    """Return the anomaly with the shortest cycle among those of the same class as `leading`."""
+    # Only an anomaly of the same class rules out the same levels, which the check's reason names.
+    same_class = (violation for violation in violations if _anomaly(violation) == _anomaly(leading))
+    return min(same_class, key=lambda violation: len(violation.evidence.get("circle", ())))
 
 
 def _anomaly(violation: Violation) -> str:
