@@ -15,13 +15,18 @@ The `evidence` of a fault lists its actions. That of a violation has some of the
     errors             the clients' errors, in an outage or on a broken key
     notes              events that nodes have recorded, which break a property
     time               when the violation began or showed, in nanoseconds
+    lost               the acknowledged elements that a set or a queue has lost
+    stuck              the position of the operation that no order explains, such as the read that lacks them
+    node               the node at which the violation showed
+    signature          only of a real server (`signatures.py`). Its `seen` is when the violation's operations
+                       had ended, or else `time`. Its `files` are those that `shrink` has found harmful
 """
 
 from __future__ import annotations
 
 from collections import Counter
 from math import inf
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.contract import SECOND
 
@@ -55,16 +60,23 @@ def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tupl
     hits = Counter(
         (trigger["effect"], trigger["where"]["follows"]) for fault in records if (trigger := point_of(fault))
     )
-    return tuple(
-        DiskPoint(
-            *key,
-            seen=sum(point.seen for point in points),
-            hit=hits[key],
-            serving=sum(point.serving for point in points),
-            recovering=sum(point.recovering for point in points),
-            watched=sum(point.watched for point in points),
-        )
-        for key, points in sorted(by_kind.items())
+    return tuple(_add_up(points, hit=hits[kind]) for kind, points in sorted(by_kind.items()))
+
+
+def _add_up(points: Sequence[DiskPoint], hit: int) -> DiskPoint:
+    """Add up how often the nodes made the disk call of one crash point."""
+    calls = sum(point.seen for point in points)
+    calls_while_up = sum(point.serving for point in points)
+    calls_in_restarts = sum(point.recovering for point in points)
+    calls_while_trigger_only_counted = sum(point.watched for point in points)
+    return DiskPoint(
+        effect=points[0].effect,
+        follows=points[0].follows,
+        seen=calls,
+        hit=hit,
+        serving=calls_while_up,
+        recovering=calls_in_restarts,
+        watched=calls_while_trigger_only_counted,
     )
 
 
@@ -93,29 +105,78 @@ def suspects(
     then the last one before the violation. For an outage, the faults that disturbed a node or a link come
     first, by their distance from its start.
     """
-    times = _times_of_evidence(evidence, history)
-    # A property may cite only where things began, such as the submission of a job that gets lost.
-    cites_only_start = len(times) == 1 and not evidence.get("operations")
-    seen_at = inf if cites_only_start else max(times, default=evidence.get("time") or inf)
+    times = _times_of_violation(evidence, history)
+    injected = [fault for fault in records if fault.began is not None]
+    if _is_outage(evidence):
+        return sorted(injected, key=lambda fault: _rank_for_outage(fault, times))
     last_fault_began = max((fault.began or 0 for fault in records), default=0)
-    is_outage = "refused" in evidence
+    return sorted(injected, key=lambda fault: _rank_for_other_violation(fault, times, last_fault_began))
 
-    def distance(record: FaultRecord) -> tuple[float, ...]:
-        """Return a key for sorting, which is least for the likeliest cause."""
-        began = record.began or 0
-        if is_outage:  # the last answer comes just before a kill, or some time after another fault
-            disturbs_nobody = not (record.silent or record.impaired)
-            return disturbs_nobody, abs(seen_at - began)
-        delays = [began - time for time in times if time <= began <= seen_at]
-        was_on_at_the_start = cites_only_start and began < times[0] < (record.ended or inf)
-        if was_on_at_the_start and not _crash_actions(record):
-            delays.append(0)  # unlike a kill, it does its harm for as long as it is on
-        ended_well = record.error is None
-        came_too_late = began > seen_at
-        time_to_violation = abs(min(seen_at, last_fault_began) - began)
-        return min(delays, default=inf), ended_well, came_too_late, time_to_violation
 
-    return sorted((fault for fault in records if fault.began is not None), key=distance)
+def _is_outage(evidence: Mapping[str, Any]) -> bool:
+    return "refused" in evidence
+
+
+class _ViolationTimes(NamedTuple):
+    """When a violation came about, in nanoseconds."""
+
+    invocations: Sequence[int]
+    """When the operations of its evidence were invoked."""
+    cites_only_start: bool
+    """Whether it cites only where things began, such as the submission of a job that was lost later."""
+    showed: float
+    """The last of the invocations, or else the evidence's `time`. It is infinite if it is not known."""
+
+
+def _times_of_violation(evidence: Mapping[str, Any], history: History) -> _ViolationTimes:
+    invocations = _times_of_evidence(evidence, history)
+    has_witness = bool(evidence.get("operations"))
+    cites_only_start = len(invocations) == 1 and not has_witness
+    showed: float
+    if cites_only_start:
+        showed = inf
+    elif invocations:
+        showed = max(invocations)
+    else:
+        showed = evidence.get("time") or inf
+    return _ViolationTimes(invocations, cites_only_start, showed)
+
+
+def _rank_for_outage(fault: FaultRecord, times: _ViolationTimes) -> tuple[bool, float]:
+    """Return a sort key that is least for the likeliest cause of an outage."""
+    disturbs_nobody = not (fault.silent or fault.impaired)
+    # The distance counts in both directions. The last answer comes just before a kill, but may come some time
+    # after another fault has begun.
+    distance_from_outage = abs(times.showed - (fault.began or 0))
+    return disturbs_nobody, distance_from_outage
+
+
+def _rank_for_other_violation(
+    fault: FaultRecord, times: _ViolationTimes, last_fault_began: int
+) -> tuple[float, bool, bool, float]:
+    """Return a sort key that is least for the likeliest cause of a violation that is no outage."""
+    began = fault.began or 0
+    delay = _delay_after_an_operation(fault, times)
+    ended_well = fault.error is None
+    came_too_late = began > times.showed
+    # If the violation showed after all faults, or at an unknown time, the last fault is the nearest.
+    latest_possible_cause = min(times.showed, last_fault_began)
+    distance_from_latest_cause = abs(latest_possible_cause - began)
+    return delay, ended_well, came_too_late, distance_from_latest_cause
+
+
+def _delay_after_an_operation(fault: FaultRecord, times: _ViolationTimes) -> float:
+    """Return how soon a fault followed an operation of the evidence.
+
+    That is infinite if it began before all of them, or after the violation showed.
+    """
+    began = fault.began or 0
+    was_on_at_the_start = times.cites_only_start and began < times.invocations[0] < (fault.ended or inf)
+    if was_on_at_the_start and not _crash_actions(fault):
+        return 0  # unlike a kill, it does its harm for as long as it is on
+    if began > times.showed:
+        return inf
+    return min((began - invoked for invoked in times.invocations if invoked <= began), default=inf)
 
 
 def _times_of_evidence(evidence: Mapping[str, Any], history: History) -> list[int]:
@@ -161,35 +222,50 @@ def remarks_on_strikes(
 
 
 def _is_at_the_disk(record: FaultRecord, points: Sequence[DiskPoint]) -> bool:
-    """Return whether a fault was aimed at a disk call, or is one of a series of power cuts that was.
-
-    A series is a plan's entry that strikes many times. Other series hit one leader after another.
-    """
-    has_power_cut = any(action["action"] == "PowerCut" for action in record.evidence)
-    return bool(point_of(record) or (points and record.series and has_power_cut))
+    """Return whether a fault struck at a crash point, or is a repeated power cut in a run that has some."""
+    if point_of(record):
+        return True
+    # A plan's entry that strikes many times gives each strike its id as `series`. If it aims at crash points,
+    # some of its strikes still wait for none. But a *chase*, which follows the serving node, sets `series`
+    # too. So the run must also have crash points.
+    is_repeated = bool(record.series)
+    is_power_cut = any(action["action"] == "PowerCut" for action in record.evidence)
+    run_has_crash_points = bool(points)
+    return is_repeated and is_power_cut and run_has_crash_points
 
 
 def faults_before(
     records: Sequence[FaultRecord], evidence: Mapping[str, Any], history: History
 ) -> list[FaultRecord]:
     """Return the faults that began before a violation was there, in the order of time."""
-    seen_at = evidence.get(SIGNATURE, {}).get("seen", inf)
-    is_outage = "refused" in evidence
-    # A property may cite only the start of the story, and a key may have broken long before it was read.
-    if "notes" in evidence or ("errors" in evidence and not is_outage):
-        seen_at = inf
+    cutoff = _cutoff_for_causes(evidence)
     began = injection_times(records, history)
     earlier = []
     injected = [record for record in records if record.id in began]
     for record in sorted(injected, key=lambda fault: began[fault.id]):
-        if began[record.id] > seen_at:
+        if began[record.id] > cutoff:
             break
         earlier.append(record)
         # An outage is dated by its start, but shows only once the node has had a moment to come back. So the
         # faults until then count as well.
-        if is_outage:
-            seen_at = max(seen_at, (record.cleared or inf) + SETTLE)
+        if _is_outage(evidence):
+            cutoff = max(cutoff, (record.cleared or inf) + SETTLE)
     return earlier
+
+
+def _cutoff_for_causes(evidence: Mapping[str, Any]) -> float:
+    """Return the time after which a fault can't have caused a violation. It is infinite if it is not known.
+
+    This rules faults out, so it takes the time at which the violation's operations had ended. `suspects` only
+    orders faults, and goes by when those operations were invoked.
+    """
+    if "notes" in evidence:
+        return inf  # a property may cite only the start of the story
+    is_broken_key = "errors" in evidence and not _is_outage(evidence)
+    if is_broken_key:
+        return inf  # the evidence says when the key was refused, and not when it broke
+    seen: float = evidence.get(SIGNATURE, {}).get("seen", inf)
+    return seen
 
 
 def last_strike(
