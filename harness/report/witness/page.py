@@ -8,13 +8,15 @@ is named by its *position*, the index of its invocation in the history. A *spot*
 which the script can open, with the operations to highlight there.
 
 `render_page` makes the page of a history's file. The page of a run has more, and shares `common_parts` with
-it.
+it. `further.py` computes what a page shows beyond the witnesses.
+
+A history's times are nanoseconds, the script's are microseconds, and a verdict's are seconds.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -42,18 +44,21 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
 
     from ..documents.evidence import StoredViolation
+    from ..history_data import FaultSpan
 
 
 MAX_WITNESSES = 10
-MIN_CHARTED, MAX_CHARTED_SECONDS = 50, 30 * 86_400
+MICROSECONDS_PER_SECOND = 1e6
+MIN_CHARTED_OPERATIONS = 50
+MAX_CHARTED_SECONDS = 30 * 86_400
 """A history with fewer operations, or with more seconds, gets no charts of latency and throughput."""
 DATA_EDGES = ("reads", "overwrites")
 """The edges that say where a value came from."""
 
 
-@dataclass
+@dataclass(frozen=True)
 class OperationRow:
-    """An operation in the table of a witness, with the fields of its line that no model judged."""
+    """An operation in the table of a witness."""
 
     event: WitnessEvent
     why: str
@@ -62,6 +67,7 @@ class OperationRow:
     """"stuck" if no order explains it, "cycle" if it is on the cycle of contradicting edges, or else
     "plain"."""
     unread: str = ""
+    """The fields of its line in the file that no model judged."""
 
 
 class Section(NamedTuple):
@@ -103,39 +109,71 @@ def common_parts(
     `with_charts` adds the data for the charts of a history that is no run.
     """
     violations = list(verdict.violations)
-    lost, lost_in_all = lost_rows(violations, history)
-    losses = [violation for violation in violations if violation.evidence.lost is not None]
-    if lost:  # the table of lost elements covers all losses, so only the first keeps its section
-        violations = [
-            violation for violation in violations if not any(violation is loss for loss in losses[1:])
-        ]
+    lost_table, lost_count = lost_rows(violations, history)
+    if lost_table:  # it covers the lost elements of all violations, so one witness of a loss is enough
+        violations = _without_later_losses(violations)
     anomalies = anomalies_of(verdict, history)
-    violations += anomalies.further if anomalies else ()
-    kinds = [violation.kind for violation in violations]
-    firsts = {kinds.index(kind) for kind in set(kinds)}
-    # The first violation of each kind comes first, so that the limit leaves out repetitions before kinds.
-    chosen = sorted(range(len(kinds)), key=lambda number: number not in firsts)[:MAX_WITNESSES]
-    sections = [section_of(violations[number], verdict.context, f"v{number + 1}") for number in chosen]
-    for row in (row for section in sections for row in section.operations):
-        row.unread = unread_text(history, bisect_left(history.invoke, row.event.position or 0))
-    with_operations = [section for section in sections if section.operations]
-    spots = [_spot(section) for section in with_operations]
-    near = with_operations[0].focus if with_operations else None
-    data = history_data(history, near, proof if verdict.valid is True else None)
-    context = verdict.context
-    if with_charts:
-        # Jepsen may call a partition just "start", so take the context's name for the fault that began in
-        # the same microsecond. `begin` and `end` are positions, and `began` and `ended` are times.
-        names = {round(fault.began * 1e6): fault.fault for fault in context.faults or ()}
-        data["faults"] = [
-            (names.get(began, name), begin, end, began, ended)
-            for name, begin, end, began, ended in data["faults"]
-        ]
-    charts = _charts(data, history, sections) if with_charts else {}
-    origin = origin_of(history)
+    if anomalies is not None:
+        violations += anomalies.further  # counting the anomalies has found witnesses that the verdict lacks
+    sections = _make_sections(violations, verdict.context, history)
+    longest_valid_prefix = prefix_of(violations[0], verdict, history, proof) if violations else None
+    return {
+        **_heading_parts(verdict, sections),
+        # For `violations.html`.
+        "violations": sections,
+        "hidden": len(violations) - len(sections),
+        "positions": POSITIONS,
+        "clock": clock,
+        # For `further.html`.
+        "prefix": longest_valid_prefix,
+        "anomalies": anomalies,
+        "lost": lost_table,
+        "lost_in_all": lost_count,
+        **_timeline_parts(verdict, history, sections, proof, more or {}, with_charts=with_charts),
+    }
+
+
+def _without_later_losses(violations: Sequence[StoredViolation]) -> list[StoredViolation]:
+    """Keep only the first of the violations that report lost elements, and all other violations."""
+    losses = [violation for violation in violations if violation.evidence.lost is not None]
+    later_losses = losses[1:]
+    return [violation for violation in violations if not any(violation is loss for loss in later_losses)]
+
+
+def _make_sections(
+    violations: Sequence[StoredViolation], context: Context, history: History
+) -> list[Section]:
+    """Make a section for each violation that the page has room for."""
+    sections = []
+    for index in _choose_violations(violations):
+        section = section_of(violations[index], context, f"v{index + 1}")
+        rows = [_with_unread_fields(row, history) for row in section.operations]
+        sections.append(section._replace(operations=rows))
+    return sections
+
+
+def _choose_violations(violations: Sequence[StoredViolation]) -> list[int]:
+    """Return the indices of the violations to show: the first of each kind, and then the repetitions."""
+    first_of_kind: dict[str, int] = {}
+    repetitions = []
+    for index, violation in enumerate(violations):
+        if violation.kind in first_of_kind:
+            repetitions.append(index)
+        else:
+            first_of_kind[violation.kind] = index
+    return [*first_of_kind.values(), *repetitions][:MAX_WITNESSES]
+
+
+def _with_unread_fields(row: OperationRow, history: History) -> OperationRow:
+    index = bisect_left(history.invoke, row.event.position or 0)
+    return replace(row, unread=unread_text(history, index))
+
+
+def _heading_parts(verdict: StoredVerdict, sections: Sequence[Section]) -> dict[str, Any]:
+    """Return what the templates need for the top of the page."""
     word = WORDS[verdict.valid]
     source = printable(str(verdict.file or verdict.run or "a history"))
-    is_of_a_test = verdict.run is not None or context.logs is not None
+    is_of_a_test = verdict.run is not None or verdict.context.logs is not None
     first = sections[0].witness if sections else None
     return {
         "title": f"{word.capitalize()}: {source}",
@@ -145,22 +183,6 @@ def common_parts(
         "source": source,
         "paragraph": _lead(verdict, first),
         "where": first.where if first else "",
-        "marked": bool(spots),
-        "violations": sections,
-        "hidden": len(violations) - len(sections),
-        "embedded": data["count"],
-        "operations": len(history),
-        "notes": list(history.notes),
-        "positions": POSITIONS,
-        "clock": clock,
-        "prefix": prefix_of(violations[chosen[0]], verdict, history, proof) if violations else None,
-        "anomalies": anomalies,
-        "lost": lost,
-        "lost_in_all": lost_in_all,
-        "has_faults": bool(data["faults"]),
-        "origin": origin and f"{datetime.fromtimestamp(origin // SECOND, UTC):%Y-%m-%d %H:%M:%S} UTC",
-        **charts,
-        "data": for_script({**data, "spots": spots, **charts, **(more or {})}),
     }
 
 
@@ -176,28 +198,106 @@ def _lead(verdict: StoredVerdict, first: WitnessView | None) -> str:
     return first.summary + printable(words + earlier)
 
 
+def _timeline_parts(
+    verdict: StoredVerdict,
+    history: History,
+    sections: Sequence[Section],
+    proof: Mapping[str, Any] | None,
+    more: Mapping[str, Any],
+    *,
+    with_charts: bool,
+) -> dict[str, Any]:
+    """Return what the templates and the script need for the timeline and the charts."""
+    with_operations = [section for section in sections if section.operations]
+    spots = [_spot(section) for section in with_operations]
+    opens_at_position = with_operations[0].focus if with_operations else None
+    data = history_data(history, opens_at_position, proof if verdict.valid is True else None)
+    charts: dict[str, Any] = {}
+    if with_charts:
+        data["faults"] = _rename_faults(data["faults"], verdict.context)
+        charts = _charts(data, history, sections)
+    has_highlighted_operations = bool(spots)
+    operations_in_page = data["count"]  # of a very long history, the page holds only a part
+    return {
+        "marked": has_highlighted_operations,
+        "embedded": operations_in_page,
+        "operations": len(history),
+        "notes": list(history.notes),
+        "has_faults": bool(data["faults"]),
+        "origin": _describe_origin(history),
+        **charts,
+        "data": for_script({**data, "spots": spots, **charts, **more}),
+    }
+
+
+def _rename_faults(spans: Sequence[FaultSpan], context: Context) -> list[FaultSpan]:
+    """Name each fault like the context's fault that began in the same microsecond, if there is one.
+
+    The history's own names may say little: Jepsen may call a partition just "start".
+    """
+    name_by_start_us: dict[int | None, str] = {
+        _to_microseconds(fault.began): fault.fault for fault in context.faults or ()
+    }
+    return [span._replace(name=name_by_start_us.get(span.began, span.name)) for span in spans]
+
+
+def _describe_origin(history: History) -> str:
+    """Return the date from which the page counts time, or "" if the history's times are no dates."""
+    origin_ns = origin_of(history)
+    if not origin_ns:
+        return ""
+    return f"{datetime.fromtimestamp(origin_ns // SECOND, UTC):%Y-%m-%d %H:%M:%S} UTC"
+
+
 def _charts(data: Mapping[str, Any], history: History, sections: Sequence[Section]) -> dict[str, Any]:
-    """Return the data of the charts as a run has them, if the history has times in a known unit."""
-    if data["time"] is None or data["ticks"] or len(history) < MIN_CHARTED:
+    """Return the data of the charts, or nothing if the history can't have any.
+
+    The script draws charts from the entry `run`, which `run_page.py` makes for a run. A file gets the same
+    fields, but has no nodes, notes or skipped time.
+    """
+    has_times = data["time"] is not None
+    is_unit_known = has_times and not data["ticks"]  # *ticks* are time stamps of an unknown unit
+    if not is_unit_known or len(history) < MIN_CHARTED_OPERATIONS:
         return {}
-    last = max(history.time[-1], *(end for end in history.end_time if end != LAST))
-    ended = max(1, (last - origin_of(history)) // MICROSECOND)
-    if ended > MAX_CHARTED_SECONDS * 10**6:  # its clock did not begin with the test
+    duration_us = _duration_in_microseconds(history)
+    if duration_us > _to_microseconds(MAX_CHARTED_SECONDS):  # its clock did not begin with the test
         return {}
-    faults = [
-        StoredFault(fault=name, effect=name, began=began / 1e6, ended=None if end is None else end / 1e6)
-        for name, _, _, began, end in data["faults"]
-        if began is not None
-    ]
-    moment = sections[0].witness.moment if sections else None
+    violation_seconds = sections[0].witness.moment if sections else None
     run = {
-        "ended": ended,
-        "lanes": lanes(StoredVerdict(context=Context(faults=tuple(faults))), {}, {}, ended * MICROSECOND),
+        "ended": duration_us,
+        "lanes": _fault_lanes(data["faults"], duration_us),
         "skips": [],
-        "moment": None if moment is None else round(moment * 1e6),
-        **notes_data({}, None),
+        "moment": None if violation_seconds is None else _to_microseconds(violation_seconds),
+        **notes_data(notes={}, near=None),
     }
     return {"run": run}
+
+
+def _duration_in_microseconds(history: History) -> int:
+    """Return the time from the page's origin to the last invocation or end of an operation, at least 1."""
+    ends_ns = (end for end in history.end_time if end != LAST)  # `LAST` marks one that never returned
+    last_ns = max(history.time[-1], *ends_ns)
+    return max(1, (last_ns - origin_of(history)) // MICROSECOND)
+
+
+def _fault_lanes(spans: Sequence[FaultSpan], duration_us: int) -> list[dict[str, Any]]:
+    """Return the lanes of the charts that show when each kind of fault was on."""
+    faults = []
+    for span in spans:
+        if span.began is None:
+            continue
+        began_seconds = span.began / MICROSECONDS_PER_SECOND
+        ended_seconds = None if span.ended is None else span.ended / MICROSECONDS_PER_SECOND
+        faults.append(
+            StoredFault(fault=span.name, effect=span.name, began=began_seconds, ended=ended_seconds)
+        )
+    verdict_with_only_faults = StoredVerdict(context=Context(faults=tuple(faults)))
+    duration_ns = duration_us * MICROSECOND
+    return lanes(verdict_with_only_faults, notes={}, leaders={}, ended=duration_ns)
+
+
+def _to_microseconds(seconds: float) -> int:
+    return round(seconds * MICROSECONDS_PER_SECOND)
 
 
 def _facts(verdict: StoredVerdict, history: History) -> Iterator[tuple[str, str]]:
