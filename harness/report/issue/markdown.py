@@ -30,7 +30,7 @@ from ...verdict import KINDS
 from ..documents.searches import Shrunk
 from ..real_search import what_is_needed, which_files
 from ..text import clock, plural, printable, shorten
-from ..witness.view import WitnessView, witness_of
+from ..witness.view import WitnessEvent, WitnessView, witness_of
 from .steps import fault_steps, trial_steps
 
 if TYPE_CHECKING:
@@ -44,7 +44,14 @@ if TYPE_CHECKING:
 
 MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
+MAX_FAULTS_IN_TITLE = 2
 WIDTH = 110
+SYMPTOMS = {
+    "LIVE": "never serves again",
+    "UNREADABLE": "a key can't be read any more",
+    **dict.fromkeys(("lost", "lost-write"), "acknowledged writes are lost"),
+}
+"""The words of a title for some kinds of violation. The others have those of `KINDS`."""
 EXPECTED = {
     "LIN": "Each operation takes effect at one instant between its request and its reply (linearizability). "
     "So a read that starts after a write was acknowledged sees that write, or a later one.",
@@ -93,7 +100,9 @@ class Material:
     def race(self) -> parts.Race | None:
         """The trial of the run, if it had one."""
         trial = self.verdict.context.trial
-        return parts.race_of(trial and {"trial": trial})
+        if not trial:
+            return None
+        return parts.race_of({"trial": trial})  # it takes a verdict's context as JSON
 
     @property
     def is_simulated(self) -> bool:
@@ -157,31 +166,52 @@ def _logs(material: Material) -> Iterator[str]:
 
 def title(material: Material, witness: WitnessView) -> str:
     """Name the symptom and what brings it about."""
-    evidence = material.violation.evidence
-    context = material.verdict.context
-    symptom = evidence.cause or {
-        "LIVE": "never serves again",
-        "UNREADABLE": "a key can't be read any more",
-        "LIN": _wrong_answer(witness, evidence),
-        **dict.fromkeys(("lost", "lost-write"), "acknowledged writes are lost"),
-    }.get(witness.kind, KINDS.get(witness.kind, witness.summary.partition(". ")[0].removesuffix(".")))
-    # If it is known which faults the violation needs, name only those.
-    needs = evidence.signature.needs
-    faults = list(dict.fromkeys(fault.fault for fault in context.faults or ()))
-    if needs is not None:
-        faults = [fault for fault in faults if fault.rpartition(":")[2] in needs]
+    symptom = _name_symptom(witness, material.violation.evidence)
+    headline = shorten(f"{material.system}: {symptom}", MAX_TITLE_CHARACTERS)
+    circumstances = _name_circumstances(material)
+    harmful_files = material.shrunk.harmful_files or ()
+    if len(harmful_files) == 1:
+        circumstances += f", when unsynced data of `{harmful_files[0]}` is lost"
+    return f"{headline}, {circumstances}"
+
+
+def _name_symptom(witness: WitnessView, evidence: Evidence) -> str:
+    """Say what went wrong, in the most specific words that there are."""
+    if evidence.cause:
+        return evidence.cause
+    if witness.kind == "LIN":
+        return _wrong_answer(witness, evidence)
+    if witness.kind in SYMPTOMS:
+        return SYMPTOMS[witness.kind]
+    if witness.kind in KINDS:
+        return KINDS[witness.kind]
+    first_sentence = witness.summary.partition(". ")[0]
+    return first_sentence.removesuffix(".")
+
+
+def _name_circumstances(material: Material) -> str:
+    """Say under which faults the violation showed."""
+    faults = _faults_to_name(material)
+    if not faults and material.is_simulated:  # its network and crash points are faults too
+        return "in a simulated run"
+    if not faults:
+        return "with no fault"
+    if len(faults) > MAX_FAULTS_IN_TITLE:
+        return "under faults"
     # "after" suggests a cause, so it is used only if shrinking or a trial has shown one.
-    link = "in a test with"
-    if material.shrunk.needs is not None or context.trial is not None:
-        link = "after"
-    when = (
-        f"{link} {listed(faults)}" if 0 < len(faults) <= 2 else "under faults" if faults else "with no fault"
-    )
-    if material.is_simulated and not faults:  # its network and crash points are faults too
-        when = "in a simulated run"
-    if len(files := material.shrunk.harmful_files or ()) == 1:
-        when += f", when unsynced data of `{files[0]}` is lost"
-    return f"{shorten(f'{material.system}: {symptom}', MAX_TITLE_CHARACTERS)}, {when}"
+    is_cause_shown = material.shrunk.needs is not None or material.verdict.context.trial is not None
+    if is_cause_shown:
+        return f"after {listed(faults)}"
+    return f"in a test with {listed(faults)}"
+
+
+def _faults_to_name(material: Material) -> list[str]:
+    """Return the kinds of fault that the violation needs, or all of the run if that is not known."""
+    faults = list(dict.fromkeys(fault.fault for fault in material.verdict.context.faults or ()))
+    needs = material.violation.evidence.signature.needs
+    if needs is None:
+        return faults
+    return [fault for fault in faults if fault.rpartition(":")[2] in needs]
 
 
 def _wrong_answer(witness: WitnessView, evidence: Evidence) -> str:
@@ -196,42 +226,53 @@ def _wrong_answer(witness: WitnessView, evidence: Evidence) -> str:
 
 
 def _configuration(material: Material) -> Iterator[str]:
+    yield "\n".join(f"- {fact}" for fact in _list_configuration(material))
+    yield from _describe_starts(material)
+    if material.forming:
+        yield f"Once all nodes listen, the adapter forms the cluster:\n\n{block(material.forming)}"
+
+
+def _list_configuration(material: Material) -> Iterator[str]:
+    """Yield the items of the list that says what was tested, and where."""
     record = material.record
-    spec = material.record.spec
+    spec = record.spec
+    has_programs = bool(record.outcome and record.outcome.programs)
+    if record.revision and not has_programs:
+        yield f"Revision: {code(record.revision)}"
+    for bug in spec.bugs:
+        yield f"Seeded bug: {code(bug)}"
+    yield from dict.fromkeys(_describe_versions(record))
+    if record.libraries:
+        yield f"Libraries, as installed for the test: {', '.join(map(code, record.libraries))}"
+    nodes = f"{plural(len(spec.members), 'node')} ({text(', '.join(spec.names))})"
+    yield f"{nodes}, {_describe_placement(material)}; {text(record.platform)}"
+    for name, value in spec.chosen_settings.items():
+        yield f"Setting of the test: {code(f'{name}={value}')}"
+
+
+def _describe_versions(record: RunRecord) -> Iterator[str]:
+    """Yield the version of each node's program, or its image in a compose project."""
     programs = record.outcome.programs if record.outcome else ()
-    versions = [
-        f"Version: {code(program.version or 'version not known')} "
-        f"({code(program.image or program.path.rpartition('/')[2])})"
-        for program in programs
-    ]
-    if COMPOSE in spec.settings:
-        versions = [
-            f"Image of {text(program.node)}: {code(program.image.removeprefix('containers-storage:'))}"
-            for program in programs
-            if program.image
-        ]
-    where = (
-        "each on a host of its own"
-        if spec.hosts
-        else "simulated"
-        if material.is_simulated
-        else "on one machine"
-    )
-    facts = [
-        *([f"Revision: {code(record.revision)}"] if record.revision and not programs else []),
-        *(f"Seeded bug: {code(bug)}" for bug in spec.bugs),
-        *dict.fromkeys(versions),
-        *(
-            [f"Libraries, as installed for the test: {', '.join(map(code, record.libraries))}"]
-            * bool(record.libraries)
-        ),
-        (
-            f"{plural(len(spec.members), 'node')} ({text(', '.join(spec.names))}), {where}; "
-            f"{text(record.platform)}"
-        ),
-        *(f"Setting of the test: {code(f'{name}={value}')}" for name, value in spec.chosen_settings.items()),
-    ]
-    yield "\n".join(f"- {fact}" for fact in facts)
+    for program in programs:
+        if COMPOSE not in record.spec.settings:
+            version = program.version or "version not known"
+            source = program.image or program.path.rpartition("/")[2]
+            yield f"Version: {code(version)} ({code(source)})"
+        elif program.image:
+            yield f"Image of {text(program.node)}: {code(program.image.removeprefix('containers-storage:'))}"
+
+
+def _describe_placement(material: Material) -> str:
+    if material.record.spec.hosts:
+        return "each on a host of its own"
+    if material.is_simulated:
+        return "simulated"
+    return "on one machine"
+
+
+def _describe_starts(material: Material) -> Iterator[str]:
+    """Say how the servers are prepared and started."""
+    spec = material.record.spec
     # The first node of each role stands for the others.
     first_of_role = {member.role: member.name for member in reversed(spec.members)}
     for node in sorted(first_of_role.values()):
@@ -245,8 +286,6 @@ def _configuration(material: Material) -> Iterator[str]:
                 one.name for one in spec.members if first_of_role[one.role] == node and one.name != node
             ]:
                 yield f"The other nodes of its role, each at its own address: {text(', '.join(others))}."
-    if material.forming:
-        yield f"Once all nodes listen, the adapter forms the cluster:\n\n{block(material.forming)}"
 
 
 def _describe_expected(material: Material) -> Iterator[str]:
@@ -278,21 +317,8 @@ def _describe_what_happened(material: Material, witness: WitnessView) -> Iterato
             "Times are seconds since the clients began. The sentences below name an operation by its "
             "position in `history.jsonl`, and a client as a process."
         )
-        rows = ["| position | sent | answered | client | node | operation and result | |", "|---" * 7 + "|"]
-        for event in events:
-            ended = event.complete is not None and not event.failed and event.end_time
-            answered = clock(ended) if ended else "failed or timed out"
-            cells = (
-                "" if event.position is None else str(event.position),
-                "" if event.time is None else clock(event.time),
-                "" if event.position is None else answered,
-                "" if event.process is None else text(str(event.process)),
-                text(event.node),
-                code_in_table(f"{event.label} {event.fields}".strip()),
-                "**impossible**" if event.blamed else text(event.says),
-            )
-            rows.append(f"| {' | '.join(cells)} |")
-        yield "\n".join(rows)
+        head = ["| position | sent | answered | client | node | operation and result | |", "|---" * 7 + "|"]
+        yield "\n".join([*head, *map(_table_row, events)])
     if witness.story:
         yield "\n".join(f"{number}. {text(step)}" for number, step in enumerate(witness.story, 1))
     if witness.where:
@@ -310,52 +336,104 @@ def _describe_what_happened(material: Material, witness: WitnessView) -> Iterato
             yield f"{text(caption)}:\n\n{block(content.splitlines())}"
 
 
+def _table_row(event: WitnessEvent) -> str:
+    cells = (
+        "" if event.position is None else str(event.position),
+        "" if event.time is None else clock(event.time),
+        _describe_answer(event),
+        "" if event.process is None else text(str(event.process)),
+        text(event.node),
+        code_in_table(f"{event.label} {event.fields}".strip()),
+        "**impossible**" if event.blamed else text(event.says),
+    )
+    return f"| {' | '.join(cells)} |"
+
+
+def _describe_answer(event: WitnessEvent) -> str:
+    """Return the cell that says when an operation was answered."""
+    if event.position is None:  # a node's note is no operation
+        return ""
+    was_answered = event.complete is not None and not event.failed
+    if was_answered and event.end_time:
+        return clock(event.end_time)
+    return "failed or timed out"
+
+
 def _steps(material: Material, witness: WitnessView) -> Iterator[str]:
     """Yield the steps by which a maintainer can reproduce a real run by hand, and then the command for it."""
-    spec, outcome = material.record.spec, material.record.outcome
-    rate = f"about {spec.rate:g} a second in all" if spec.rate else "as fast as they are answered"
-    context = material.verdict.context
-    faults = fault_steps(
-        outcome.faults if outcome else (), context, until=None if witness.is_open else witness.moment
-    )
-    first = f"Start {plural(len(spec.members), 'node')}"
-    if COMPOSE in spec.settings:
-        first = "Start the compose project, whose files and variables are not attached"
-    elif any("command" in node for node in material.starts.values()):
-        first += " as above"
-    finals = [code(f) for f in material.functions if f.startswith("final-")]
-    usual = [code(f) for f in material.functions if not f.startswith("final-")]
-    load = []
-    if usual:  # a node may crash before the first request
-        load.append(
-            f"Let {plural(spec.concurrency, 'client')} send {listed(usual)} requests, {rate}, throughout. "
-            "They never retry. The adapter has a short method for each request."
-        )
-    if LOAD in spec.settings:
-        load = [f"Run {code(spec.settings[LOAD])} again and again."]
-        finals = []
-    elif COMPOSE in spec.settings and not material.record.code:
-        load = ["Run its test commands, or else its health checks, again and again."]
-        finals = []
-    if race := material.race:
-        load = []
-        faults = [text(step) for step in trial_steps(race.trial)]
-    elif spec.plan.trials:
-        load = []
-        faults = ["Carry out the trials of `plan.json`, one after another."]
+    faults = _steps_of_faults(material, witness)
     steps = [
-        f"{first},{' form the cluster,' * bool(material.forming)} and wait until requests are served.",
-        *load,
+        _step_of_start(material),
+        *_steps_of_load(material),
         *faults,
-        *([f"End with {listed(finals)} requests."] if finals else []),
+        *_steps_of_final_requests(material),
         "Look for the result above." if faults else "No fault is needed: look for the result above.",
     ]
     yield "\n".join(f"{number}. {step}" for number, step in enumerate(steps, 1))
-    if faults and not spec.plan.trials:
+    if faults and not material.record.spec.plan.trials:
         yield what_is_needed(material.shrunk) or "It is not known yet which of the faults are needed."
     for node in material.struck_nodes:
         yield from _folder_steps(material, node)
     yield _how_to_run_it(material)
+
+
+def _step_of_start(material: Material) -> str:
+    spec = material.record.spec
+    if COMPOSE in spec.settings:
+        start = "Start the compose project, whose files and variables are not attached"
+    elif any("command" in node for node in material.starts.values()):
+        start = f"Start {plural(len(spec.members), 'node')} as above"
+    else:
+        start = f"Start {plural(len(spec.members), 'node')}"
+    if material.forming:
+        return f"{start}, form the cluster, and wait until requests are served."
+    return f"{start}, and wait until requests are served."
+
+
+def _steps_of_load(material: Material) -> list[str]:
+    """Return the step that keeps the system busy throughout, if the run had one."""
+    spec = material.record.spec
+    if material.race or spec.plan.trials:  # a trial brings its own operations
+        return []
+    if LOAD in spec.settings:
+        return [f"Run {code(spec.settings[LOAD])} again and again."]
+    if _is_compose_without_adapter(material.record):
+        return ["Run its test commands, or else its health checks, again and again."]
+    usual = [code(f) for f in material.functions if not f.startswith("final-")]
+    if not usual:  # a node may crash before the first request
+        return []
+    rate = f"about {spec.rate:g} a second in all" if spec.rate else "as fast as they are answered"
+    step = (
+        f"Let {plural(spec.concurrency, 'client')} send {listed(usual)} requests, {rate}, throughout. "
+        "They never retry. The adapter has a short method for each request."
+    )
+    return [step]
+
+
+def _steps_of_faults(material: Material, witness: WitnessView) -> list[str]:
+    record = material.record
+    if race := material.race:
+        return [text(step) for step in trial_steps(race.trial)]
+    if record.spec.plan.trials:
+        return ["Carry out the trials of `plan.json`, one after another."]
+    faults = record.outcome.faults if record.outcome else ()
+    until = None if witness.is_open else witness.moment
+    return fault_steps(faults, material.verdict.context, until=until)
+
+
+def _steps_of_final_requests(material: Material) -> list[str]:
+    """Return the step with the final requests of an adapter's clients, if they sent any."""
+    is_load_a_command = LOAD in material.record.spec.settings or _is_compose_without_adapter(material.record)
+    finals = [code(f) for f in material.functions if f.startswith("final-")]
+    if is_load_a_command or not finals:
+        return []
+    return [f"End with {listed(finals)} requests."]
+
+
+def _is_compose_without_adapter(record: RunRecord) -> bool:
+    """Return whether a compose project was tested without any code of the user's that sends requests."""
+    users_source_files = record.code
+    return COMPOSE in record.spec.settings and not users_source_files
 
 
 def _how_to_run_it(material: Material) -> str:
