@@ -11,6 +11,7 @@ import pytest
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.models import CasRegister
 from splitbrain.histories import build_history
+from splitbrain.histories.history import LAST
 from splitbrain.report import history_data
 from splitbrain.report.witness.page import render_page
 
@@ -134,6 +135,15 @@ def test_what_a_history_holds_is_text_and_nothing_else():
     assert "\x1b" not in text
     assert "{{ 7 * 7 }}" in text
     assert data_of(text)["spots"][0]["key"] in data_of(text)["keys"]
+
+
+def test_charts_end_at_the_last_invocation_if_no_operation_has_returned():
+    writes = [{"process": number, "f": "write", "value": number} for number in range(1, 51)]
+    invocations = [{**write, "type": "invoke", "time": write["process"] * 10**6} for write in writes]
+    timeouts = [{**write, "type": "info", "time": LAST} for write in writes]
+    history, text = _page([*invocations, *timeouts])
+    assert set(history.end_time) == {LAST}
+    assert data_of(text)["run"]["ended"] == 50_000
 
 
 def test_the_whole_history_is_in_the_page_in_columns():

@@ -276,7 +276,7 @@ def _charts(data: Mapping[str, Any], history: History, sections: Sequence[Sectio
 def _duration_in_microseconds(history: History) -> int:
     """Return the time from the page's origin to the last invocation or end of an operation, at least 1."""
     ends_ns = (end for end in history.end_time if end != LAST)  # `LAST` marks one that never returned
-    last_ns = max(history.time[-1], *ends_ns)
+    last_ns = max([history.time[-1], *ends_ns])
     return max(1, (last_ns - origin_of(history)) // MICROSECOND)
 
 
