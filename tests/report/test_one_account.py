@@ -12,7 +12,8 @@ from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.findings.fingerprint import fingerprint
 from splitbrain.main import main
 from splitbrain.report.issue.folder import ISSUE
-from splitbrain.report.issue.markdown import code, code_in_table, text
+from splitbrain.report.issue.markdown import _table_row, code, code_in_table, text
+from splitbrain.report.witness.view import WitnessEvent
 from splitbrain.verdict import Verdict, conclude
 from tests.histories.record_failures import FOLDER as FAILURES
 from tests.report.test_causes import ISOLATED, done, store, written
@@ -130,3 +131,14 @@ def test_one_violation_leads_in_each_account_of_a_jepsen_folder(say, tmp_path):
 def test_a_bar_in_a_command_is_escaped_only_in_a_table():
     assert code("make | tee") == "`make | tee`"
     assert code_in_table("a | b") == r"`a \| b`"
+
+
+def test_a_bar_between_backticks_does_not_split_a_cell():
+    event = WitnessEvent("read", node="n1", says="`a | b` failed | twice")
+    assert _table_row(event) == r"|  |  |  |  | n1 | `read` | `a \| b` failed \| twice |"
+    assert text(event.says) == r"`a | b` failed \| twice"
+
+
+def test_a_mention_notifies_nobody_and_a_url_stays_whole():
+    assert text("ask @someone") == "ask @\u200bsomeone"
+    assert text("see https://example.com/a") == "see https://example.com/a"

@@ -1,7 +1,8 @@
 """The text of a bug report, in the Markdown of GitHub's and GitLab's trackers.
 
 The order is that of a maintainer's questions: what is wrong, in which version, why that is a bug, what
-happened, and how to see it. Whatever a server or a user wrote stays text: no HTML, link or mention.
+happened, and how to see it. Whatever a server or a user wrote stays text: it can't add HTML, markup or a
+mention. A bare URL is left as it is, so that it can be copied.
 
 `render_issue` makes the report from the `Material` of one failed run. Each section is a function that yields
 paragraphs. `text`, `code` and `block` do the escaping.
@@ -46,6 +47,7 @@ MAX_TITLE_CHARACTERS = 140
 MAX_OPERATIONS = 12
 MAX_FAULTS_IN_TITLE = 2
 WIDTH = 110
+ZERO_WIDTH_SPACE = "\u200b"
 SYMPTOMS = {
     "LIVE": "never serves again",
     "UNREADABLE": "a key can't be read any more",
@@ -111,12 +113,32 @@ class Material:
 
 def text(sentence: str) -> str:
     """Escape a sentence, but for what stands between backticks."""
-    # The pieces with odd numbers are the code spans. A zero-width space after @ prevents a mention.
-    pieces = re.split(r"(`[^`]+`)", " ".join(printable(sentence).split()))
+    return "".join(piece if is_code else _escape_prose(piece) for piece, is_code in _split_at_code(sentence))
+
+
+def text_in_table(sentence: str) -> str:
+    """Escape a sentence for a cell, where a bar would end the cell even between backticks."""
     return "".join(
-        part if number % 2 else re.sub(r"([\\`*_<>\[\]|#~&!])", r"\\\1", part).replace("@", "@\u200b")
-        for number, part in enumerate(pieces)
+        _escape_bars(piece) if is_code else _escape_prose(piece)
+        for piece, is_code in _split_at_code(sentence)
     )
+
+
+def _split_at_code(sentence: str) -> Iterator[tuple[str, bool]]:
+    """Yield the pieces of a sentence on one line, each with whether it is a code span."""
+    one_line = " ".join(printable(sentence).split())
+    for number, piece in enumerate(re.split(r"(`[^`]+`)", one_line)):
+        is_code = number % 2 == 1
+        yield piece, is_code
+
+
+def _escape_prose(prose: str) -> str:
+    escaped = re.sub(r"([\\`*_<>\[\]|#~&!])", r"\\\1", prose)
+    return escaped.replace("@", "@" + ZERO_WIDTH_SPACE)  # or the tracker would notify that user
+
+
+def _escape_bars(code_span: str) -> str:
+    return code_span.replace("|", "\\|")
 
 
 def code(words: str) -> str:
@@ -128,7 +150,7 @@ def code(words: str) -> str:
 
 def code_in_table(words: str) -> str:
     """Return words as a code span for a cell. Only there does Markdown undo the escape of a bar."""
-    return code(words).replace("|", "\\|")
+    return _escape_bars(code(words))
 
 
 def block(lines: Sequence[str]) -> str:
@@ -341,10 +363,10 @@ def _table_row(event: WitnessEvent) -> str:
         "" if event.position is None else str(event.position),
         "" if event.time is None else clock(event.time),
         _describe_answer(event),
-        "" if event.process is None else text(str(event.process)),
-        text(event.node),
+        "" if event.process is None else text_in_table(str(event.process)),
+        text_in_table(event.node),
         code_in_table(f"{event.label} {event.fields}".strip()),
-        "**impossible**" if event.blamed else text(event.says),
+        "**impossible**" if event.blamed else text_in_table(event.says),
     )
     return f"| {' | '.join(cells)} |"
 
