@@ -87,9 +87,9 @@ def _check_service(availability: Availability) -> list[Gate]:
 
 
 def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> Gate:
+    """Check that each kind of operation that was tried succeeded once, unless chance explains otherwise."""
     counts = Counter(attempt.status for attempt in facts.attempts.all)
     succeeded = {f: track.succeeded_during(0, FOREVER) for f, track in functions.items()}
-    """Check that each kind of operation that was tried succeeded once, unless chance explains otherwise."""
     # Without faults, no other check would notice that, for example, no write ever succeeded.
     in_vain = [f for f, track in functions.items() if track and not succeeded[f]]
     beyond_chance = unseen(functions, succeeded)
@@ -141,48 +141,85 @@ def _check_progress(notes: Mapping[str, Sequence[NodeNote]], system: type[System
     return Gate("protocol-moved", all(seen.values()), seen)
 
 
+def _check_all_took_effect(facts: Facts) -> Gate:
+    """Check that each fault took effect, or at least another one of its kind.
+
+    For example, kill-1 took effect, while kill-2 and pause-1 did not. Then kill-2 is excused, and pause-1
+    fails the check.
+    """
+    expected = _faults_expected_to_act(facts)
+    why_ineffective = _why_faults_tested_nothing(facts, expected)
+    weak_clock_faults = _why_clocks_moved_too_little(facts)
+    tested_kinds = _tested_kinds(facts, expected, without={*why_ineffective, *weak_clock_faults})
+
+    excused: dict[str, str] = {}
+    unexcused: dict[str, str] = {}
+    for fault in expected:
+        if fault.id not in why_ineffective:
+            continue
+        # A fault has lapsed if it ended by itself before its time. Nobody knows then when it was on.
+        if fault.fault in tested_kinds and not fault.lapsed:
+            excused[fault.id] = why_ineffective[fault.id]
+        else:
+            unexcused[fault.id] = why_ineffective[fault.id]
+
+    not_counted = weak_clock_faults | unexcused | excused
+    counts: dict[str, Any] = {"took effect": len(expected) - len(not_counted), "of": len(expected)}
+    if excused:
+        counts["without effect"] = excused
+    kinds_left_out = dict.fromkeys(facts.ending.left_out, "the run ended before its turn")
+    return gate_with("faults-took-effect", counts, missing=weak_clock_faults | unexcused | kinds_left_out)
+
+
+def _why_faults_tested_nothing(facts: Facts, expected: Sequence[FaultRecord]) -> dict[str, str]:
+    """Return a reason, by id, for each fault that hit no working server, or lacks its expected effect."""
+    hit_no_working_server = misses(facts)
+    without_effect = {fault.id: _why_no_effect(facts, fault) for fault in expected if not fault.took_effect}
+    return hit_no_working_server | without_effect
+
+
+def _why_clocks_moved_too_little(facts: Facts) -> dict[str, str]:
+    """Return a reason, by id, for each clock fault that was too small to test a real server."""
+    can_be_simulated = can(facts.system, STEPS)
+    return {} if can_be_simulated else too_small(facts.faults)
+
+
+def _tested_kinds(facts: Facts, faults: Sequence[FaultRecord], *, without: Collection[str]) -> set[str]:
+    """Return the kinds that some faults have tested. Those whose ids are in `without` don't count."""
+    kinds = {fault.fault for fault in faults if fault.id not in without}
+    if facts.is_running_system:  # there, one occurrence with an effect is not always enough
+        kinds -= parts.running_rules.untested_commands(facts)
+    return kinds
+
+
 def _faults_expected_to_act(facts: Facts) -> list[FaultRecord]:
     """Return the faults of which a run has to show an effect."""
     # Triggers that never fired have their own check. One that fired must lead to a fault.
-    due = [
-        fault
-        for fault in facts.faults
-        if fault.began is not None or fault.triggered_by is not None or not fault.triggered
-    ]
-    due = [fault for fault in due if not _could_not_reach(facts, fault)]
+    due = [fault for fault in facts.faults if not _waited_in_vain(fault)]
+    claimed = [fault for fault in due if not _could_not_reach(facts, fault)]
     # In a series it is enough that some strikes find the server at work.
-    effective_series = {fault.series for fault in due if fault.series and fault.took_effect}
-    return [
-        fault for fault in due if fault.took_effect or fault.error or fault.series not in effective_series
-    ]
+    effective_series = {fault.series for fault in claimed if fault.series and fault.took_effect}
+    return [fault for fault in claimed if not _is_spare_strike(fault, effective_series)]
 
 
-def _check_all_took_effect(facts: Facts) -> Gate:
-    """Check that each fault took effect, or at least another one of its kind."""
-    expected = _faults_expected_to_act(facts)
-    # Each of these dictionaries has a reason by the id of a fault.
-    failed = misses(facts) | {
-        fault.id: _why_no_effect(facts, fault) for fault in expected if not fault.took_effect
-    }
-    # `missing` fails the check. It begins with the clock faults that moved a real program's clock too little.
-    missing = {} if can(facts.system, STEPS) else dict(too_small(facts.faults))
-    # A kill without effect is excused if another kill had one. A fault that has lapsed, that is, has ended by
-    # itself before its time, is never excused: nobody knows when it was on.
-    tested_kinds = {fault.fault for fault in expected if fault.id not in failed and fault.id not in missing}
-    if facts.is_running_system:
-        tested_kinds -= parts.running_rules.untested_commands(facts)
-    excused = {}
-    for fault in expected:
-        is_excusable = fault.fault in tested_kinds and not fault.lapsed
-        if fault.id in failed and is_excusable:
-            excused[fault.id] = failed[fault.id]
-        elif fault.id in failed:
-            missing[fault.id] = failed[fault.id]
-    counts: dict[str, Any] = {"took effect": len(expected) - len(missing | excused), "of": len(expected)}
-    if excused:
-        counts["without effect"] = excused
-    missing |= dict.fromkeys(facts.ending.left_out, "the run ended before its turn")
-    return gate_with("faults-took-effect", counts, missing)
+def _has_trigger(fault: FaultRecord) -> bool:
+    """Return whether a fault was planned to wait for a trigger, whether or not that fired."""
+    return fault.triggered
+
+
+def _has_fired(fault: FaultRecord) -> bool:
+    """Return whether a fault's trigger has fired."""
+    return fault.triggered_by is not None
+
+
+def _waited_in_vain(fault: FaultRecord) -> bool:
+    """Return whether a fault never began because its trigger never fired."""
+    return _has_trigger(fault) and not _has_fired(fault) and fault.began is None
+
+
+def _is_spare_strike(fault: FaultRecord, effective_series: Collection[str]) -> bool:
+    """Return whether a strike had neither an effect nor an error, while its series had an effect."""
+    return fault.series in effective_series and not fault.took_effect and not fault.error
 
 
 def _could_not_reach(facts: Facts, fault: FaultRecord) -> bool:
@@ -247,17 +284,31 @@ def _check_faults_ended(records: Sequence[FaultRecord]) -> Gate:
 
 def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> Gate:
     """Check that each trigger fired. `aimed_series` are the plan's entries that name a crash point."""
-    triggered = [record for record in records if record.triggered]
-    missing = {
+    with_trigger = [record for record in records if _has_trigger(record)]
+    unfired = {
         record.id: record.error or "its trigger never fired"
-        for record in triggered
-        if record.triggered_by is None
+        for record in with_trigger
+        if not _has_fired(record)
     }
-    # A series that aims at a crash point in recovery first crashes the node without a trigger. Its strikes
-    # that miss leave no record. So if it has only records without a trigger, it never reached its point.
-    without_trigger = {record.series for record in records} - {record.series for record in triggered}
-    unreached = {name: "its trigger never fired" for name in aimed_series if name in without_trigger}
-    return _gate_of_total("triggers-fired", "fired", len(triggered) + len(unreached), missing | unreached)
+    unreached = {
+        name: "its trigger never fired" for name in aimed_series if _struck_only_blindly(name, records)
+    }
+    return _gate_of_total("triggers-fired", "fired", len(with_trigger) + len(unreached), unfired | unreached)
+
+
+def _struck_only_blindly(series: str, records: Sequence[FaultRecord]) -> bool:
+    """Return whether a series has strikes on record, and all of them are *blind*: without a trigger.
+
+    A series that aims at a crash point in recovery strikes in pairs (`faults/crash_points.py`):
+
+        cut.1   is blind, and crashes the node so that it has to recover
+        cut.2   has a trigger, and waits for the crash point during that recovery
+
+    If the node recovers without reaching the point, the nemesis withdraws cut.2 and deletes its record. So
+    only the blind strikes are left to show that the series never reached its point.
+    """
+    strikes = [record for record in records if record.series == series]
+    return bool(strikes) and not any(_has_trigger(strike) for strike in strikes)
 
 
 def _gate_of_total(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Gate:
@@ -294,19 +345,33 @@ def _check_attempts(windows: Mapping[tuple[str, str], tuple[int, int]], tracks: 
 def _fault_windows(records: Sequence[FaultRecord], *, as_one: bool) -> dict[tuple[str, str], tuple[int, int]]:
     """Return when each fault was on, by id and kind. A series is one window: its strikes are too short.
 
-    With `as_one`, all faults are one window. A fault has `ended` when its undoing begins, and is `cleared`
-    when that is complete. A series, and a fault that took a node down, count until they are cleared, since
-    a restart may take long.
+    With `as_one`, all faults are one window.
     """
     windows: dict[tuple[str, str], tuple[int, int]] = {}
     for record in records:
-        if record.began is None or record.ended is None:
+        span = _span_of(record)
+        if span is None:
             continue
+        start, end = span
         key = ("the faults", "all faults") if as_one else (record.series or record.id, record.fault)
-        end = (record.cleared if record.series or record.silent else None) or record.ended
-        start, last_end = windows.get(key, (record.began, end))
-        windows[key] = min(start, record.began), max(end, last_end)
+        window_start, window_end = windows.get(key, span)
+        windows[key] = (min(window_start, start), max(window_end, end))
     return windows
+
+
+def _span_of(record: FaultRecord) -> tuple[int, int] | None:
+    """Return when a fault was on, or None if it never began or never ended.
+
+    A fault has `ended` when its undoing begins, and is `cleared` when that is complete.
+    """
+    if record.began is None or record.ended is None:
+        return None
+    is_strike = bool(record.series)
+    has_silenced_a_node = bool(record.silent)
+    # Undoing these may need a restart, which may take long.
+    if (is_strike or has_silenced_a_node) and record.cleared:
+        return record.began, record.cleared
+    return record.began, record.ended
 
 
 def _check_soundness(records: Sequence[FaultRecord], remarks: Sequence[str]) -> Gate:
