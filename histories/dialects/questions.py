@@ -36,9 +36,12 @@ from .rivals import as_role
 from .vocabulary import BOOKKEEPING, COUNT, ERROR, FLAGS, STATUS
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from .guess import Guess, GuessedCall
+
+    Groups = Mapping[tuple[str, str], Sequence[GuessedCall]]
+    """Calls by their `kind_of_call` and their word in one field, such as `("write", "amber")`."""
 
 MAX_WORDS, MAX_OFFERED_WORDS = 6, 3
 """A field with more words, or more doubtful ones, is offered as an outcome as a whole, not word by word."""
@@ -46,6 +49,8 @@ MIN_STEPS_OF_A_SERIES = 6
 """A shorter series of numbers may rise by chance, so it has to rise as often as one of this length."""
 MOSTLY = 0.8
 """The share of the steps in which a number must rise to look like a fencing token."""
+CLIENT_IN_MAP = "process"
+"""The name in `--map`, and so in a `Choice`, of the role that a reading calls "client"."""
 PREDICATES = {
     "ok": "succeeded",
     "absent": "found no value",
@@ -65,27 +70,62 @@ def offers(
 
     The offers come in this order: a counter's total, a stored value, an outcome word by word, the client, and
     the time. If none of the last three fits, a field that looks like a status is offered as the outcome.
+
+    For example, `lamp` is not understood in this log (times left out):
+
+        {"client": 1, "op": "put", "value": 1, "lamp": "green"}
+        {"client": 2, "op": "put", "value": 2, "lamp": "amber"}
+        {"client": 1, "op": "get", "value": 1, "lamp": "green"}
+
+    A successful read has "green", so only "amber" is in doubt. The offers are "a put with lamp amber was
+    refused" and "a put with lamp amber may or may not have happened". If a longer log had four such words,
+    the only offer would be "lamp tells how an operation ended".
     """
-    name = guess.table.short_name(path)
-    words = set(guess.table.words(path))
-    totals = list(_as_total(guess, path, functions))
-    found = [*totals, *_as_stored_value(guess, path, functions)]
-    is_flag = words <= {"", *NO, *YES}
-    may_be_outcome = is_flag or not (totals or _may_be_client(guess, path) or _is_identifier(guess, path))
-    others = list(_meanings_of_words(guess, path, calls, successes)) if may_be_outcome else []
-    others += [
-        Alternative(f"{name} is the {noun}", Choice(fields=((role, name),)))
-        for role, noun, fits in (
-            ("process", "client", _may_be_client),
-            ("time", "time", _may_be_time),
+    as_total = list(_as_total(guess, path, functions))
+    as_value = list(_as_stored_value(guess, path, functions))
+    may_be_outcome = _may_be_outcome(guess, path, may_be_total=bool(as_total))
+    word_by_word = list(_meanings_of_words(guess, path, calls, successes)) if may_be_outcome else []
+    as_client_or_time = list(_as_client_or_time(guess, path))
+    offered = [*as_total, *as_value, *word_by_word, *as_client_or_time]
+    if word_by_word or as_client_or_time:
+        return offered
+    if may_be_outcome and _looks_like_status(guess, path, successes):
+        name = guess.table.short_name(path)
+        offered.append(
+            Alternative(f"{name} tells how an operation ended", Choice(fields=(("outcome", name),)))
         )
-        if fits(guess, path)
-    ]
-    # A status has few words, and successful reads all have the same one.
-    is_like_status = not is_flag and len(words) <= MAX_STATUSES and len(successes - {""}) <= 1
-    if not others and may_be_outcome and is_like_status and _repeats(guess, path):
-        others = [Alternative(f"{name} tells how an operation ended", Choice(fields=(("outcome", name),)))]
-    return found + others
+    return offered
+
+
+def _is_flag(guess: Guess, path: str) -> bool:
+    """Return whether a field is always true, false, 1, 0 or empty."""
+    return set(guess.table.words(path)) <= {"", *NO, *YES}
+
+
+def _may_be_outcome(guess: Guess, path: str, *, may_be_total: bool) -> bool:
+    """Return whether a field may tell how operations ended. A flag always may."""
+    if _is_flag(guess, path):
+        return True
+    has_other_use = may_be_total or _may_be_client(guess, path) or _is_identifier(guess, path)
+    return not has_other_use
+
+
+def _looks_like_status(guess: Guess, path: str, successes: set[str]) -> bool:
+    """Return whether a field that is no flag has a few words that repeat, and at most one for success."""
+    if _is_flag(guess, path):
+        return False
+    has_few_words = len(set(guess.table.words(path))) <= MAX_STATUSES
+    successful_reads_agree = len(successes - {""}) <= 1
+    return has_few_words and successful_reads_agree and _repeats(guess, path)
+
+
+def _as_client_or_time(guess: Guess, path: str) -> Iterator[Alternative]:
+    """Yield the roles of the client and of the time, where they fit a field."""
+    name = guess.table.short_name(path)
+    if _may_be_client(guess, path):
+        yield Alternative(f"{name} is the client", Choice(fields=((CLIENT_IN_MAP, name),)))
+    if _may_be_time(guess, path):
+        yield Alternative(f"{name} is the time", Choice(fields=(("time", name),)))
 
 
 def ignoring(guess: Guess, path: str, functions: Iterable[str]) -> Choice:
@@ -128,18 +168,42 @@ def _writes_that_answer_with(guess: Guess, path: str) -> list[str]:
 def questions_about_empty_previous(guess: Guess) -> Iterator[Question]:
     """Yield a question for each function that never fills the field of `--map previous`, as others do.
 
-    Go logs the zero value of a field that a function doesn't use.
+    Go logs the zero value of a field that a function doesn't use. For example, under `--map previous=old`:
+
+        {"op": "delete", "old": "a"}
+        {"op": "put", "value": "b", "old": ""}
+
+    If every put has "" there, then either no put found a value, or puts don't report what they found.
     """
-    for path in guess.mapped_in_writes.get("previous", ()):
-        name = guess.table.short_name(path)
-        functions = _writes_that_answer_with(guess, path)
-        empty = [function for function in functions if not any(guess.answered(path, guess.calls[function]))]
-        for function in empty:
-            is_open = guess.reading.role(path, function) in ("previous", "exchange")
-            if is_open and empty != functions and (function, path) not in guess.previous_by_function:
-                words = f"{name} is not the value that {vocabulary.with_article(function)} found"
-                unused = Alternative(words, Choice(ignored=(f"{function}:{name}",)), only_excuses=True)
-                yield Question(path, _as_previous(guess, path, function), (unused,))
+    previous_fields = guess.mapped_in_writes.get("previous", ())  # from `--map previous=FIELD`
+    for path in previous_fields:
+        for function in _writes_that_alone_leave_empty(guess, path):
+            if _is_only_assumed_previous(guess, path, function):
+                yield _question_about_empty_previous(guess, path, function)
+
+
+def _writes_that_alone_leave_empty(guess: Guess, path: str) -> list[str]:
+    """Return the writes that answer only with a zero value in a field, provided that another one fills it."""
+    functions = _writes_that_answer_with(guess, path)
+    filling = [function for function in functions if any(guess.answered(path, guess.calls[function]))]
+    if not filling:
+        return []
+    return [function for function in functions if function not in filling]
+
+
+def _is_only_assumed_previous(guess: Guess, path: str, function: str) -> bool:
+    """Return whether a field is read as a function's previous value, though no option names that function."""
+    is_read_as_previous = path in guess.reading.fields("previous", function)
+    is_confirmed = (function, path) in guess.previous_by_function  # by `--map previous=FUNCTION:FIELD`
+    return is_read_as_previous and not is_confirmed
+
+
+def _question_about_empty_previous(guess: Guess, path: str, function: str) -> Question:
+    """Return the question whether a field is a function's previous value, or is unused by it."""
+    name = guess.table.short_name(path)
+    words = f"{name} is not the value that {vocabulary.with_article(function)} found"
+    unused = Alternative(words, Choice(ignored=(f"{function}:{name}",)), only_excuses=True)
+    return Question(path, _as_previous(guess, path, function), (unused,))
 
 
 def _as_stored_value(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
@@ -213,43 +277,77 @@ def _meanings_of_words(
     guess: Guess, path: str, calls: Sequence[GuessedCall], successes: set[str]
 ) -> Iterator[Alternative]:
     """Yield what each word of a field with few words may say about the calls that have it."""
-    name = guess.table.short_name(path)
+    groups = _group_by_kind_and_word(guess, path, calls)
+    used = {word for _, word in groups}
+    doubtful = _doubtful_words(used, successes)
+    if len(doubtful) > MAX_OFFERED_WORDS or len(used) > MAX_WORDS:
+        return
+    for kind, word in _in_order_of_offers(groups):
+        marked = groups[kind, word]
+        has_found_values = kind == "read" and any(guess.value_of("result", call) for call in marked)
+        if word not in doubtful or has_found_values:
+            continue
+        if _may_mean_failure(guess, groups, kind, word):
+            for meaning in (refusal_of(guess, marked[0].function), "info"):
+                yield alternative_for(guess, path, word, meaning, marked)
+        elif kind == "cas" and word in YES:
+            name = guess.table.short_name(path)
+            yield Alternative(f"{name} tells whether a cas matched", Choice(fields=(("applied", name),)))
+
+
+def _group_by_kind_and_word(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> Groups:
+    """Group calls by their kind and their word in a field, without the words that the user has explained."""
     words = guess.table.words(path)
-    # The calls by their kind and their word, without the words whose meaning the user has stated.
     groups: dict[tuple[str, str], list[GuessedCall]] = {}
     for call in calls:
         word = "" if call.answer is None else words[call.answer]
         if not guess.stated_meaning(path, word, call.function):
-            groups.setdefault((kind_of_call(guess, call.function), word), []).append(call)
+            kind = kind_of_call(guess, call.function)
+            groups.setdefault((kind, word), []).append(call)
+    return groups
+
+
+def _doubtful_words(used: set[str], successes: set[str]) -> set[str]:
+    """Return the words that neither come with a successful read, nor are known to mean success."""
     # If all successful reads have "", false or 0, that may be Go's zero value for a field that reads don't
     # use. It then doesn't show that the word means success.
     if len(successes) == 1:
         successes = successes - {"", *NO}
-    writes = len(guess.of_kind("write", "insert", "add", "delete", "lock", "other", None))
-    used = {word for _, word in groups}
-    # The words that neither come with a successful read, nor are known to mean success.
-    doubtful = {word for word in used - successes if vocabulary.meaning_of_status(word) != "ok"}
-    if len(doubtful) > MAX_OFFERED_WORDS or len(used) > MAX_WORDS:
-        return
-    # The rarest words come first, since failures are rare. A true flag of a cas comes last.
-    for kind, word in sorted(
-        groups, key=lambda group: (group[0] == "cas" and group[1] in YES, len(groups[group]), group)
-    ):
-        marked = groups[kind, word]
-        has_values = kind == "read" and any(guess.value_of("result", call) for call in marked)
-        # An empty field can mean "no" only if other calls of this kind say "yes".
-        is_omitted = not word and not any((kind, yes) in groups for yes in YES)
-        if word not in doubtful or has_values or is_omitted:
-            continue
-        # Neither a flag that is always true marks a failure, nor a word that every write has.
-        is_only_word_of_kind = not any(other_kind == kind and other != word for other_kind, other in groups)
-        is_on_every_write = kind == "write" and len(marked) >= writes
-        may_mean_failure = word in NO or not (word in YES or is_on_every_write)
-        if not is_only_word_of_kind or may_mean_failure:
-            for meaning in (refusal_of(guess, marked[0].function), "info"):
-                yield alternative_for(guess, path, word, meaning, marked)
-        elif kind == "cas":
-            yield Alternative(f"{name} tells whether a cas matched", Choice(fields=(("applied", name),)))
+    return {word for word in used - successes if vocabulary.meaning_of_status(word) != "ok"}
+
+
+def _in_order_of_offers(groups: Groups) -> list[tuple[str, str]]:
+    """Return the rarest groups first, since failures are rare. A true flag of a cas comes last."""
+
+    def rank(group: tuple[str, str]) -> tuple[bool, int, str, str]:
+        kind, word = group
+        is_true_flag_of_cas = kind == "cas" and word in YES
+        return is_true_flag_of_cas, len(groups[group]), kind, word
+
+    return sorted(groups, key=rank)
+
+
+def _may_mean_failure(guess: Guess, groups: Groups, kind: str, word: str) -> bool:
+    """Return whether a doubtful word may mark the calls of one kind as failed.
+
+    The answer depends on the words that the other calls of this kind have:
+
+        word         they have other words         they all have this word
+        empty        only if one is true or 1      no
+        false or 0   yes                           yes
+        true or 1    yes                           no
+        any other    yes                           yes, unless these are all the writes of the log
+    """
+    other_words = {its_word for its_kind, its_word in groups if its_kind == kind} - {word}
+    if not word:  # an empty field can mean "no" only if other calls say "yes"
+        return not other_words.isdisjoint(YES)
+    if other_words or word in NO:
+        return True
+    if word in YES:
+        return False
+    all_writes = guess.of_kind("write", "insert", "add", "delete", "lock", "other", None)
+    is_on_every_write = kind == "write" and len(groups[kind, word]) >= len(all_writes)
+    return not is_on_every_write
 
 
 def kind_of_call(guess: Guess, function: str) -> str:
@@ -290,7 +388,8 @@ def alternative_for(
 
 def ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:
     """Ask whether a number that comes with each lock, and mostly rises, is a fencing token."""
-    for path in guess.free(None, function):
+    fields_without_role = guess.free(function=function)
+    for path in fields_without_role:
         numbers = [answer for answer in guess.answered(path, calls) if answer is not None]
         if len(numbers) < 2 or not all(type(number) is int for number in numbers):
             continue
