@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .events import BackendEvent, HostClock
 
 
-# Actions: what can be done to a cluster. Each is idempotent.
+# Actions: what can be done to a cluster. Each is idempotent, unless it sends a message.
 
 
 @dataclass(frozen=True)

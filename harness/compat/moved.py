@@ -262,6 +262,14 @@ MOVED = {
     "judging.programs": "maelstrom.measurements",
     "judging.remarks.endpoints": "running.remarks",
     "judging.remarks.idle_time": "idle.remarks",
+    "judging.rules.availability:LATE": "judging.rules.after_faults:LATE",
+    "judging.rules.availability:gate_with": "judging.rules.gaps:gate_with",
+    "judging.rules.availability:remarks_on_late_recoveries": (
+        "judging.rules.after_faults:remarks_on_late_recoveries"
+    ),
+    "judging.rules.availability:remarks_on_slower_recoveries": (
+        "judging.rules.after_faults:remarks_on_slower_recoveries"
+    ),
     "judging.rules.commands": "running.rules",
     "judging.rules.exits:judge_staying_up": "judging.rules.staying_up:judge_staying_up",
     "judging.rules.exits:stay_up_time": "judging.rules.staying_up:stay_up_time",

@@ -7,12 +7,9 @@ import pytest
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
 from splitbrain.judging.gather import attempt_of
+from splitbrain.judging.rules.after_faults import remarks_on_slower_recoveries, remarks_on_untimed_recoveries
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track, unseen
-from splitbrain.judging.rules.availability import (
-    remarks_on_slowed_service,
-    remarks_on_slower_recoveries,
-    remarks_on_untimed_recoveries,
-)
+from splitbrain.judging.rules.during_faults import remarks_on_slowed_service
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.gaps import remarks_on_gaps
 from splitbrain.judging.rules.sanity_checks import sanity_checks

@@ -11,6 +11,7 @@ each fault's span. `judgement.judge_facts` applies these rules to them:
     hits.py                           a fault counts only if it hit something that was working
     running/rules.py                  and the user's command only if a probe or the clients saw its effect
     sanity_checks.py, availability.py the run could have found a violation, had there been one
+    during_faults.py, after_faults.py and the system served when it claims to, by the counts of `successes.py`
     gaps.py                           and a pass names what those checks put down to chance
 
 The runner asks the same rules whether to wait any longer (`waiting.py`), so it can't stop before the judge

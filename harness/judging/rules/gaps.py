@@ -9,13 +9,13 @@ A gap, say of deletes, is excused as follows:
 
 - If no client sent a delete there. But a run in which no kill at all met a delete has tested too little,
   unless it had so few operations that chance does that once in 100 times.
-- If the few deletes that were sent may have failed by chance (`availability.py`).
+- If the few deletes that were sent may have failed by chance (`successes.py`).
 - Never if no delete succeeded in the whole run, and one failed without a fault or a conflict to explain it.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import Caveat
@@ -42,6 +42,13 @@ CLAUSES = {
 def without_any(counts: Mapping[str, int]) -> set[str]:
     """Return the kinds of operation of which none was counted."""
     return {kind for kind, count in counts.items() if not count}
+
+
+def gate_with(name: str, counts: Mapping[str, Any], missing: Mapping[str, Any]) -> Gate:
+    """Return a sanity check that holds unless something is missing."""
+    if missing:
+        return Gate(name, held=False, observed={**counts, "missing": dict(missing)})
+    return Gate(name, held=True, observed=dict(counts))
 
 
 def with_gaps(gate: Gate, absent: Mapping[str, set[str]]) -> Gate:

@@ -21,13 +21,13 @@ from splitbrain.checkers.result import CheckResult, Violation
 
 from ... import parts
 from ...verdict import Cause, Gate
-from .availability import (
+from .after_faults import (
     remarks_on_late_recoveries,
-    remarks_on_slowed_service,
     remarks_on_slower_recoveries,
     remarks_on_untimed_recoveries,
 )
 from .default_claims import remarks_on_default_claims
+from .during_faults import remarks_on_slowed_service
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits
 from .gaps import remarks_on_gaps

@@ -37,8 +37,8 @@ from ...backends.capabilities import STEPS, can
 from ...faults.kinds.clock import too_small
 from ...verdict import Aside, Gate
 from .attempts import FOREVER, READS, WRITES, Attempt, Track, not_tried, unseen
-from .availability import Availability, gate_with
-from .gaps import WHOLE_RUN, with_gaps, without_any
+from .availability import Availability
+from .gaps import WHOLE_RUN, gate_with, with_gaps, without_any
 from .hits import effective_faults, misses, only_killed
 from .roles import calm_spans
 from .thresholds import LONG_FAULT
