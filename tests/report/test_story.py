@@ -69,6 +69,20 @@ def recorded(tmp_path):
     return Recorded({}, [], history, 20.0)
 
 
+@pytest.mark.parametrize(("refused", "served"), [("txn", "r"), ("read-only txn", "w")])
+def test_an_outage_of_one_kind_of_transaction_is_told_without_the_other_kind(tmp_path, refused, served):
+    attempts = [(step, "ok" if step == served else "fail") for step in "rwrw"]
+    lines = [
+        {"process": 0, "type": kind, "f": "txn", "value": [[step, "x", 1]], "time": second * SECOND}
+        for second, (step, outcome) in enumerate(attempts)
+        for kind in ("invoke", outcome)
+    ]
+    (history := tmp_path / "history.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    outage = {"kind": "LIVE", "evidence": {**OUTAGE["evidence"], "refused": [refused]}}
+    (row,) = tell(outage, {}, [], recorded=Recorded({}, [], history, 20.0)).rows
+    assert (row.time, row.text[:13]) == (int(served == "r"), "first failure")
+
+
 def test_an_outage_is_told_with_its_fault_and_each_node_s_last_success_and_first_failure(recorded):
     rows = tell(OUTAGE, {"faults": [PAUSE]}, [], recorded=recorded).rows
     assert [(row.time, row.node, row.text) for row in rows] == [

@@ -1,7 +1,7 @@
 """The rows of an outage: each node's last success, and its first failure after that.
 
 These are rows of a failure's story, with times in seconds of the run. They are read from the run's
-`history.jsonl`. The violation's `Evidence` says which functions were `refused` and on which `key`; if it
+`history.jsonl`. The violation's `Evidence` says which kinds were `refused` and on which `key`; if it
 names none, all count.
 """
 
@@ -14,7 +14,8 @@ import msgspec
 
 from splitbrain.systems.contract import SECOND
 
-from ...judging.rules.attempts import was_served
+from ...judging.gather import only_reads
+from ...judging.rules.attempts import READ_ONLY_TXN, was_served
 from ..documents import Document
 from ..text import as_json, clock
 from .rows import Row
@@ -38,6 +39,12 @@ class _Entry(Document, frozen=True, kw_only=True):
     key: object = None
     node: str = ""
     error: object = None
+    value: object = None
+
+    @property
+    def kind(self) -> str:
+        """The kind of operation as the judge names it, which sets read-only transactions apart."""
+        return READ_ONLY_TXN if only_reads(self.f, self.value) else self.f
 
 
 def is_outage(evidence: Evidence) -> bool:
@@ -76,8 +83,8 @@ def _attempts(history: Path, evidence: Evidence) -> Iterator[tuple[_Entry, _Entr
                 entry = decoder.decode(line)
             except msgspec.DecodeError:  # a line of the nemesis, or a torn one
                 continue
-            is_of_function = not evidence.refused or entry.f in evidence.refused
-            if entry.type == "invoke" and is_of_function and evidence.key in (None, entry.key):
+            is_of_kind = not evidence.refused or entry.kind in evidence.refused
+            if entry.type == "invoke" and is_of_kind and evidence.key in (None, entry.key):
                 running[entry.process] = entry
             elif (sent := running.pop(entry.process, None)) is not None:
                 yield sent, entry
