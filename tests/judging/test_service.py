@@ -126,6 +126,13 @@ def test_an_operation_that_may_be_refused_for_ever_is_a_doubt_unless_nothing_els
     assert judged(locks, functions=("lock",)) == "LIVE"
 
 
+def test_an_excused_outage_does_not_hide_a_later_violation():
+    locks = [*asked("n1", 0, 5, functions="lock"), *asked("n1", 6, 40, "fail", "lock")]
+    reads = [*asked("n1", 0, 40, functions="read"), *asked("n1", 41, 80, "fail", "read")]
+    story = {"faults": [fault(), fault(40, 41)], "ending": ending(healed=41), "functions": ("read", "lock")}
+    assert judged(locks, reads, **story) == "LIVE"
+
+
 def test_an_operation_that_never_worked_is_left_to_the_sanity_checks():
     assert judged(asked("n1 n2 n3", 0, 60, "fail")) == ""
 

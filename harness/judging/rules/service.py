@@ -21,11 +21,15 @@ Two durations matter. `recovery` is what the system claims, say 2 s, and a node 
 only have a *hiccup*. `patience` is longer: 6 s in simulation for that claim, and 12 s on real processes. A
 *track* holds what one node was asked of one kind of operation, and a *refusal* is any attempt that was not
 served, even a timeout.
+
+Two kinds of operation come from the harness. `HEALTH` is a container's health check. And if the user gave a
+`--load` command (`has_load_command`), one operation is one run of that command, which may need every node.
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from itertools import chain
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import Violation
@@ -42,7 +46,7 @@ from .roles import all_have_served_at_once, serving_at_once, standbys_of
 from .thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterable, Mapping, Sequence
+    from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
     from ...spec.ending import Ending
 
@@ -59,25 +63,29 @@ class Outage:
 
 
 def judge_service(facts: Facts) -> list[Objection]:
-    """Return the first outage that was proved, or else that at the end of the run."""
+    """Return the first outage that is a violation, or else the first that is a doubt."""
     # A run has `insisted` if its clients went on after the faults until they were served, and not just until
     # a fixed time. Only then is it also an outage if a node answers, but aborts every transaction.
-    if not facts.ending.insisted:
-        return _judge_service(facts, facts.ending)
-    for view in facts.with_and_without_aborts:
-        if objections := _judge_service(view, facts.ending):
-            return objections
-    return []
+    views = facts.with_and_without_aborts if facts.ending.insisted else [facts]
+    doubts: list[Objection] = []
+    for view in views:
+        for objection in chain(_outages_between_faults(view), _outage_at_the_end(view, facts.ending)):
+            if isinstance(objection, Violation):
+                return [objection]
+            doubts.append(objection)
+    return doubts[:1]
 
 
-def _judge_service(facts: Facts, ending: Ending) -> list[Objection]:
-    # Look at the spans between faults first. The next fault may have cured an outage there, as a restart
-    # cures a process that hangs.
+def _outages_between_faults(facts: Facts) -> Iterator[Objection]:
+    """Yield the proved outages that the next fault may have cured, as a restart cures a hanging process."""
     for span in facts.quiet[:-1]:
         if span.end - span.start >= facts.patience:
             found = outages(facts, span, span.start)
             if any(outage.is_proved for outage in found):
-                return [objection_to(facts, span, found)]
+                yield objection_to(facts, span, found)
+
+
+def _outage_at_the_end(facts: Facts, ending: Ending) -> list[Objection]:
     if ending.healed is None or facts.after_faults is None:  # some fault did not end
         return []
     found = outages(facts, facts.after_faults, ending.healed)
@@ -175,7 +183,7 @@ def _patience(facts: Facts, kind: str, node: str, *, others_serve: bool) -> int:
     """Return how long a node may refuse.
 
     The claim to recover covers only the system as a whole, so a single node gets as long as at its start.
-    So does a container: Docker would wait that long for its health check, and a load may need each one.
+    So does a container: Docker would wait that long for its health check, and a `--load` may need each node.
     """
     if others_serve or kind == HEALTH or facts.has_load_command:
         return facts.patience_with(node)
@@ -211,49 +219,89 @@ def has_lasted(refusals: Sequence[Attempt], duration: int, since: int = 0) -> bo
 # From outages to an objection.
 
 
-def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objection:
-    """Return one objection for all the outages at the end of a span."""
-    # Kinds that stopped together are proved some milliseconds apart, but belong in one sentence.
+@dataclass(frozen=True)
+class _JointOutage:
+    """The worst outage of a span, with those of other kinds of operation on the same nodes."""
+
+    worst: Outage
+    nodes: list[str]
+    kinds: list[str]
+    refusals: list[Attempt]
+    last_success: int
+    """When these nodes last served one of these kinds."""
+    is_of_every_kind: bool
+    """Whether the nodes have served no other kind of operation since, either."""
+
+
+def _join_outages(facts: Facts, quiet: Span, found: Sequence[Outage]) -> _JointOutage:
+    """Join kinds that stopped together. They are proved milliseconds apart, but belong in one sentence."""
     worst = max(found, key=lambda outage: (outage.is_proved, outage.kind in NEVER_REFUSED, outage.is_total))
     nodes = sorted(worst.refusals)
-    alike = [outage for outage in found if outage.refusals.keys() >= set(nodes)]
-    kinds = sorted(outage.kind for outage in alike)
-    refusals = [attempt for outage in alike for node in nodes for attempt in outage.refusals[node]]
-    began = min(attempt.invoked for attempt in refusals)
-    # `began` is the first refusal, and `stopped` the last success of the refused kinds on these nodes.
-    stopped = _last_success([facts.tracks[kind][node] for kind in kinds for node in nodes], quiet.end)
-    last_of_any_kind = _last_success([facts.attempts.by_node[node] for node in nodes], quiet.end)
-    # The nodes are silent if they have served no other kind of operation since, either.
-    is_silent = last_of_any_kind <= max(began, stopped)
+    on_these_nodes = [outage for outage in found if outage.refusals.keys() >= set(nodes)]
+    kinds = sorted(outage.kind for outage in on_these_nodes)
+    refusals = [attempt for outage in on_these_nodes for node in nodes for attempt in outage.refusals[node]]
+    first_refusal = min(attempt.invoked for attempt in refusals)
+    last_success = _last_success([facts.tracks[kind][node] for kind in kinds for node in nodes], quiet.end)
+    last_success_of_any_kind = _last_success([facts.attempts.by_node[node] for node in nodes], quiet.end)
+    is_of_every_kind = last_success_of_any_kind <= max(first_refusal, last_success)
+    return _JointOutage(worst, nodes, kinds, refusals, last_success, is_of_every_kind)
 
-    # If only reads were refused, nobody may have tried a write. Then "no operation" would say too much.
-    was_asked_for_all = facts.has_load_command or not set(kinds) <= READS or facts.tracks.keys() <= READS
-    what = "operation" if is_silent and was_asked_for_all else listed(kinds, "or")
-    headline = f"{_write_headline(facts, worst, what)} after {seconds(stopped)}."
-    summary = _write_summary(facts, headline, refusals, quiet)
-    if not worst.is_proved:
+
+def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objection:
+    """Return one objection for all the outages at the end of a span."""
+    outage = _join_outages(facts, quiet, found)
+    what = _name_what_failed(facts, outage)
+    headline = f"{_write_headline(facts, outage.worst, what)} after {seconds(outage.last_success)}."
+    summary = _write_summary(facts, headline, outage.refusals, quiet)
+    if not outage.worst.is_proved:
         return Doubt(
             Cause.DID_NOT_SERVE,
             f"{summary} That is too little evidence to call it a violation.",
             is_open=True,
         )
-
-    errors = commonest_errors(attempt.error for attempt in refusals)
-    failures = [facts.tracks[worst.kind][node].last_refusals(0, quiet.end) for node in nodes]
     evidence = {
-        # The last success may have come before the fault that broke the next attempt.
-        "time": max(stopped, min(at_node[0].ended for at_node in failures)),
-        "nodes": nodes,
-        "refused": [] if is_silent else kinds,
-        **errors_as_evidence(errors),
+        "time": _date_outage(facts, outage, quiet),
+        "nodes": outage.nodes,
+        "refused": [] if outage.is_of_every_kind else outage.kinds,
+        **errors_as_evidence(commonest_errors(attempt.error for attempt in outage.refusals)),
     }
-    single_nodes = () if worst.is_total else nodes
-    excuse = excuse_for_errors(refusals) or excuse_for_silence(facts, stopped, single_nodes, refusals)
+    kind = "UNHEALTHY" if outage.worst.kind == HEALTH else "LIVE"
+    return unless(_find_excuse(facts, outage, what), Violation(kind, summary, evidence))
+
+
+def _name_what_failed(facts: Facts, outage: _JointOutage) -> str:
+    """Return "operation" if nothing at all was served, and else the kinds, such as "cas or write"."""
+    # If only reads were refused, nobody may have tried a write. Then "no operation" would say too much.
+    only_reads_failed = READS.issuperset(outage.kinds)
+    run_has_writes = not READS.issuperset(facts.tracks)
+    may_lack_a_write = only_reads_failed and run_has_writes and not facts.has_load_command
+    return "operation" if outage.is_of_every_kind and not may_lack_a_write else listed(outage.kinds, "or")
+
+
+def _date_outage(facts: Facts, outage: _JointOutage, quiet: Span) -> int:
+    """Return when an outage first showed: the end of the first attempt that failed after the last success.
+
+    That attempt may be older than the span, since the fault before it may have begun the outage.
+    """
+    tracks = [facts.tracks[outage.worst.kind][node] for node in outage.nodes]
+    first_failure = min(track.last_refusals(0, quiet.end)[0].ended for track in tracks)
+    return max(outage.last_success, first_failure)
+
+
+def _find_excuse(facts: Facts, outage: _JointOutage, what: str) -> Excuse | None:
+    """Return why a proved outage is only a doubt, if there is a reason."""
+    single_nodes = () if outage.worst.is_total else outage.nodes
+    refusals = outage.refusals
+    excuse = excuse_for_errors(refusals) or excuse_for_silence(
+        facts, outage.last_success, single_nodes, refusals
+    )
     # A node that answers other requests may be right to refuse a lock, say, for ever.
-    may_refuse_rightly = not (is_silent or facts.has_load_command or worst.kind in NEVER_REFUSED)
-    if excuse is None and may_refuse_rightly:
-        excuse = Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
-    return unless(excuse, Violation("UNHEALTHY" if worst.kind == HEALTH else "LIVE", summary, evidence))
+    has_no_right_to_refuse = (
+        outage.is_of_every_kind or facts.has_load_command or outage.worst.kind in NEVER_REFUSED
+    )
+    if excuse is not None or has_no_right_to_refuse:
+        return excuse
+    return Excuse(Cause.DID_NOT_SERVE, f"a healthy system may have reason to refuse {what}")
 
 
 def _write_headline(facts: Facts, outage: Outage, what: str) -> str:
