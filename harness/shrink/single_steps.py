@@ -15,6 +15,7 @@ from msgspec.structs import replace
 
 from splitbrain.systems.external import External
 
+from ..backends.capabilities import CONVERGES, can
 from ..backends.sim import steps
 from ..backends.sim.steps import MessageStep, TimerStep, steps_of, stopped_by_faults
 from ..store.run_journals import OUTAGE_KINDS
@@ -35,10 +36,12 @@ MAX_STEPS = 1_000
 
 
 def applies(resolved: Resolved, kind: str) -> bool:
-    """Losses would excuse a stall, and the connections of a whole program send again what is lost."""
-    return kind not in OUTAGE_KINDS and not any(
-        issubclass(each, External) for each in resolved.classes.values()
-    )
+    """Return whether a violation still means something when steps are left out."""
+    # Without its messages and timers, a correct system would stall too, and its nodes would never agree.
+    needs_progress = kind in OUTAGE_KINDS or can(resolved.workload, CONVERGES)
+    # The connections of a whole program send again what is lost.
+    has_programs = any(issubclass(node, External) for node in resolved.classes.values())
+    return not (needs_progress or has_programs)
 
 
 def single_steps(case: RunSpec, facts: Facts, group: Callable[[Step], object] = lambda step: step) -> Steps:
