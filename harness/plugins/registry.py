@@ -396,8 +396,11 @@ def _module_from_file(kind: str, path: Path, named_by: Path | None) -> Any:
     try:
         return load_file(path)
     except (Exception, SystemExit) as error:
-        line = line_of(str(path), error)
-        where = f"{path}, line {line}," if line else str(path)
+        source = str(path)
+        if isinstance(error, SyntaxError) and error.filename and Path(error.filename).is_file():
+            source = error.filename  # it may be a file that this one imports
+        line = line_of(source, error)
+        where = f"{source}, line {line}," if line else source
         why = _missing(error) if isinstance(error, ModuleNotFoundError) else _error_text(error)
         if isinstance(error, ModuleNotFoundError) and any(path.parent.glob(f"{error.name}*")):
             why += f"; name it in an import statement, or set PYTHONPATH={path.parent}"

@@ -227,6 +227,7 @@ def mine(tmp_path):
     (tmp_path / "nodes.py").write_text(NODES)
     (tmp_path / "history.jsonl").write_text("".join(json.dumps(line) + "\n" for line in HISTORY))
     (tmp_path / "syntax.py").write_text("x = 1\nclass Broken(:\n")
+    (tmp_path / "imports_it.py").write_text("import syntax\n")
     (tmp_path / "raises.py").write_text("x = 1\ny = x / 0\n")
     (tmp_path / "leaves.py").write_text("raise SystemExit(3)\n")
     return path
@@ -238,6 +239,7 @@ MISTAKES = [
     (WORKLOAD, "nowhere.py:Reads", ["nowhere.py", "does not exist"]),
     (WORKLOAD, "mine.py:Missing", ["no class 'Missing' in ./mine.py"]),
     (WORKLOAD, "syntax.py:Broken", ["syntax.py, line 2", "SyntaxError"]),
+    (WORKLOAD, "imports_it.py:Broken", ["syntax.py, line 2", "SyntaxError"]),
     (WORKLOAD, "raises.py:Broken", ["raises.py, line 2", "ZeroDivisionError"]),
     (WORKLOAD, "leaves.py:Broken", ["leaves.py, line 1", "SystemExit"]),
     (WORKLOAD, "mine.py:Undrawn", ["it is a fault, not a subclass of splitbrain.workloads.base.Workload"]),
