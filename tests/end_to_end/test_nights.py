@@ -34,7 +34,8 @@ def copy_raft(folder):
     """Copy Raft without its seeded bugs, as the package `myraft`."""
     shutil.copytree(RAFT, folder / "myraft", ignore=shutil.ignore_patterns("bugs", "plans", "__pycache__"))
     for file in (folder / "myraft").glob("*.py"):
-        text = re.sub(r"(?m)^( *from )\.\.", r"\1splitbrain.systems.", file.read_text())
+        text = file.read_text().replace("from .. import", "from splitbrain.systems import")
+        text = text.replace("from ..", "from splitbrain.systems.")
         text = re.sub(r"(?m)^.*\bBUGS\n", "", text).replace('name = "raft"', 'name = "myraft"')
         file.write_text(text)
 
