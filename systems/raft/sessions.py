@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 APPLY_LIMIT = 1_000
 """Entries applied in one step: a node that comes back with a long log must not miss its heartbeats."""
+BACKLOG_BATCHES = 10
+"""A shorter queue is soon worked off, even with copies in it. Each batch takes one round trip."""
 
 
 class ClientSessions(Replication):
@@ -44,12 +46,12 @@ class ClientSessions(Replication):
             leadership.clients[self.propose(leadership, operation, client, msg_id)] = request
 
     def waits_in_a_backlog(self, leadership: Leadership, request: Request) -> bool:
-        """Return whether a request is in the log already, while more than one batch is uncommitted.
+        """Return whether a request is in the log already, while many batches are uncommitted.
 
         A second copy would then delay all later answers, which makes more clients retry. The leader would
-        fall further behind for as long as they ask. In a single batch, a copy costs no round trip.
+        fall further behind for as long as they ask.
         """
-        has_backlog = self.log.last_index - self.commit_index > self.limits.batch
+        has_backlog = self.log.last_index - self.commit_index > BACKLOG_BATCHES * self.limits.batch
         return has_backlog and request in leadership.clients.values()
 
     def propose(

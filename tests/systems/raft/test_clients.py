@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from splitbrain.systems.contract import Reply, TimerFired
+from splitbrain.systems.raft.sessions import BACKLOG_BATCHES
 from tests.systems.raft import raft_messages as messages
 
 
@@ -55,11 +56,11 @@ def test_retries_do_not_lengthen_a_backlog_and_are_answered_with_their_first_cop
     server = solo(batch=1)
     server.lead()
     server.acknowledge(*server.peers)
-    for _ in range(5):
-        for client in ("c", "d"):
-            server.receive(client, append(client))
-    assert server.node.log.last_index == 3
-    assert replies(commit(server)) == [("c", 1, "append_ok"), ("d", 1, "append_ok")]
+    clients = [f"c{number}" for number in range(BACKLOG_BATCHES + 1)]
+    for client in 5 * clients:
+        server.receive(client, append(client))
+    assert server.node.log.last_index == 1 + len(clients)
+    assert replies(commit(server)) == [(client, 1, "append_ok") for client in clients]
 
 
 def test_a_repeated_operation_is_answered_again_and_not_applied_again(leader):
