@@ -13,6 +13,7 @@ from splitbrain.judging.rules.during_faults import remarks_on_slowed_service
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.gaps import remarks_on_gaps
 from splitbrain.judging.rules.sanity_checks import sanity_checks
+from splitbrain.remarks import Alarm, Caveat
 from splitbrain.report.sanity_checks import observed_text
 from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.errors import ABORT, TEMPORARILY_UNAVAILABLE, refusal
@@ -57,12 +58,16 @@ def record(name="k", began=4.0, ended=8.0, lost=("n1",), **more):
     return FaultRecord(id=name, nodes=lost, silent=lost, **times, **fields)
 
 
-def operations(until=16.0, step=0.1, kinds=Registers.functions, outcome=lambda _f, _at: "ok", lasts=0.15):
+def operations(
+    until=16.0, step=0.1, kinds=Registers.functions, outcome=lambda _f, _at: "ok", lasts=0.15, idle=(0, 0)
+):
     """Return the lines of operations by turns, one each `step` seconds; `outcome` None leaves them open."""
     lines = []
     for number in range(round(until / step)):
         f = kinds[number % len(kinds)]
         at = number * step
+        if idle[0] <= at < idle[1]:
+            continue
         value = [0, 1] if f == "cas" else number
         line = {"process": number, "f": f, "value": None if f == "read" else value}
         lines.append((at, line | {"type": "invoke", "time": round(at * SECOND)}))
@@ -662,6 +667,7 @@ def test_a_recovery_during_which_all_clients_wait_for_lost_requests_passes_and_i
     assert gate.held
     (remark,) = remarks_on_untimed_recoveries(SimpleNamespace(system=Available), [gate])
     assert remark.startswith("The run does not show whether the system recovered within 2 s from k: ")
+    assert isinstance(remark, Caveat)  # so a pass never hides it
 
 
 @pytest.mark.parametrize(
@@ -681,7 +687,7 @@ def test_a_fault_that_something_else_ended_is_not_made_good_by_another_of_its_ki
     }
 
 
-def under_lossy_links(*, silent, lasts=1.0, strained=(("n1", "n2"),)):
+def under_lossy_links(*, silent, lasts=1.0, strained=(("n1", "n2"),), idle=(0, 0)):
     """Return the check of three faults of 4 s each, if so many of them let no operation succeed."""
     starts = (2, 10, 18)
     faults = [
@@ -692,7 +698,8 @@ def under_lossy_links(*, silent, lasts=1.0, strained=(("n1", "n2"),)):
     def outcome(_f, at):
         return "info" if any(start - 0.5 <= at < start + 4 for start in starts[:silent]) else "ok"
 
-    return gates(operations(until=28, outcome=outcome, lasts=lasts), faults)["served-during-faults"]
+    history = operations(until=28, outcome=outcome, lasts=lasts, idle=idle)
+    return gates(history, faults)["served-during-faults"]
 
 
 def test_timeouts_under_one_of_three_lossy_links_pass_and_are_named():
@@ -700,6 +707,11 @@ def test_timeouts_under_one_of_three_lossy_links_pass_and_are_named():
     assert gate.held
     (remark,) = remarks_on_slowed_service([gate])
     assert remark.startswith("Requests kept timing out under l2, ")
+    assert isinstance(remark, Alarm)  # so a pass never hides it, and a campaign repeats it
+
+
+def test_a_lossy_link_under_which_nobody_asked_does_not_speak_for_the_system():
+    assert list(under_lossy_links(silent=1, idle=(16, 23)).observed["missing"]) == ["l2"]
 
 
 @pytest.mark.parametrize(

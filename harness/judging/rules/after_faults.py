@@ -10,8 +10,8 @@ conditions:
 
 A missed deadline has two excuses, and the verdict names the faults that got one:
 
-    NOT_ASKED   All clients were still waiting for requests that the fault had lost. The first new request
-                was served.
+    NOT_ASKED   All clients were still waiting for earlier requests, and none of those was served. The first
+                new request was.
     LATE        Elections are random, so a correct system misses its claim now and then. Of every
                 `FAULTS_FOR_A_LATE_RECOVERY` recoveries, one may take `LATE_FACTOR` times as long.
 """
@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.values import listed
 
+from ...remarks import Caveat
 from .attempts import FOREVER
 from .facts import Facts, Span
 from .gaps import gate_with, with_gaps, without_any
@@ -149,10 +150,10 @@ def remarks_on_untimed_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterat
     """Name the recoveries during which no client was free to ask."""
     for gate in gates:
         if gate.gate == CHECK and NOT_ASKED in gate.observed:
-            yield (
+            yield Caveat(
                 f"The run does not show whether the system recovered within {facts.system.recovery:g} s from "
-                f"{listed(gate.observed[NOT_ASKED])}: all clients were still waiting for requests that had "
-                "been lost. To test that, raise --concurrency."
+                f"{listed(gate.observed[NOT_ASKED])}: all clients were still waiting for earlier requests, "
+                "which were not served. To test that, raise --concurrency."
             )
 
 

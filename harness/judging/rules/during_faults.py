@@ -8,8 +8,8 @@ a fault in two cases:
 - It was served only at the start of a stretch, while the system had not yet noticed the fault.
 
 There is one excuse. A leader with slow or lossy links is still heard, so it stays in office, and all requests
-may time out although the system is correct. Such a fault passes if nothing was refused at once, and most
-faults of its kind passed without this excuse. The verdict names it.
+may time out although the system is correct. Such a fault passes if nothing was refused at once, and the
+system served under more faults of its kind than it failed. The verdict names it.
 """
 
 from __future__ import annotations
@@ -19,13 +19,14 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
 
+from ...remarks import Alarm
 from .attempts import FOREVER
 from .facts import Facts, Span
 from .gaps import gate_with, with_gaps, without_any
 from .service import has_lasted
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...faults.occurrence import FaultRecord
     from ...verdict import Gate
@@ -64,7 +65,11 @@ def check_during_faults(successes: Successes) -> Gate:
         "claimed": sum(any(stretch.claimed for stretch in stretches[fault.id]) for fault in ended),
         "of": len(ended),
     }
-    if slowed := _faults_that_only_slowed(facts, tested, failed=unserved):
+    failed_faults = [fault for fault in tested if fault.id in unserved]
+    served_faults = [
+        fault for fault in tested if fault.id not in unserved and _has_any_ok(successes, testable[fault.id])
+    ]
+    if slowed := _faults_that_only_slowed(facts, failed=failed_faults, served=served_faults):
         observed[SLOWED] = slowed
         for fault_id in slowed:
             del unserved[fault_id], never_ok[fault_id]
@@ -118,18 +123,24 @@ def _has_stopped_for_good(successes: Successes, f: str, stretch: Stretch, last: 
     return successes.was_singled_out(f, stretch._replace(start=last.ended))
 
 
+def _has_any_ok(successes: Successes, stretches: Sequence[Stretch]) -> bool:
+    return any(any(successes.counts[stretch].values()) for stretch in stretches)
+
+
 def _faults_that_only_slowed(
-    facts: Facts, tested: Sequence[FaultRecord], *, failed: Collection[str]
+    facts: Facts, *, failed: Sequence[FaultRecord], served: Sequence[FaultRecord]
 ) -> list[str]:
-    """Return the ids of those `failed` faults that have the excuse of a leader with bad links."""
-    tests_by_kind = Counter(fault.fault for fault in tested)
-    failures = [fault for fault in tested if fault.id in failed]
-    failures_by_kind = Counter(fault.fault for fault in failures)
+    """Return the ids of those `failed` faults that have the excuse of a leader with bad links.
+
+    A fault under which no client asked is neither `failed` nor `served`, since it shows nothing.
+    """
+    failed_by_kind = Counter(fault.fault for fault in failed)
+    served_by_kind = Counter(fault.fault for fault in served)
     excused = []
-    for fault in failures:
+    for fault in failed:
         has_bad_links = bool(fault.strained)  # links that deliver, but late or not everything
-        have_most_passed = 2 * failures_by_kind[fault.fault] < tests_by_kind[fault.fault]
-        if has_bad_links and have_most_passed and not _has_prompt_refusal(facts, fault):
+        is_exception = failed_by_kind[fault.fault] < served_by_kind[fault.fault]
+        if has_bad_links and is_exception and not _has_prompt_refusal(facts, fault):
             excused.append(fault.id)
     return excused
 
@@ -143,7 +154,7 @@ def remarks_on_slowed_service(gates: Sequence[Gate]) -> Iterator[str]:
     """Name the slow or lossy links under which a passing system's requests timed out."""
     for gate in gates:
         if gate.gate == CHECK and SLOWED in gate.observed:
-            yield (
+            yield Alarm(
                 f"Requests kept timing out under {listed(gate.observed[SLOWED])}, though not under most such "
                 "faults. That happens if the links of a leader are bad, but good enough for it to stay in "
                 "office. To see whether the system is only slow then, raise --operation-timeout."
