@@ -10,7 +10,9 @@ Findings are not stored, so they stay right after a store is pruned, copied or e
     the nights  what each campaign saw of a finding, such as "new" or "gone" (`nights.py`)
 
 `findings` first fills the temporary table `found`, which has a row for each failure and its finding. It then
-queries the counts, the titles and the best run to repeat, and derives each finding's state (`_state`).
+collects the rows of each finding (`_read_failures`), and builds a `Finding` from them, from its mark and from
+its nights (`_build_finding`).
+
 A *seeded bug* is one that was switched on deliberately. The column `bugs` lists those of a run.
 """
 
@@ -40,8 +42,10 @@ from .outages import KIND, TITLE, is_outage_id
 from .titles import Title, best_title
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping, Sequence
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
+
+    from .known import Marks
 
 SMALLEST = "findings"
 """The folder of a store with the smallest replay file of each finding that was shrunk."""
@@ -176,6 +180,36 @@ class Finding:
         return shlex.join(["splitbrain", "replay", str(self.replay)])
 
 
+class _Count(NamedTuple):
+    """A row of `COUNT`: the runs that showed a finding with the same seeded bugs, in the same revision."""
+
+    finding: str
+    bugs: str
+    revision: str
+    is_replay: int
+    runs: int
+    first: str
+    """When the oldest of these runs began."""
+    last: str
+    """When the newest began."""
+
+
+class _Failures(NamedTuple):
+    """What the index has of one finding. `newest` and `easiest` are rows of the table `found`."""
+
+    counts: Sequence[_Count]
+    titles: Sequence[Title]
+    newest: Mapping[str, Any]
+    easiest: Mapping[str, Any]
+
+
+class _Replay(NamedTuple):
+    """The fields `replay` and `repeated` of a `Finding`."""
+
+    path: Path
+    repeated: tuple[int, int] | None = None
+
+
 def findings(index: Index, today: dt.date, *, without: str | None = None) -> list[Finding]:
     """Return the findings of a store, first those that need attention, then the most frequent.
 
@@ -186,102 +220,147 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
         UsageError: `findings.toml` can't be understood.
     """
     grouping = Grouping(index, today)
-    ask = index.ask
-    remarks = grouping.marks.remarks
+    marks = grouping.marks
     _regroup(index, grouping)
     nights: dict[str, list[Night]] = {}
     for night in read_nights(index.store):
         if night.campaign != without:
             nights.setdefault(grouping.of_id(night.finding), []).append(night)
-    newest = {row["finding"]: row for row in ask("SELECT *, max(started) FROM found GROUP BY finding")}
-    easiest = {row["finding"]: row for row in ask(EASIEST_RUN_OF_EACH)}
-    totals: dict[tuple[str, str], int] = {}
-    for row in ask(TOTALS):
-        totals[row["system"], row["bugs"]] = totals.get((row["system"], row["bugs"]), 0) + row["runs"]
-    counts_by_finding: dict[str, list[dict[str, Any]]] = {}
-    for row in ask(COUNT):
-        counts_by_finding.setdefault(row["finding"], []).append(row)
-    titles: dict[str, list[Title]] = {}
-    for row in ask("SELECT finding, title, title_rank FROM found ORDER BY started, path"):
-        titles.setdefault(row["finding"], []).append(Title(row["title"], row["title_rank"] or 0))
-    found = []
-    for name, counted in counts_by_finding.items():
-        if name not in newest:
-            continue  # only journal lines remain
-        former = _former_ids(index.store, newest[name])
-        remark = grouping.marks.mark_of(name, former)
-        last = newest[name]
-        # Prefer runs without a seeded bug, since only they show the real system.
-        seen = [row for row in counted if not row["bugs"]] or counted
-        originals = [row for row in seen if not row["is_replay"]] or seen
-        runs = sum(row["runs"] for row in originals)
-        also = tuple(sorted(merged for merged, mark in remarks.items() if mark.same_as == name))
-        seeded_bug_sets = {row["bugs"] for row in originals}
-        comparable_runs = sum(totals.get((last["system"], bugs), 0) for bugs in seeded_bug_sets)
-        earliest = min(originals, key=lambda row: row["first"])
-        latest = max(originals, key=lambda row: row["last"])
-        found.append(
-            Finding(
-                id=name,
-                system=last["system"],
-                kind=easiest[name]["cause"],
-                shape=last["shape"],
-                sentence=easiest[name]["sentence"],
-                state=_state(remark, seen, nights.get(name, ()), today, index.store),
-                remark=remark,
-                runs=runs,
-                of=max(runs, comparable_runs),
-                first=Sighting(earliest["first"], earliest["revision"]),
-                last=Sighting(latest["last"], latest["revision"]),
-                bugs=tuple(sorted({bug for row in originals for bug in row["bugs"].split()})),
-                **_replay(index.store, (name, *also), easiest[name], index),
-                title=best_title(titles[name]).text,
-                also=also,
-                former_ids=former,
-                nights=tuple(nights.get(name, ())),
-            )
-        )
+    totals = _count_all_runs(index)
+    failures_by_finding = _read_failures(index)
+    found = [
+        _build_finding(index, failures, marks=marks, nights=nights.get(name, ()), totals=totals, today=today)
+        for name, failures in failures_by_finding.items()
+    ]
     # An outage that no run has proved is no violation, so only the nights know of its finding.
-    for name in filter(is_outage_id, nights.keys() - newest.keys()):
-        found += _of_outages(index.store, nights[name], grouping.marks.mark_of(name), totals, today)
+    for name in filter(is_outage_id, nights.keys() - failures_by_finding.keys()):
+        outage = _build_outage_finding(index.store, nights[name], marks.mark_of(name), totals, today)
+        if outage is not None:
+            found.append(outage)
     return sorted(found, key=lambda finding: (STATES.index(finding.state), -finding.per_1000, finding.id))
 
 
-def _of_outages(
+def _count_all_runs(index: Index) -> dict[tuple[str, str], int]:
+    """Count the runs, failed or not, by system and seeded bugs. Replays are left out."""
+    totals: dict[tuple[str, str], int] = {}
+    for row in index.ask(TOTALS):
+        key = (row["system"], row["bugs"])
+        totals[key] = totals.get(key, 0) + row["runs"]
+    return totals
+
+
+def _read_failures(index: Index) -> dict[str, _Failures]:
+    """Return the failures of each finding, by its ID. One that only journal lines remain of is left out."""
+    newest = {row["finding"]: row for row in index.ask("SELECT *, max(started) FROM found GROUP BY finding")}
+    easiest = {row["finding"]: row for row in index.ask(EASIEST_RUN_OF_EACH)}
+    counts: dict[str, list[_Count]] = {}
+    for row in index.ask(COUNT):
+        counts.setdefault(row["finding"], []).append(_Count(**row))
+    titles: dict[str, list[Title]] = {}
+    for row in index.ask("SELECT finding, title, title_rank FROM found ORDER BY started, path"):
+        titles.setdefault(row["finding"], []).append(Title(row["title"], row["title_rank"] or 0))
+    return {
+        name: _Failures(counts[name], titles[name], newest[name], easiest[name])
+        for name in counts
+        if name in newest
+    }
+
+
+def _build_finding(
+    index: Index,
+    failures: _Failures,
+    *,
+    marks: Marks,
+    nights: Sequence[Night],
+    totals: Mapping[tuple[str, str], int],
+    today: dt.date,
+) -> Finding:
+    """Build the finding of some stored failures. `totals` is from `_count_all_runs`."""
+    name = failures.newest["finding"]
+    system = failures.newest["system"]
+    former_ids = _former_ids(index.store, failures.newest)
+    remark = marks.mark_of(name, former_ids)
+    merged_ids = tuple(sorted(other for other, mark in marks.remarks.items() if mark.same_as == name))
+
+    # Prefer runs without a seeded bug, since only they show the real system.
+    seen = [row for row in failures.counts if not row.bugs] or failures.counts
+    originals = [row for row in seen if not row.is_replay] or seen
+    failed_runs = sum(row.runs for row in originals)
+    seeded_bug_sets = {row.bugs for row in originals}
+    comparable_runs = sum(totals.get((system, bugs), 0) for bugs in seeded_bug_sets)
+    earliest = min(originals, key=lambda row: row.first)
+    latest = max(originals, key=lambda row: row.last)
+
+    state = _decide_state(remark, seen, nights, today, index.store)
+    replay = _choose_replay(index, name, merged_ids, failures.easiest)
+    return Finding(
+        id=name,
+        system=system,
+        kind=failures.easiest["cause"],
+        shape=failures.newest["shape"],
+        sentence=failures.easiest["sentence"],
+        state=state,
+        remark=remark,
+        runs=failed_runs,
+        of=max(failed_runs, comparable_runs),
+        first=Sighting(earliest.first, earliest.revision),
+        last=Sighting(latest.last, latest.revision),
+        bugs=tuple(sorted({bug for row in originals for bug in row.bugs.split()})),
+        replay=replay.path,
+        repeated=replay.repeated,
+        title=best_title(failures.titles).text,
+        also=merged_ids,
+        former_ids=former_ids,
+        nights=tuple(nights),
+    )
+
+
+def _build_outage_finding(
     store: Path,
     nights: Sequence[Night],
     remark: Remark,
     totals: Mapping[tuple[str, str], int],
     today: dt.date,
-) -> Iterator[Finding]:
-    """Yield the finding of a system's unproved outages (`outages.py`), if one of its runs is left."""
-    kept = [
+) -> Finding | None:
+    """Build the finding of a system's unproved outages (`outages.py`), or None if all its runs are gone."""
+    with_stored_run = [
         (night, store / night.where) for night in nights if night.where and (store / night.where).is_dir()
     ]
-    for newest, run in kept[-1:]:
-        seen = [
-            {"last": night.started, "revision": night.revision, "bugs": "", "is_replay": 0}
-            for night in nights
-        ]
-        runs = sum(night.runs for night in nights)
-        yield Finding(
-            id=newest.finding,
-            system=run.parent.name,
-            kind=KIND,
-            shape="",
-            sentence=newest.reason,
-            state=_state(remark, seen, nights, today, store),
-            remark=remark,
-            runs=runs,
-            of=max(runs, totals.get((run.parent.name, ""), 0)),
-            first=Sighting(nights[0].started, nights[0].revision),
-            last=Sighting(nights[-1].started, nights[-1].revision),
-            bugs=(),
-            replay=run,
-            repeated=(1, 1),
-            nights=tuple(nights),
-            title=TITLE,
+    if not with_stored_run:
+        return None
+    newest, run = with_stored_run[-1]
+    system = run.parent.name
+    seen = [
+        _Count(
+            finding=night.finding,
+            bugs="",
+            revision=night.revision,
+            is_replay=0,
+            runs=night.runs,
+            first=night.started,
+            last=night.started,
         )
+        for night in nights
+    ]
+    runs = sum(night.runs for night in nights)
+    return Finding(
+        id=newest.finding,
+        system=system,
+        kind=KIND,
+        shape="",
+        sentence=newest.reason,
+        state=_decide_state(remark, seen, nights, today, store),
+        remark=remark,
+        runs=runs,
+        of=max(runs, totals.get((system, ""), 0)),
+        first=Sighting(nights[0].started, nights[0].revision),
+        last=Sighting(nights[-1].started, nights[-1].revision),
+        bugs=(),
+        replay=run,
+        repeated=(1, 1),
+        nights=tuple(nights),
+        title=TITLE,
+    )
 
 
 def _former_ids(store: Path, row: Mapping[str, Any]) -> tuple[str, ...]:
@@ -323,24 +402,30 @@ def find(found: Sequence[Finding], name: str) -> Finding:
         UsageError: there is none, or there are several.
     """
     name = current_id(name)
-    exact = [finding for finding in found if name in (finding.id, *finding.also)]
+    candidates = _find_candidates(found, name)
+    if not candidates:
+        known = ", ".join(finding.id for finding in found[:5]) or "none at all"
+        raise UsageError(f"There is no finding {name!r}; `splitbrain findings` lists them: {known}.")
+    shortest = min(candidates, key=lambda candidate: len(candidate.id))
+    others_were_split_off_it = all(candidate.id.startswith(shortest.id) for candidate in candidates)
+    if others_were_split_off_it:
+        return shortest
+    alternatives = " or ".join(candidate.id for candidate in candidates)
+    raise UsageError(f"{name!r} is ambiguous: {alternatives}; give more of the ID.")
+
+
+def _find_candidates(found: Sequence[Finding], name: str) -> list[Finding]:
+    """Return the findings that a name may mean: by today's ID, else by an older one, else by a part."""
+    if exact := [finding for finding in found if name in (finding.id, *finding.also)]:
+        return exact
     # The ID of a symptom, as an earlier release printed it, may stand for several findings today.
-    exact = (
-        exact or [finding for finding in found if name in (*broader_ids(finding.id), *finding.former_ids)][:1]
-    )
+    for finding in found:
+        if name in (*broader_ids(finding.id), *finding.former_ids):
+            return [finding]
     # Up to 0.8.0, the read of a value that nobody wrote had the ID of a stale read.
-    exact = exact or [finding for finding in found if name == as_stale_read(finding.id)]
-    if alike := exact or [
-        finding for finding in found if any(name in one for one in (finding.id, *finding.also))
-    ]:
-        first = min(alike, key=lambda candidate: len(candidate.id))
-        if all(candidate.id.startswith(first.id) for candidate in alike):  # others were split off it
-            return first
-        raise UsageError(
-            f"{name!r} is ambiguous: {' or '.join(candidate.id for candidate in alike)}; give more of the ID."
-        )
-    known = ", ".join(finding.id for finding in found[:5]) or "none at all"
-    raise UsageError(f"There is no finding {name!r}; `splitbrain findings` lists them: {known}.")
+    if renamed := [finding for finding in found if name == as_stale_read(finding.id)]:
+        return renamed
+    return [finding for finding in found if any(name in full_id for full_id in (finding.id, *finding.also))]
 
 
 def look_up(store: Path, name: str, now: dt.datetime) -> Finding:
@@ -416,30 +501,27 @@ def _regroup(index: Index, grouping: Grouping) -> None:
         index.ask(statement, given)
 
 
-def _state(
-    remark: Remark, seen: Sequence[Mapping[str, Any]], nights: Sequence[Night], today: dt.date, store: Path
+def _decide_state(
+    remark: Remark, seen: Sequence[_Count], nights: Sequence[Night], today: dt.date, store: Path
 ) -> str:
-    """Return one of `STATES`. A fix that holds counts first, then being gone, a return, and being known.
-
-    Each row of `seen` counts some runs that showed the finding, of which the newest began at `last`.
-    """
+    """Return one of `STATES`. A fix that holds counts first, then being gone, a return, and being known."""
+    if remark.fixed_by and not any(_shows_after_fix(remark, row, store) for row in seen):
+        return "fixed"
     gone = last_gone(nights)
     # A replay by hand may have run the copy of the old code.
-    sightings = [row["last"] for row in seen if not row["is_replay"]]
+    sightings = [row.last for row in seen if not row.is_replay]
     sightings += [night.started for night in nights if night.is_failing]
-    is_gone = gone is not None and all(moment < gone.started for moment in sightings)
-    if remark.fixed_by and not any(_again(remark, row, store) for row in seen):
-        return "fixed"
-    if is_gone:
+    if gone is not None and all(moment < gone.started for moment in sightings):
         return "gone"
-    if remark.fixed_by or (
-        remark.known_until and has_lapsed(remark, gone)
-    ):  # seen since it was fixed or gone
+    # From here on, it has been seen since it was fixed or gone, if it ever was either.
+    if remark.fixed_by or (remark.known_until and has_lapsed(remark, gone)):
         return "returned"
     if remark.known_until is not None:
         return "known" if today <= remark.known_until else "overdue"
-    needs_seeded_bug = all(row["bugs"] for row in seen)
-    return "seeded" if needs_seeded_bug else "new" if gone is None else "returned"
+    needs_seeded_bug = all(row.bugs for row in seen)
+    if needs_seeded_bug:
+        return "seeded"
+    return "new" if gone is None else "returned"
 
 
 def is_older_than_fix(remark: Remark, revision: str, store: Path) -> bool:
@@ -452,38 +534,39 @@ def is_older_than_fix(remark: Remark, revision: str, store: Path) -> bool:
     return bool(is_part_of(revision, remark.fixed_by, store))
 
 
-def _again(remark: Remark, row: Mapping[str, Any], store: Path) -> bool:
+def _shows_after_fix(remark: Remark, row: _Count, store: Path) -> bool:
     """Return whether the runs in `row` show a finding again after its fix.
 
     They do if their revision contains the fix, and don't if it is an unchanged ancestor of the fix. Any other
     runs count if they are newer than the moment at which the finding was declared fixed.
     """
-    if row["revision"] and is_part_of(remark.fixed_by, row["revision"], store):
+    if row.revision and is_part_of(remark.fixed_by, row.revision, store):
         return True
-    if is_older_than_fix(remark, row["revision"], store):
+    if is_older_than_fix(remark, row.revision, store):
         return False
     fixed_at = remark.fixed_at
     if fixed_at is not None and fixed_at.tzinfo is None:
         fixed_at = fixed_at.replace(tzinfo=dt.UTC)
-    return fixed_at is None or dt.datetime.fromisoformat(row["last"]) > fixed_at
+    return fixed_at is None or dt.datetime.fromisoformat(row.last) > fixed_at
 
 
-def _replay(store: Path, names: Sequence[str], easiest: Mapping[str, Any], index: Index) -> dict[str, Any]:
-    """Return the fields `replay` and `repeated` of a `Finding`. `names` are its ID and the merged ones.
-
-    The smallest shrunk replay file is best. Without one, the `easiest` run is repeated.
-    """
-    shrunk = [path for path in (store / SMALLEST).glob("*.json") if current_id(path.stem) in names]
-    shrunk = [path for path in shrunk if easiest["bugs"] or not _has_seeded_bug(path)]
+def _choose_replay(index: Index, name: str, merged_ids: Sequence[str], easiest: Mapping[str, Any]) -> _Replay:
+    """Choose the smallest shrunk replay file of the finding `name`, or else its `easiest` run."""
+    ids = (name, *merged_ids)
+    shrunk = [path for path in (index.store / SMALLEST).glob("*.json") if current_id(path.stem) in ids]
+    shows_without_seeded_bug = not easiest["bugs"]
+    if shows_without_seeded_bug:
+        shrunk = [path for path in shrunk if not _has_seeded_bug(path)]
     if shrunk:
-        return {"replay": min(shrunk, key=lambda path: path.stat().st_size), "repeated": None}
-    run = store / easiest["path"]
+        return _Replay(min(shrunk, key=lambda path: path.stat().st_size))
+    run = index.store / easiest["path"]
     if easiest["backend"] == "sim":
-        kept = run / REPLAY
-        return {"replay": kept if kept.is_file() else run, "repeated": None}
-    alike = index.ask(RUNS_OF_THE_SAME_CASE, [easiest["path"]])
-    showed = {row["path"] for row in alike if row["finding"] == names[0]}
-    return {"replay": run, "repeated": (len(showed), len({row["path"] for row in alike}))}
+        replay_file = run / REPLAY
+        return _Replay(replay_file if replay_file.is_file() else run)
+    same_case = index.ask(RUNS_OF_THE_SAME_CASE, [easiest["path"]])
+    all_runs = {row["path"] for row in same_case}
+    runs_that_showed_it = {row["path"] for row in same_case if row["finding"] == name}
+    return _Replay(run, repeated=(len(runs_that_showed_it), len(all_runs)))
 
 
 def _has_seeded_bug(replay: Path) -> bool:
