@@ -125,24 +125,56 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
     """
     try:
         record = _read(directory, "run.json", _RECORD)
-        verdict = _verdict(directory)
+        verdict = _read_verdict(directory)
     except FileNotFoundError:
-        return _damaged(directory, "The run's folder has no run.json."), {}
+        return _row_of_damaged_run(directory, "The run's folder has no run.json."), {}
     except UsageError as error:
-        return _damaged(directory, str(error)), {}
+        return _row_of_damaged_run(directory, str(error)), {}
     except (OSError, DecodeError, UnicodeDecodeError) as error:
-        return _damaged(directory, f"The run's run.json or verdict.json can't be read: {error}."), {}
-    spec = record.spec
-    injected = record.outcome.faults if record.outcome else ()
-    faults = Counter((each.fault, str((each.triggered_by or {}).get("effect", PLANNED))) for each in injected)
-    network = spec.environment.network
+        reason = f"The run's run.json or verdict.json can't be read: {error}."
+        return _row_of_damaged_run(directory, reason), {}
+    row = _columns_of_options(directory, record)
+    if verdict is None:
+        row |= _columns_of_unchecked_run(directory)
+    else:
+        row |= _columns_of_findings(directory.path.parent.name, record.spec, verdict)
+        row |= _columns_of_verdict(verdict)
+    return row, _count_faults(record)
+
+
+def _count_faults(record: _Record) -> Counter[tuple[str, str]]:
+    """Count the faults of a run, by kind and moment."""
+    counts: Counter[tuple[str, str]] = Counter()
+    if record.outcome is not None:
+        for injected in record.outcome.faults:
+            trigger = injected.triggered_by or {}
+            counts[injected.fault, str(trigger.get("effect", PLANNED))] += 1
+    for fault in sorted(_faults_of_network(record.spec.environment.network)):
+        counts[fault, "all along"] += 1
+    return counts
+
+
+def _faults_of_network(network: _Network) -> set[str]:
+    """Return the kinds of fault that a simulated network has throughout a run."""
     shares = {"lossy": network.loss, "duplicate": network.duplicate, "reorder": network.reorder}
-    lasting = {fault for fault, share in shares.items() if share}
-    lasting.update(
-        fault for each in network.adversary.rules for fault in FAULTS_OF_ACTION.get(each.action, ())
-    )
-    faults.update((fault, "all along") for fault in sorted(lasting))
-    row = {
+    faults = {fault for fault, share in shares.items() if share}
+    for rule in network.adversary.rules:
+        faults.update(FAULTS_OF_ACTION.get(rule.action, ()))
+    return faults
+
+
+def _planned_faults(spec: _Spec) -> set[str]:
+    """Return all kinds of fault that a run was meant to have, as in `RunSpec.faults`."""
+    return {
+        *_faults_of_network(spec.environment.network),
+        *(entry.fault for entry in spec.plan.faults),
+        *("power-cut" if point.power else "kill" for point in spec.crash_points),
+    }
+
+
+def _columns_of_options(directory: RunDirectory, record: _Record) -> dict[str, Any]:
+    spec = record.spec
+    return {
         "system": directory.path.parent.name,
         "started": record.started,
         "backend": spec.on,
@@ -155,55 +187,63 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
         "revision": record.revision,
         "is_replay": bool(record.repeats),
     }
-    if verdict is None:
-        if directory.is_going_on():
-            return {
-                **row,
-                "verdict": "running",
-                "kinds": "",
-                "reason": "The run is still in progress.",
-            }, faults
-        reason = "The run ended before it was checked; `splitbrain report` checks it."
-        return {**row, "verdict": "unknown", "kinds": "", "reason": reason}, faults
-    missed = not all(each.held for each in verdict.requirements)
-    word = "unknown"
-    if isinstance(verdict.valid, bool):
-        word = "invalid" if not verdict.valid else "missed" if missed else "valid"
-    figures = {name: verdict.measurements.get(name) for name in MEASURED}
-    measured = {name: value if isinstance(value, int | float) else None for name, value in figures.items()}
+
+
+def _columns_of_unchecked_run(directory: RunDirectory) -> dict[str, Any]:
+    if directory.is_going_on():
+        return {"verdict": "running", "kinds": "", "reason": "The run is still in progress."}
+    reason = "The run ended before it was checked; `splitbrain report` checks it."
+    return {"verdict": "unknown", "kinds": "", "reason": reason}
+
+
+def _columns_of_findings(system: str, spec: _Spec, verdict: _Verdict) -> dict[str, Any]:
+    """Return the columns with the fingerprints of a run's violations. Without a violation they are blank."""
     violations = to_builtins(verdict.violations)
-    found, *others = all_fingerprints(directory.path.parent.name, violations) or [NOTHING]
-    planned = {  # all faults that the run was meant to have, as in `RunSpec.faults`
-        *lasting,
-        *(entry.fault for entry in spec.plan.faults),
-        *("power-cut" if point.power else "kill" for point in spec.crash_points),
-    }
+    leading, *others = all_fingerprints(system, violations) or [NOTHING]
+    planned = _planned_faults(spec)
+    failures = [finding.failure(planned) for finding in (leading, *others) if finding.id]
     return {
-        **row,
-        "finding": found.id,
-        "cause": found.kind,
-        "shape": found.shape,
-        "sentence": found.sentence,
-        "title": found.title,
-        "title_rank": found.title_rank,
+        "finding": leading.id,
+        "cause": leading.kind,
+        "shape": leading.shape,
+        "sentence": leading.sentence,
+        "title": leading.title,
+        "title_rank": leading.title_rank,
         "heading": title_of_run(violations),
         "other_findings": encode(others).decode(),
-        "failures": encode([finding.failure(planned) for finding in (found, *others) if finding.id]).decode(),
-        "verdict": word,
-        "kinds": " ".join(dict.fromkeys(each.kind for each in verdict.violations)),
+        "failures": encode(failures).decode(),
+    }
+
+
+def _columns_of_verdict(verdict: _Verdict) -> dict[str, Any]:
+    columns: dict[str, Any] = {
+        "verdict": _name_verdict(verdict),
+        "kinds": " ".join(dict.fromkeys(violation.kind for violation in verdict.violations)),
         "reason": verdict.reason,
         "operations": verdict.operations,
-        **measured,
-    }, faults
+    }
+    for name in MEASURED:
+        value = verdict.measurements.get(name)
+        columns[name] = value if isinstance(value, int | float) else None
+    return columns
 
 
-def _damaged(directory: RunDirectory, reason: str) -> dict[str, Any]:
+def _name_verdict(verdict: _Verdict) -> str:
+    """Return a verdict in one word. `missed` is a valid run that did not meet a bound of `--require`."""
+    if not isinstance(verdict.valid, bool):
+        return "unknown"
+    if not verdict.valid:
+        return "invalid"
+    return "valid" if all(requirement.held for requirement in verdict.requirements) else "missed"
+
+
+def _row_of_damaged_run(directory: RunDirectory, reason: str) -> dict[str, Any]:
     # A row without `operations` is read again, since the run may have been repaired or only just begun.
     system = directory.path.parent.name
     return {"system": system, "verdict": "damaged", "kinds": "", "reason": reason, "bugs": ""}
 
 
-def _verdict(directory: RunDirectory) -> _Verdict | None:
+def _read_verdict(directory: RunDirectory) -> _Verdict | None:
     try:
         return _read(directory, "verdict.json", _VERDICT)
     except FileNotFoundError:
