@@ -45,13 +45,17 @@ SORT = ("system", "bugs", "verdict", "fault", "moment")
 """The columns of the precomputed counts. The fault "" counts all runs."""
 
 
-def _counter(table: str, event: str) -> str:
+def _counting_trigger(table: str, event: str) -> str:
     """Return the trigger that keeps `totals` right when a row of `runs` or `faults` comes or goes.
 
     It adds 1 or -1 to the run's count: under the fault '' for a row of `runs`, or else under the row's fault.
     """
-    when, row, change = ("AFTER", "new", 1) if event == "INSERT" else ("BEFORE", "old", -1)
-    run, fault = ("id", "'', ''") if table == "runs" else ("run", f"{row}.fault, {row}.moment")
+    is_insert = event == "INSERT"
+    when = "AFTER" if is_insert else "BEFORE"  # the row of `runs` must exist while the trigger reads it
+    row = "new" if is_insert else "old"
+    change = 1 if is_insert else -1
+    run = "id" if table == "runs" else "run"  # the column that identifies the run
+    fault = "'', ''" if table == "runs" else f"{row}.fault, {row}.moment"
     return f"""
     CREATE TRIGGER {table}_{event} {when} {event} ON {table} BEGIN
         INSERT INTO totals SELECT system, bugs, verdict, {fault}, {change} FROM runs WHERE id = {row}.{run}
@@ -81,7 +85,7 @@ CREATE TABLE faults (
 ) WITHOUT ROWID;
 CREATE TRIGGER forget BEFORE DELETE ON runs BEGIN DELETE FROM faults WHERE run = old.id; END;
 CREATE TABLE totals ({", ".join(SORT)}, runs INTEGER, PRIMARY KEY ({", ".join(SORT)})) WITHOUT ROWID;
-{"".join(_counter(table, event) for table in ("runs", "faults") for event in ("INSERT", "DELETE"))}
+{"".join(_counting_trigger(table, event) for table in ("runs", "faults") for event in ("INSERT", "DELETE"))}
 CREATE TABLE folders (name TEXT PRIMARY KEY, changed INTEGER);
 {TABLES}"""  # noqa: S608  as above
 VERSION = crc32(SCHEMA.encode()) >> 1
@@ -152,8 +156,8 @@ class Index:
 
     def __init__(self, store: Path) -> None:
         self.store = store
-        kept = (store / INDEX).exists() or any(map(is_run, store.glob("*/*/")))
-        self._database = _opened(store / INDEX) if kept else _in_memory()
+        deserves_a_file = (store / INDEX).exists() or any(map(is_run, store.glob("*/*/")))
+        self._database = _open_file(store / INDEX) if deserves_a_file else _open_in_memory()
 
     def close(self) -> None:
         self._database.close()
@@ -164,39 +168,46 @@ class Index:
             if rebuild:
                 for table in ("runs", "faults", "totals", "folders", "others", "tried", "journals"):
                     database.execute(f"DELETE FROM {table}")  # noqa: S608  names of our own
-            indexed_mtimes = dict(database.execute("SELECT name, changed FROM folders"))
-            mtimes = dict(_folders(self.store))
-            for name in indexed_mtimes.keys() - mtimes.keys():
-                self._forget(name, set())
-                database.execute("DELETE FROM folders WHERE name = ?", (name,))
-            for name, changed in mtimes.items():
-                if indexed_mtimes.get(name) != changed:
-                    with os.scandir(self.store / name) as entries:
-                        runs = {f"{name}/{run.name}" for run in entries if _may_be_counted(run)}
-                    self._read(sorted(runs - self._forget(name, runs)))
-                    # None equals no time, so the next refresh lists the folder again.
-                    settled_mtime = changed if now - changed > MTIME_SETTLE_NS else None
-                    database.execute("REPLACE INTO folders VALUES (?, ?)", (name, settled_mtime))
+            self._refresh_folders(now)
             # Only a verdict gives a row its number of `operations`.
             undecided = database.execute("SELECT path FROM runs WHERE operations IS NULL").fetchall()
             self._read(path for (path,) in undecided)
             read_journals(self.store, database)
+
+    def _refresh_folders(self, now: int) -> None:
+        """Add and drop the runs of each system's folder that has changed since the last refresh."""
+        database = self._database
+        indexed_mtimes = dict(database.execute("SELECT name, changed FROM folders"))
+        mtimes = dict(_folder_mtimes(self.store))
+        for deleted_folder in indexed_mtimes.keys() - mtimes.keys():
+            self._keep_only(deleted_folder, set())
+            database.execute("DELETE FROM folders WHERE name = ?", (deleted_folder,))
+        for folder, mtime in mtimes.items():
+            if indexed_mtimes.get(folder) == mtime:
+                continue
+            with os.scandir(self.store / folder) as entries:
+                on_disk = {f"{folder}/{run.name}" for run in entries if _may_be_counted(run)}
+            already_indexed = self._keep_only(folder, on_disk)
+            self._read(sorted(on_disk - already_indexed))
+            # None equals no time, so the next refresh lists the folder again.
+            settled_mtime = mtime if now - mtime > MTIME_SETTLE_NS else None
+            database.execute("REPLACE INTO folders VALUES (?, ?)", (folder, settled_mtime))
 
     def read_again(self, path: str) -> None:
         """Update the row of a run whose verdict has changed."""
         with self._database:
             self._read([path])
 
-    def _forget(self, folder: str, there: set[str]) -> set[str]:
-        """Drop the rows of a folder's runs that are not `there` any more. Return the paths that remain."""
+    def _keep_only(self, folder: str, on_disk: set[str]) -> set[str]:
+        """Drop the rows of a folder's runs that are not `on_disk` any more. Return the paths that remain."""
         # "0" is the character after "/", so this range has exactly the paths within the folder.
         rows = self._database.execute(
             "SELECT path FROM runs WHERE path >= ? AND path < ?", (f"{folder}/", f"{folder}0")
         )
-        known = {path for (path,) in rows}
-        gone = [(path,) for path in known - there]
-        self._database.executemany("DELETE FROM runs WHERE path = ?", gone)
-        return known & there
+        indexed = {path for (path,) in rows}
+        deleted = [(path,) for path in indexed - on_disk]
+        self._database.executemany("DELETE FROM runs WHERE path = ?", deleted)
+        return indexed & on_disk
 
     def _read(self, paths: Iterable[str]) -> None:
         """Read these runs from their directories, and replace their rows."""
@@ -209,12 +220,14 @@ class Index:
             names = ", ".join(row)
             places = ", ".join("?" * len(row))
             self._database.execute("DELETE FROM runs WHERE path = ?", (path,))
-            made = self._database.execute(
+            inserted = self._database.execute(
                 f"INSERT INTO runs ({names}) VALUES ({places})",  # noqa: S608  as above
                 [*row.values()],
             )
-            found = [(made.lastrowid, *each, times) for each, times in faults.items()]
-            self._database.executemany("INSERT INTO faults VALUES (?, ?, ?, ?)", found)
+            fault_rows = [
+                (inserted.lastrowid, fault, moment, times) for (fault, moment), times in faults.items()
+            ]
+            self._database.executemany("INSERT INTO faults VALUES (?, ?, ?, ?)", fault_rows)
 
     # Queries.
 
@@ -261,22 +274,19 @@ class Index:
         return {tuple(names): count for *names, count in rows}
 
 
-def _opened(path: Path) -> sqlite3.Connection:
-    """Open the index, made anew if it is damaged or of another version."""
+def _open_file(path: Path) -> sqlite3.Connection:
+    """Open the index, made anew if it is damaged or of another version. Fall back on one in memory."""
     for _ in range(2):  # the second attempt follows the deletion of an unusable file
         database = None
         try:
             database = sqlite3.connect(path, timeout=30)
             version = database.execute("PRAGMA user_version").fetchone()[0]
             if version == VERSION:
-                database.execute("BEGIN IMMEDIATE")
-                database.execute(
-                    f"PRAGMA user_version = {VERSION}"
-                )  # only a write shows that it may be written
-                database.rollback()
+                _require_writable(database)
                 return database
-            if not database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]:
-                database.executescript(f"{SCHEMA} PRAGMA user_version = {VERSION};")
+            is_empty = not database.execute("SELECT count(*) FROM sqlite_master").fetchone()[0]
+            if is_empty:
+                _create_tables(database)
                 return database
         except sqlite3.OperationalError:
             break  # no place for it, such as a store that may only be read
@@ -286,13 +296,24 @@ def _opened(path: Path) -> sqlite3.Connection:
             database.close()
         with suppress(OSError):
             path.unlink()
-    return _in_memory()
+    return _open_in_memory()
 
 
-def _in_memory() -> sqlite3.Connection:
+def _open_in_memory() -> sqlite3.Connection:
     database = sqlite3.connect(":memory:")
-    database.executescript(f"{SCHEMA} PRAGMA user_version = {VERSION};")
+    _create_tables(database)
     return database
+
+
+def _create_tables(database: sqlite3.Connection) -> None:
+    database.executescript(f"{SCHEMA} PRAGMA user_version = {VERSION};")
+
+
+def _require_writable(database: sqlite3.Connection) -> None:
+    """Raise `sqlite3.OperationalError` if the database is read-only. Only an attempt to write shows that."""
+    database.execute("BEGIN IMMEDIATE")
+    database.execute(f"PRAGMA user_version = {VERSION}")
+    database.rollback()
 
 
 def _may_be_counted(entry: os.DirEntry[str]) -> bool:
@@ -302,7 +323,7 @@ def _may_be_counted(entry: os.DirEntry[str]) -> bool:
     )
 
 
-def _folders(store: Path) -> Iterator[tuple[str, int]]:
+def _folder_mtimes(store: Path) -> Iterator[tuple[str, int]]:
     """Yield the name and the modification time of each folder in the store."""
     with suppress(FileNotFoundError), os.scandir(store) as entries:  # perhaps nothing has run yet
         for entry in entries:
