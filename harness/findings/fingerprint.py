@@ -133,7 +133,7 @@ def _describe_violation(
     system: str, violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]
 ) -> Fingerprint:
     """Return the fingerprint of one of a run's violations, with what the others add to it."""
-    title = _title(violation, violations)
+    title = _choose_title(violation, violations)
     found = replace(_fingerprint_without_title(system, violation), title=title.text, title_rank=title.rank)
     if signature := violation.get("evidence", {}).get(SIGNATURE):
         # `needs` are the faults without which it doesn't show, and `after` all that had begun before it.
@@ -163,12 +163,14 @@ def _fingerprint_without_title(system: str, violation: Mapping[str, Any]) -> Fin
     if not (signature := violation.get("evidence", {}).get(SIGNATURE)):
         return Fingerprint(current_id(name), kind, shape, sentence)
     needs = signature.get("needs")  # None: not found out yet. []: it shows without any fault
-    former = _former_ids(name, violation)
-    name += "-" + signature_digest(grouped_shape(violation), without_faults=needs == [])
-    if needs is not None:
-        faults = re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
-        name += f"{UNDER}{faults}" if needs else "-no-faults"
-    return Fingerprint(current_id(name), kind, grouped_shape(violation), sentence, former_ids=former)
+    former_ids = _former_ids(name, violation)
+    finer_shape = grouped_shape(violation)
+    name += "-" + signature_digest(finer_shape, without_faults=needs == [])
+    if needs:
+        name += UNDER + re.sub(r"[^a-z0-9+]+", "-", "+".join(needs).lower())
+    elif needs is not None:
+        name += "-no-faults"
+    return Fingerprint(current_id(name), kind, finer_shape, sentence, former_ids=former_ids)
 
 
 def _former_ids(short_id: str, violation: Mapping[str, Any]) -> tuple[str, ...]:
@@ -201,21 +203,29 @@ def all_fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> li
     distinct: dict[object, Fingerprint] = {}
     has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
     ordered = _put_leading_first(violations)
-    for violation in ordered:
-        kind = violation["kind"]
+    for place, violation in enumerate(ordered):
+        is_leading = place == 0
         is_signed = _is_signed(violation)
-        if distinct and is_signed and has_crashed and kind in OUTAGES:
+        is_outage_of_crashed_server = is_signed and has_crashed and violation["kind"] in OUTAGES
+        if is_outage_of_crashed_server and not is_leading:
             continue  # nobody restarts a server that has crashed
-        finding = _fingerprint_without_title(system, violation)
-        # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
-        blamed = finding.shape if kind == "CRASH" else blamed_in(finding.shape)
-        distinction = (kind, blamed) if is_signed else finding.id
-        if distinction not in distinct:
-            may_follow = bool(distinct) and not is_signed and _may_cause(ordered[0], violation)
-            distinct[distinction] = replace(
-                _describe_violation(system, violation, violations), may_follow=may_follow
-            )
+        key = _key_within_run(system, violation)
+        if key not in distinct:
+            may_follow = not is_leading and not is_signed and _may_cause(ordered[0], violation)
+            described = _describe_violation(system, violation, violations)
+            distinct[key] = replace(described, may_follow=may_follow)
     return list(distinct.values())
+
+
+def _key_within_run(system: str, violation: Mapping[str, Any]) -> object:
+    """Return a key that is equal for those violations of one run that count as the same finding."""
+    finding = _fingerprint_without_title(system, violation)
+    if not _is_signed(violation):
+        return finding.id
+    if finding.kind == "CRASH":
+        return finding.kind, finding.shape
+    # Witnesses that blame the same kind of operation are most likely of one bug, whatever else they have.
+    return finding.kind, blamed_in(finding.shape)
 
 
 def _is_signed(violation: Mapping[str, Any]) -> bool:
@@ -225,7 +235,7 @@ def _is_signed(violation: Mapping[str, Any]) -> bool:
 def _may_cause(leading: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
     """Return whether both violations are losses of safety, or both are crashes or outages."""
     of_safety = (IN_NOTES, IN_HISTORY)
-    return (_distance(leading)[0] in of_safety) == (_distance(other)[0] in of_safety)
+    return (_where_it_shows(leading) in of_safety) == (_where_it_shows(other) in of_safety)
 
 
 def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
@@ -235,35 +245,35 @@ def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
     return capitalized("; ".join(dict.fromkeys(finding.title for finding in titled)))
 
 
-def _title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
+def _choose_title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
     """Return the best title among the run's violations that have this one's kind and shape.
 
     Without a signature, a crash or a violation in notes stands for the whole run. Its title then adds what
     clients saw, as in "two leaders in term 3; clients saw: stale read".
     """
-    same_kind = [found for found in violations if found["kind"] == violation["kind"]]
     shape = _fingerprint_without_title("", violation).shape
+    same_kind = [other for other in violations if other["kind"] == violation["kind"]]
+    same_shape = [other for other in same_kind if _fingerprint_without_title("", other).shape == shape]
     own = ranked_title(violation)
-    title = best_title(
-        ranked_title(found) for found in same_kind if _fingerprint_without_title("", found).shape == shape
-    )
+    best = best_title(map(ranked_title, same_shape))
     if SIGNATURE in violation.get("evidence", {}):
-        return title if title.rank > own.rank else own  # this witness is the one shown below the title
-    if _distance(violation)[0] >= IN_HISTORY:
-        return title
-    for distance in (IN_HISTORY, OUTAGE):
-        seen = best_title(ranked_title(found) for found in violations if _distance(found)[0] == distance)
-        if seen.text:
-            return Title(f"{title.text}{CLIENTS_SAW}{seen.text}", SEEN_BY_CLIENTS + seen.rank)
-    return title._replace(text=title.text + UNNOTICED) if violation["kind"] in INTERNAL else title
+        return best if best.rank > own.rank else own  # this witness is the one shown below the title
+    if _where_it_shows(violation) in (IN_HISTORY, OUTAGE):
+        return best  # it already says what clients saw
+    for place in (IN_HISTORY, OUTAGE):
+        clients_saw = best_title(
+            ranked_title(other) for other in violations if _where_it_shows(other) == place
+        )
+        if clients_saw.text:
+            return Title(f"{best.text}{CLIENTS_SAW}{clients_saw.text}", SEEN_BY_CLIENTS + clients_saw.rank)
+    return best._replace(text=best.text + UNNOTICED) if violation["kind"] in INTERNAL else best
 
 
 def blamed_in(shape: str) -> str:
     """Return what the operation did that a witness of this shape blames: `get nothing`, or `read`."""
     words = shape.split()
-    if words[1:2] in (["nothing"], ["unwritten"], ["applied"], ["refused"]):
-        return " ".join(words[:2])
-    return " ".join(words[:1])
+    names_an_outcome = len(words) > 1 and words[1] in ("nothing", "unwritten", "applied", "refused")
+    return " ".join(words[:2] if names_an_outcome else words[:1])
 
 
 def broader_ids(finding: str) -> list[str]:
@@ -271,10 +281,12 @@ def broader_ids(finding: str) -> list[str]:
 
     For `db-lin-3f9a2c-81be-under-kill` they are `db-lin-3f9a2c-81be` and `db-lin-3f9a2c`.
     """
-    found = _EXTENDED.fullmatch(finding)
-    if found is None:
+    match = _EXTENDED.fullmatch(finding)
+    if match is None:
         return []
-    return [found[1] + found[2], found[1]] if UNDER in finding[found.end(2) :] else [found[1]]
+    short_id, digest = match.groups()
+    names_its_faults = UNDER in finding[match.end(2) :]
+    return [short_id + digest, short_id] if names_its_faults else [short_id]
 
 
 def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
@@ -285,32 +297,34 @@ def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
 def _put_leading_first(violations: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
     if any("seen" in violation.get("evidence", {}).get(SIGNATURE, ()) for violation in violations):
         return violations  # those of real servers are already sorted by when they were `seen`
-    return sorted(violations, key=_distance)
+    return sorted(violations, key=_distance_from_cause)
 
 
-def _distance(violation: Mapping[str, Any]) -> tuple[int, int]:
-    """Rank a violation by distance from its cause: where it shows, and then its place in `FIRST`."""
+def _distance_from_cause(violation: Mapping[str, Any]) -> tuple[int, int]:
+    """Return a sort key: where a violation shows, and then its place in `FIRST`."""
     kind = violation["kind"]
-    first = FIRST.index(kind) if kind in FIRST else len(FIRST)
-    if kind == "CRASH":
-        return CRASH, first
-    if kind in OUTAGES:
-        return OUTAGE, first
-    return IN_NOTES if violation.get("evidence", {}).get("notes") else IN_HISTORY, first
+    place_in_first = FIRST.index(kind) if kind in FIRST else len(FIRST)
+    return _where_it_shows(violation), place_in_first
+
+
+def _where_it_shows(violation: Mapping[str, Any]) -> int:
+    """Return `CRASH`, `IN_NOTES`, `IN_HISTORY` or `OUTAGE`."""
+    if violation["kind"] == "CRASH":
+        return CRASH
+    if violation["kind"] in OUTAGES:
+        return OUTAGE
+    return IN_NOTES if violation.get("evidence", {}).get("notes") else IN_HISTORY
 
 
 def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
     """Return what is left of a violation without names and values."""
     evidence = violation.get("evidence", {})
     if violation["kind"] == "CRASH":
-        return _crash(evidence)
+        return _shape_of_crash(evidence)
     if shape := SHAPES_OF_LOGS.get(violation["kind"]):
         return shape
     if notes := evidence.get("notes"):
-        # Two of a kind contradict each other; how many more there are is chance.
-        return " ".join(
-            kind for _, same in groupby(note["kind"] for note in notes) for kind in islice(same, 2)
-        )
+        return _shape_of_notes(notes)
     # Which cycle proves a LIN is chance. It counts only for a system whose older IDs can't be translated.
     keeps_cycle = violation["kind"] != "LIN" or keeps_its_edges(system)
     if anomaly := str(evidence.get("anomaly") or ""):
@@ -321,7 +335,16 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
     return REPEATED if has_repeated_value(evidence) else ""
 
 
-def _crash(evidence: Mapping[str, Any]) -> str:
+def _shape_of_notes(notes: Iterable[Mapping[str, Any]]) -> str:
+    """Return the kinds of the notes in order, with at most two of a kind in a row."""
+    kinds: list[str] = []
+    for _, same_in_a_row in groupby(note["kind"] for note in notes):
+        # Two of a kind contradict each other; how many more there are is chance.
+        kinds += islice(same_in_a_row, 2)
+    return " ".join(kinds)
+
+
+def _shape_of_crash(evidence: Mapping[str, Any]) -> str:
     """Return the error's type and the innermost frames, as in `KeyError < log.py:get < node.py:step`."""
     status = str(evidence.get("status", ""))
     error = re.match(r"raised (\w+)", status)
@@ -330,4 +353,5 @@ def _crash(evidence: Mapping[str, Any]) -> str:
         for found in FRAME.finditer(str(evidence.get("log", "")))
         if not NOT_OWN.search(found["file"])
     ]
-    return " < ".join([error[1] if error else status, *frames[: -CRASH_FRAMES - 1 : -1]])
+    innermost_first = reversed(frames[-CRASH_FRAMES:])
+    return " < ".join([error[1] if error else status, *innermost_first])
