@@ -3,10 +3,12 @@
 `service.py` finds the node that serves nothing. This module finds the one that serves less, and the system
 that does not serve under a fault which it claims to tolerate.
 
+    attempt    one operation of a client
     baseline   the attempts before the faults
     window     the end of a span in which the system must serve (`timeline.spans_to_serve`)
     group      the attempts that are compared: of one kind or of all, through one node or through all
     rise       a group whose share of failures is higher in a window than in the baseline
+    objection  a doubt or a violation, as below
 
 `counted_attempts.py` sets some failures aside. For each window, `_find_rises` compares the groups of the
 remaining attempts with the baseline. A rise is *clear* if it lasts, and chance does not explain it
@@ -31,9 +33,9 @@ time to recover, and must serve until `end`.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from statistics import median
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
@@ -238,14 +240,16 @@ def _recent_attempts(attempts: Sequence[Attempt], span: SpanToServe) -> list[Att
     - among the last `RECENT_ATTEMPTS` of its node and kind, since the system has had to serve.
     """
     by_node = defaultdict(list)
-    due_by_kind = defaultdict(list)
+    since_start_by_node_and_kind = defaultdict(list)
     for attempt in attempts:
-        if attempt.served or attempt.node in by_node:
-            by_node[attempt.node].append(attempt)
-            if attempt.invoked >= span.start:
-                due_by_kind[attempt.node, attempt.kind].append(attempt)
-    series = (*by_node.values(), *due_by_kind.values())
-    latest_ids = {id(attempt) for node_attempts in series for attempt in node_attempts[-RECENT_ATTEMPTS:]}
+        node_has_served = attempt.served or attempt.node in by_node
+        if not node_has_served:
+            continue
+        by_node[attempt.node].append(attempt)
+        if attempt.invoked >= span.start:
+            since_start_by_node_and_kind[attempt.node, attempt.kind].append(attempt)
+    groups = (*by_node.values(), *since_start_by_node_and_kind.values())
+    latest_ids = {id(attempt) for group in groups for attempt in group[-RECENT_ATTEMPTS:]}
     middle = (span.changed + span.end) // 2
     return [
         attempt
@@ -257,41 +261,61 @@ def _recent_attempts(attempts: Sequence[Attempt], span: SpanToServe) -> list[Att
 
 def _judge_span(facts: Facts, span: SpanToServe) -> Objection | None:
     """Return the objection to the worst clear rise in a span, if it has one."""
-
-    def patience(rise: Rise) -> int:
-        return max(map(facts.patience_with, rise.nodes_to_blame), default=facts.patience)
-
-    clear_rises = [
-        rise
-        for window in _windows(span)
-        if has_failures(facts, window, span.nodes)
-        for rise in _find_rises(facts, counted_in(facts, window, span.nodes), window, span.nodes)
-        if rise.is_clear and (rise.is_proved(patience(rise)) or not _is_bad_luck(facts, rise))
-    ]
+    clear_rises = list(_find_clear_rises(facts, span))
     if not clear_rises:
         return None
     # Prefer a proved rise, and then the least probable one: its group describes the failures best.
-    worst = min(
-        clear_rises, key=lambda rise: (not rise.is_proved(patience(rise)), rise.chance, -rise.share.rate)
-    )
+    worst = min(clear_rises, key=lambda rise: (not _is_proved(facts, rise), rise.chance, -rise.share.rate))
     summary = _describe_rise(facts, span, worst)
-    if not worst.is_proved(patience(worst)):
-        lasted = max(rise.window.end - rise.window.start for rise in clear_rises)
-        has_time = lasted < max(map(patience, clear_rises)) + facts.recovery
-        is_open = has_time and not span.faults and span.end == facts.now
-        summary += " That is too little evidence to call it a violation."
-        return Doubt(Cause.DID_NOT_SERVE, with_default_named(facts, summary, span.nodes), is_open)
-    failures = worst.failures
-    errors = commonest_errors(attempt.error for attempt in failures)
-    evidence = {
+    if _is_proved(facts, worst):
+        evidence = _collect_evidence(span, worst)
+        violation = Violation("LIVE", with_default_named(facts, summary, span.nodes), evidence)
+        return unless(_find_excuse(facts, worst), violation)
+    summary += " That is too little evidence to call it a violation."
+    is_open = _may_settle_later(facts, span, clear_rises)
+    return Doubt(Cause.DID_NOT_SERVE, with_default_named(facts, summary, span.nodes), is_open)
+
+
+def _find_clear_rises(facts: Facts, span: SpanToServe) -> Iterator[Rise]:
+    """Yield the clear rises in all windows of a span, except for unproved ones that are only bad luck."""
+    for window in _windows(span):
+        if not has_failures(facts, window, span.nodes):
+            continue
+        attempts = counted_in(facts, window, span.nodes)
+        for rise in _find_rises(facts, attempts, window, span.nodes):
+            if rise.is_clear and (_is_proved(facts, rise) or not _is_bad_luck(facts, rise)):
+                yield rise
+
+
+def _patience_with(facts: Facts, rise: Rise) -> int:
+    """Return how long a rise may last. If only some nodes fail, they may be granted their time to start."""
+    return max(map(facts.patience_with, rise.nodes_to_blame), default=facts.patience)
+
+
+def _is_proved(facts: Facts, rise: Rise) -> bool:
+    return rise.is_proved(_patience_with(facts, rise))
+
+
+def _may_settle_later(facts: Facts, span: SpanToServe, rises: Sequence[Rise]) -> bool:
+    """Return whether waiting could still prove or dismiss the unproved rises of a span."""
+    longest_window = max(rise.window.end - rise.window.start for rise in rises)
+    longest_patience = max(_patience_with(facts, rise) for rise in rises)
+    has_time_left = longest_window < longest_patience + facts.recovery
+    is_going_on_without_faults = not span.faults and span.end == facts.now
+    return has_time_left and is_going_on_without_faults
+
+
+def _collect_evidence(span: SpanToServe, rise: Rise) -> dict[str, Any]:
+    failures = rise.failures
+    evidence: dict[str, Any] = {
         "time": failures[0].invoked,
         "nodes": sorted({attempt.node for attempt in failures}),
         "refused": sorted({attempt.kind for attempt in failures}),
-        **errors_as_evidence(errors),
-        **({"during": list(span.faults)} if span.faults else {}),
+        **errors_as_evidence(commonest_errors(attempt.error for attempt in failures)),
     }
-    violation = Violation("LIVE", with_default_named(facts, summary, span.nodes), evidence)
-    return unless(_find_excuse(facts, worst), violation)
+    if span.faults:
+        evidence["during"] = list(span.faults)
+    return evidence
 
 
 def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
@@ -301,15 +325,19 @@ def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
     rise is bad luck if its group shows none over all spans together, and chance explains how the window
     differs from the rest. The level of that test is divided by the number of spans (Bonferroni).
     """
-    if facts.ending.final is None or (spans := len(_judged_spans(facts))) <= FEW_SPANS:
+    if facts.ending.final is None:
+        return False
+    span_count = len(_judged_spans(facts))
+    if span_count <= FEW_SPANS:
         return False
     shares = _shares_in_spans_to_serve(facts)
-    own = rise.share
     groups = {(attempt.node, attempt.kind) for attempt in rise.attempts}
-    whole = sum((shares[group] for group in groups), Share(0, 0))
-    failed_elsewhere = max(0, whole.failed - own.failed)
-    elsewhere = Share(failed_elsewhere, max(failed_elsewhere, whole.total - own.total))
-    return whole.rate < rise.least and chance_of_rise(elsewhere, own) >= CLEAR_RISE / spans
+    in_all_spans = sum((shares[group] for group in groups), Share(0, 0))
+    in_window = rise.share
+    failed_elsewhere = max(0, in_all_spans.failed - in_window.failed)
+    elsewhere = Share(failed_elsewhere, max(failed_elsewhere, in_all_spans.total - in_window.total))
+    has_no_rise_overall = in_all_spans.rate < rise.least
+    return has_no_rise_overall and chance_of_rise(elsewhere, in_window) >= CLEAR_RISE / span_count
 
 
 @once_for_facts
@@ -350,41 +378,57 @@ def _find_rises(
         return
     baseline = baseline_of(facts)
     is_unheard_of = all(attempt.served for attempt in baseline)
-    are_all_asked = all(node in nodes for tracks in facts.tracks.values() for node in tracks)
+    are_all_nodes_compared = all(node in nodes for tracks in facts.tracks.values() for node in tracks)
     for kind in (None, *sorted({kind for _, kind in failing})):  # None stands for all kinds together
         in_window = [attempt for attempt in attempts if kind in (None, attempt.kind)]
         in_baseline = [attempt for attempt in baseline if kind in (None, attempt.kind)]
-
-        # All nodes together.
         usual = Share.among(in_baseline)
         threshold = usual.rate + MIN_RISE
         # Nodes that often refused in the baseline may each own only some keys, and their parts may change.
         # Then single nodes are not judged. And if a fault has put some nodes out of the comparison, the
         # others may well refuse more than all did together.
-        is_divided = usual.rate >= USUAL_REFUSALS
-        if is_divided and not are_all_asked:
+        may_be_sharded = usual.rate >= USUAL_REFUSALS
+        if may_be_sharded and not are_all_nodes_compared:
             threshold = (1 + usual.rate) / 2  # half of what used to succeed has to fail: 60% becomes 80%
-        if Share.among(in_window).rate >= threshold:
-            yield Rise(in_window, window, None, usual, usual, threshold, is_unheard_of)
-        if is_divided or len({attempt.node for attempt in in_window}) == 1:
-            continue
+        all_nodes = Rise(
+            attempts=in_window,
+            window=window,
+            node=None,
+            before=usual,
+            reference=usual,
+            least=threshold,
+            is_unheard_of=is_unheard_of,
+        )
+        groups = [all_nodes]
+        has_one_node = len({attempt.node for attempt in in_window}) == 1
+        if not (may_be_sharded or has_one_node):
+            failing_nodes = sorted({attempt.node for attempt in in_window if not attempt.served})
+            groups += [_narrow_to_node(all_nodes, node, in_baseline) for node in failing_nodes]
+        yield from (group for group in groups if group.share.rate >= group.least)
 
-        # Each node that has failures. If its peers do well, they add to the evidence of what is usual.
-        for node in sorted({node for node, failed_kind in failing if kind in (None, failed_kind)}):
-            at_node = [attempt for attempt in in_window if attempt.node == node]
-            before = Share.among(attempt for attempt in in_baseline if attempt.node == node)
-            peers = Share.among(attempt for attempt in in_window if attempt.node != node)
-            reference = usual + peers if peers.rate < threshold else usual
-            own_threshold = max(threshold, before.rate + MIN_RISE)
-            if Share.among(at_node).rate >= own_threshold:
-                yield Rise(at_node, window, node, before, reference, own_threshold, is_unheard_of)
+
+def _narrow_to_node(all_nodes: Rise, node: str, baseline: Sequence[Attempt]) -> Rise:
+    """Return one node's part of a group of all nodes, whose attempts before the faults are `baseline`."""
+    own_baseline = Share.among(attempt for attempt in baseline if attempt.node == node)
+    peers = Share.among(attempt for attempt in all_nodes.attempts if attempt.node != node)
+    # If its peers do well, they add to the evidence of what is usual.
+    peers_do_well = peers.rate < all_nodes.least
+    return replace(
+        all_nodes,
+        attempts=[attempt for attempt in all_nodes.attempts if attempt.node == node],
+        node=node,
+        before=own_baseline,
+        reference=all_nodes.before + peers if peers_do_well else all_nodes.before,
+        least=max(all_nodes.least, own_baseline.rate + MIN_RISE),
+    )
 
 
 # From a rise to a sentence.
 
 
 def _describe_rise(facts: Facts, span: SpanToServe, rise: Rise) -> str:
-    share, before = rise.share, rise.before
+    share = rise.share
+    before = rise.before
     kinds = sorted({attempt.kind for attempt in rise.attempts})
     what = f"{kinds[0]} operations" if len(kinds) == 1 else "operations"
     if facts.has_load_command:
@@ -394,8 +438,9 @@ def _describe_rise(facts: Facts, span: SpanToServe, rise: Rise) -> str:
     counts = (
         f"{share.failed:,} of {share.total:,} {what} failed in {seconds(rise.window.end - rise.window.start)}"
     )
-    if len(failed := {attempt.kind for attempt in rise.failures}) == 1 and len(kinds) > 1:
-        counts += f" (only {min(failed)} operations)"
+    failed_kinds = {attempt.kind for attempt in rise.failures}
+    if len(failed_kinds) == 1 and len(kinds) > 1:
+        counts += f" (only {min(failed_kinds)} operations)"
     usual = f"Before the faults, {before.failed:,} of {before.total:,} operations failed."
     if span.faults:
         as_claimed = ", as it claims to be," if defines_serves(facts.system) else ""
@@ -459,4 +504,5 @@ def _are_only_slow(attempts: Sequence[Attempt]) -> bool:
     failure_time = median(attempt.ended - attempt.invoked for attempt in attempts if not attempt.served)
     if not answer_times or failure_time < MIN_WINDOW:
         return False
-    return sum(2 * time >= failure_time for time in answer_times) >= MIN_RISE * len(answer_times)
+    slow_answers = sum(2 * time >= failure_time for time in answer_times)
+    return slow_answers >= MIN_RISE * len(answer_times)
