@@ -88,19 +88,22 @@ def _spans_to_serve(facts: Facts, faults: Sequence[FaultRecord], since: int) -> 
     end = facts.now if facts.ending.final is None else facts.ending.final
     records = [_with_full_extent(facts, fault) for fault in faults]
     records += absences(facts, with_restarts=True)
-    times = {time for record in records for time in (record.began, record.ended, record.cleared)}
-    changes = sorted(time for time in {since, *times} if time is not None and since <= time < end)
+    times = {since, *_times_of_changes(records)}
+    changes = sorted(time for time in times if since <= time < end)
     serving = Serving(facts.members, facts.system)
-    spans = []
     tolerated = facts.system.tolerated() if records else ()
     # A fault such as maintenance names no silent node and no impaired link.
     of_unknown_effect = {fault.id for fault in faults if not (fault.silent or fault.impaired)}
-    for (changed, stop), active in zip(
-        pairwise([*changes, end]), _active_faults(records, changes), strict=True
-    ):
-        if not all(fault.fault in tolerated and _is_served_under(facts, fault, changed) for fault in active):
+
+    def is_claimed_under(fault: FaultRecord, time: int) -> bool:
+        is_being_undone = fault.ended is not None and fault.ended <= time
+        return fault.fault in tolerated and not is_being_undone and _claims_service_under(facts, fault)
+
+    spans = []
+    for changed, stop, active in _cut_at_changes(records, changes, end):
+        if not all(is_claimed_under(fault, changed) for fault in active):
             continue
-        reach = _without_the_dead(disturbed_by(active, changed), facts.dead)
+        reach = _silence_dead_nodes(disturbed_by(active, changed), facts.dead)
         serving_sets = serving.sets(reach)
         if not serving_sets:
             continue
@@ -112,6 +115,21 @@ def _spans_to_serve(facts: Facts, faults: Sequence[FaultRecord], since: int) -> 
         fault_ids = tuple(fault.id for fault in active)
         spans.append(SpanToServe(changed, recovered + facts.skip_idle, stop, nodes, fault_ids))
     return spans
+
+
+def _times_of_changes(records: Sequence[FaultRecord]) -> set[int]:
+    """Return the times at which some fault began, ended or was cleared."""
+    times = (time for record in records for time in (record.began, record.ended, record.cleared))
+    return {time for time in times if time is not None}
+
+
+def _cut_at_changes(
+    records: Sequence[FaultRecord], changes: Sequence[int], end: int
+) -> Iterator[tuple[int, int, list[FaultRecord]]]:
+    """Yield each of some rising times, with the next one (or `end`) and the faults that are on from then."""
+    periods = pairwise([*changes, end])
+    for (start, stop), active in zip(periods, _active_faults(records, changes), strict=True):
+        yield start, stop, active
 
 
 def _nodes_that_keep_their_role(
@@ -140,13 +158,13 @@ def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:
     return replace(fault, began=facts.injection_of(fault), silent=silent)
 
 
-def _is_served_under(facts: Facts, fault: FaultRecord, time: int) -> bool:
-    """Return whether a tolerated fault that is on at some time leaves the claim to serve in force."""
-    is_ending = fault.ended is not None and fault.ended <= time
-    if is_ending or "served-during-faults" in facts.system.skipped_gates:
+def _claims_service_under(facts: Facts, fault: FaultRecord) -> bool:
+    """Return whether a fault that the system tolerates leaves its claim to serve in force."""
+    if "served-during-faults" in facts.system.skipped_gates:
         return False
     if not claims_service_during_faults(facts.system, facts.members):
         return False
+    # If it names no node and no link, nobody can tell which nodes are left to serve.
     return bool(fault.silent or fault.impaired)
 
 
@@ -160,7 +178,7 @@ def claimed_reach(facts: Facts) -> list[Reach]:
     records = []
     for fault in facts.disturbances:
         record = _with_full_extent(facts, fault)
-        is_claimed = fault.fault in tolerated and _is_served_under(facts, record, time=-1)  # before any end
+        is_claimed = fault.fault in tolerated and _claims_service_under(facts, record)
         records.append(record if is_claimed else replace(record, silent=everyone))
     return disturbances(records)
 
@@ -198,21 +216,20 @@ def stretches(
     records: Sequence[FaultRecord], end: int, members: Sequence[Member], system: type[System]
 ) -> list[Stretch]:
     """Cut the run into stretches, up to `end`. Until a fault is cleared it counts as on."""
-    times = {0, end}
-    for record in records:
-        times.update(
-            time for time in (record.began, record.ended, record.cleared) if time is not None and time < end
-        )
+    changes = sorted({0, end, *(time for time in _times_of_changes(records) if time < end)})
     serving = Serving(members, system)
-    result = []
     for_safety_only = implied_weather(system)  # loss, delay or slow disks under which it need not serve
-    dead = _deaths(records)
+    dead = _times_of_death(records)
     serves_during_faults = claims_service_during_faults(system, members)
-    changes = sorted(times)
-    for (start, stop), active in zip(pairwise(changes), _active_faults(records, changes[:-1]), strict=True):
-        claimed = bool(serving.sets(_without_the_dead(disturbed_by(active, start), dead), certain=False))
-        claimed &= all(serves_during_faults and record.fault not in for_safety_only for record in active)
-        result.append(Stretch(start, stop, frozenset(record.id for record in active), claimed))
+    result = []
+    for start, stop, active in _cut_at_changes(records, changes[:-1], changes[-1]):
+        reach = _silence_dead_nodes(disturbed_by(active, start), dead)
+        has_enough_nodes = bool(serving.sets(reach, certain=False))
+        are_faults_covered = all(
+            serves_during_faults and fault.fault not in for_safety_only for fault in active
+        )
+        fault_ids = frozenset(fault.id for fault in active)
+        result.append(Stretch(start, stop, fault_ids, claimed=has_enough_nodes and are_faults_covered))
     return result
 
 
@@ -229,18 +246,18 @@ def disturbances(records: Sequence[FaultRecord]) -> list[Reach]:
     for record in records:
         times.update(time for time in (record.began, record.cleared) if time is not None)
     changes = sorted(times)
-    dead = _deaths(records)
+    dead = _times_of_death(records)
     return [
-        _without_the_dead(disturbed_by(active, time), dead)
+        _silence_dead_nodes(disturbed_by(active, time), dead)
         for active, time in zip(_active_faults(records, changes), changes, strict=True)
     ]
 
 
-def _deaths(records: Sequence[FaultRecord]) -> dict[str, int]:
+def _times_of_death(records: Sequence[FaultRecord]) -> dict[str, int]:
     return {node: record.began for record in records if record.began is not None for node in record.dead}
 
 
-def _without_the_dead(reach: Reach, dead: Mapping[str, int]) -> Reach:
+def _silence_dead_nodes(reach: Reach, dead: Mapping[str, int]) -> Reach:
     """Count the nodes as silent that had died by then: that outlasts the fault which killed them."""
     died = [node for node, time in dead.items() if time <= reach.time]
     return reach._replace(silent={*reach.silent, *died}) if died else reach
