@@ -33,7 +33,7 @@ from splitbrain.checkers.values import listed
 from ...support.server_records import AT_CONNECTION_LIMIT, NOT_SENT
 from ...verdict import Cause
 from .attempts import FOREVER, Attempt
-from .facts import once_for_facts
+from .facts import Span, once_for_facts
 from .objections import Excuse
 from .thresholds import MIN_ABORTS, PARTS_OF_AN_OUTAGE, SETTLE
 
@@ -83,12 +83,12 @@ def harms(facts: Facts) -> Sequence[Harm]:
         all_harms += [
             Harm(fault.fault, action["node"], condition, start, cleared)
             for action in fault.evidence
-            if (condition := _condition(action))
+            if (condition := _condition_after(action))
         ]
     return all_harms
 
 
-def _condition(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911  one for each condition
+def _condition_after(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911  one for each condition
     """Return the harm that one recorded action of a fault did, if any. The first case that fits decides."""
     match action:
         case {"action": "SetDisk", "full": True}:
@@ -122,18 +122,23 @@ def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
             continue
         if harm.condition is Condition.IN_DOUBT:
             return harm  # nobody has added it again, and it may learn of its removal at any time
-        if harm.condition in LEFT_ON_DISK:
-            # A node that is written for splitbrain is tested for coping with damage. Only a server may stop.
-            is_affected = node.is_server and life.started <= _time_of_serving_again(facts, node, harm.cleared)
-        elif harm.condition is Condition.REMOVED:
-            is_affected = life.started <= harm.cleared
-        else:
-            # The fault ends with a restart on a sound disk, so its span doesn't tell which process met it.
-            is_affected = life.had_bad_disk and life.started <= harm.cleared
+        if not _has_met_harm(facts, node, life, harm):
+            continue
         # A process may answer one more request while it is shutting down.
-        if is_affected and life.end <= _time_of_serving_again(facts, node, harm.cleared) + SETTLE:
+        if life.end <= _time_of_serving_again(facts, node, harm.cleared) + SETTLE:
             return harm
     return None
+
+
+def _has_met_harm(facts: Facts, node: NodeRecord, life: Life, harm: Harm) -> bool:
+    """Return whether a process that was still running when a harm began, or started later, suffered it."""
+    if harm.condition in LEFT_ON_DISK:
+        # A node that is written for splitbrain is tested for coping with damage. Only a server may stop.
+        return node.is_server and life.started <= _time_of_serving_again(facts, node, harm.cleared)
+    if harm.condition is Condition.REMOVED:
+        return life.started <= harm.cleared
+    # The fault ends with a restart on a sound disk, so its span doesn't tell which process met it.
+    return life.had_bad_disk and life.started <= harm.cleared
 
 
 def _time_of_serving_again(facts: Facts, node: NodeRecord, since: int) -> int:
@@ -186,37 +191,53 @@ def starvation(facts: Facts) -> Excuse | None:
 
 def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
     """Return whether a starved machine can have caused some failures."""
-    is_starting = any(life.up is None for node in facts.nodes.values() for life in node.lives[-1:])
-    if not refusals or is_starting:
+    is_a_node_starting = any(map(_has_not_come_up, facts.nodes.values()))
+    if not refusals or is_a_node_starting:
         return True
     if facts.has_served_beside:  # a second cluster, without faults, served on this machine all the while
         return False
-    start = min(refusal.invoked for refusal in refusals)
-    end = max(refusal.invoked for refusal in refusals)
-    failing = {attempt.node for attempt in refusals}
-
-    def are_steady(answers: Sequence[Attempt], among: Sequence[Attempt]) -> bool:
-        """Return whether the answers are most of some attempts, and fall into each part of the outage."""
-        parts = {(answer.invoked - start) * PARTS_OF_AN_OUTAGE // (end - start + 1) for answer in answers}
-        return len(parts) == PARTS_OF_AN_OUTAGE and 2 * len(answers) > len(among)
-
-    # A machine on which nodes keep refusing at once is not slow.
-    by_node = ([attempt for attempt in refusals if attempt.node == node] for node in failing)
-    are_prompt = all(
-        are_steady([attempt for attempt in failures if attempt.is_prompt], failures) for failures in by_node
+    invocations = [refusal.invoked for refusal in refusals]
+    outage = Span(min(invocations), max(invocations))
+    return not (
+        _keep_refusing_at_once(facts, refusals, outage) or _others_keep_serving(facts, refusals, outage)
     )
-    if are_prompt and not _may_be_recovering(facts, failing, end):
-        return False
 
-    # Nor is one on which the other nodes keep serving.
+
+def _has_not_come_up(node: NodeRecord) -> bool:
+    """Return whether a node's latest process has never been ready to serve."""
+    return bool(node.lives) and node.lives[-1].up is None
+
+
+def _keep_refusing_at_once(facts: Facts, refusals: Sequence[Attempt], outage: Span) -> bool:
+    """Return whether each failing node refused promptly throughout an outage, and no restart explains it."""
+    failing_nodes = {attempt.node for attempt in refusals}
+    for node in failing_nodes:
+        failures = [attempt for attempt in refusals if attempt.node == node]
+        prompt_failures = [attempt for attempt in failures if attempt.is_prompt]
+        if not _are_steady(prompt_failures, failures, outage):
+            return False
+    return not _may_be_recovering(facts, failing_nodes, outage.end)
+
+
+def _others_keep_serving(facts: Facts, refusals: Sequence[Attempt], outage: Span) -> bool:
+    """Return whether the failing nodes served nothing, while others on their machine served throughout."""
+    if facts.has_hosts:
+        return False  # the failing node's own host may be the slow one
+    failing_nodes = {attempt.node for attempt in refusals}
     kinds = {attempt.kind for attempt in refusals}
-    meanwhile = [
-        attempt for attempt in facts.attempts.all.invoked_during(start, end) if attempt.kind in kinds
-    ]
-    if facts.has_hosts or any(attempt.served for attempt in meanwhile if attempt.node in failing):
-        return True  # its own host may be the slow one, or it is not silent
-    elsewhere = [attempt for attempt in meanwhile if attempt.node not in failing]
-    return not are_steady([attempt for attempt in elsewhere if attempt.served], elsewhere)
+    meanwhile = [attempt for attempt in facts.attempts.all.invoked_during(*outage) if attempt.kind in kinds]
+    if any(attempt.served for attempt in meanwhile if attempt.node in failing_nodes):
+        return False
+    elsewhere = [attempt for attempt in meanwhile if attempt.node not in failing_nodes]
+    served_elsewhere = [attempt for attempt in elsewhere if attempt.served]
+    return _are_steady(served_elsewhere, elsewhere, outage)
+
+
+def _are_steady(answers: Sequence[Attempt], among: Sequence[Attempt], outage: Span) -> bool:
+    """Return whether the answers are most of some attempts, and fall into each equal part of an outage."""
+    length = outage.end - outage.start + 1
+    parts = {(answer.invoked - outage.start) * PARTS_OF_AN_OUTAGE // length for answer in answers}
+    return len(parts) == PARTS_OF_AN_OUTAGE and 2 * len(answers) > len(among)
 
 
 def _may_be_recovering(facts: Facts, nodes: Collection[str], time: int) -> bool:
@@ -242,7 +263,7 @@ def excuse_for_silence(
     """
     if (excuse := starvation(facts)) and _may_be_slowness(facts, refusals):
         return excuse
-    return _excuse_of_the_run(facts, last_worked, nodes)
+    return _excuse_other_than_starvation(facts, last_worked, nodes)
 
 
 def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | None:
@@ -250,16 +271,14 @@ def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | Non
     attempts = [
         attempt for attempt in facts.attempts.all.within(facts.horizon, facts.now) if attempt.node != node
     ]
-    are_peers_up = all(
-        life.up is not None for name, peer in facts.nodes.items() if name != node for life in peer.lives[-1:]
-    )
+    are_peers_up = not any(_has_not_come_up(peer) for name, peer in facts.nodes.items() if name != node)
     do_peers_serve = 2 * sum(attempt.served for attempt in attempts) > len(attempts)
     if are_peers_up and do_peers_serve and not facts.has_hosts:
-        return _excuse_of_the_run(facts, started, ())
+        return _excuse_other_than_starvation(facts, started, ())
     return excuse_for_silence(facts, started)
 
 
-def _excuse_of_the_run(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
+def _excuse_other_than_starvation(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
     """Return any excuse for silence other than a starved machine."""
     if facts.errors or _may_have_a_fault_on(facts):
         return Excuse(Cause.HARNESS_ERROR, "the run itself had errors")
@@ -270,15 +289,14 @@ def _excuse_of_the_run(facts: Facts, last_worked: int, nodes: Collection[str]) -
 
 def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
     """Return the excuse that a fault's lasting effect gives. Without `nodes`, the whole system is silent."""
-    if nodes:
+    is_whole_system = not nodes
+    if not is_whole_system:
         for fault in facts.faults:
             if any(action.get("outcome", {}).get("lasts") for action in fault.evidence):
-                return Excuse(
-                    Cause.DID_NOT_SERVE,
-                    (f"{fault.fault} has no command that ends it, so its effect may be meant to last"),
-                )
+                why = f"{fault.fault} has no command that ends it, so its effect may be meant to last"
+                return Excuse(Cause.DID_NOT_SERVE, why)
     for harm in harms(facts):
-        if harm.condition is Condition.IN_DOUBT and (harm.node in nodes or not nodes):
+        if harm.condition is Condition.IN_DOUBT and (is_whole_system or harm.node in nodes):
             return Excuse(Cause.DID_NOT_SERVE, f"a request may have removed {harm.node} from the cluster")
         # A removed node is added again when its fault ends. And what has worked since a harm has survived it.
         if harm.condition is Condition.REMOVED or harm.cleared < last_worked:
