@@ -26,6 +26,8 @@ from .objections import Doubt, Excuse, Objection, seconds, unless
 from .thresholds import MAX_STAY_UP, MIN_EXITS_OF_A_LOOP, MIN_SHARE_OF_FIRST_LIFE, OUTLIVE_FACTOR, SETTLE
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ...backends.lives import Life, NodeRecord
 
 
@@ -54,29 +56,38 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
     is_first_process = current.started <= 0 and current.ended is None  # nodes first start before time 0
     if is_first_process and node.shows_readiness:
         return None  # it was ready when the run began, and nothing has happened to it
-    exits = [life for life in node.lives if life.restarts and life.end >= quiet.start]
-    if exits and _was_recycled(facts, node, exits[-1]):
+    restarted = [life for life in node.lives if life.restarts and life.end >= quiet.start]
+    if restarted and _was_recycled(facts, node, restarted[-1]):
         return None
 
-    def lasted(life: Life) -> int:
-        return life.end - max(life.started, quiet.start)
-
-    short_lives = [*takewhile(lambda life: lasted(life) < patience, reversed(exits))]  # the latest first
-    longest = max(map(lasted, short_lives), default=0)
-    needed = max(at_least, min(OUTLIVE_FACTOR * longest, patience))
+    short_lives = _last_short_lives(restarted, quiet, patience)
+    longest_short_life = max((_time_lived(life, quiet) for life in short_lives), default=0)
+    needed = max(at_least, min(OUTLIVE_FACTOR * longest_short_life, patience))
     has_stayed_up = current.ended is None and current.up is not None and facts.now - current.up >= needed
     if has_stayed_up:
         return None
     if len(short_lives) >= MIN_EXITS_OF_A_LOOP:
-        latest = short_lives[0]
-        looped_for = latest.end - max(short_lives[-1].started, quiet.start)
+        first = short_lives[0]
+        latest = short_lives[-1]
+        looped_for = latest.end - max(first.started, quiet.start)
         if looped_for >= patience and _has_had_its_time(facts, latest, patience):
             how = f"exited {len(short_lives)} times in {seconds(looped_for)}"
-            return _crash_loop(facts, node, latest, how)
+            return _object_to_crash_loop(facts, node, latest, how)
     sentence = (
         f"The run ended before {node.name} had stayed up for {seconds(needed)}, so it may still be crashing."
     )
     return Doubt(Cause.DID_NOT_SERVE, sentence, is_open=True)
+
+
+def _time_lived(life: Life, quiet: Span) -> int:
+    """Return how long a process ran after the faults had ended, which was at the start of `quiet`."""
+    return life.end - max(life.started, quiet.start)
+
+
+def _last_short_lives(lives: Sequence[Life], quiet: Span, patience: int) -> list[Life]:
+    """Return the lives after the last one that lasted for the whole patience, the oldest first."""
+    latest_first = list(takewhile(lambda life: _time_lived(life, quiet) < patience, reversed(lives)))
+    return latest_first[::-1]
 
 
 def _has_had_its_time(facts: Facts, latest: Life, patience: int) -> bool:
@@ -98,8 +109,10 @@ def _was_recycled(facts: Facts, node: NodeRecord, life: Life) -> bool:
         return False
     # A server that only passes health checks shows no work done. It counts as recycled only if it already
     # exited before the faults. One that listens on a port may also be compared with its first process.
-    is_habit = any(earlier.restarts and earlier.end <= facts.before_faults.end for earlier in node.lives)
-    if node.name in facts.jobs or is_habit:
+    exited_before_faults = any(
+        earlier.restarts and earlier.end <= facts.before_faults.end for earlier in node.lives
+    )
+    if node.name in facts.jobs or exited_before_faults:
         return True
     return node.up_when == "listening" and _got_as_far_as_at_first(facts, node, life)
 
@@ -117,7 +130,7 @@ def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, life: Life) -> bool:
     return requests >= MIN_SHARE_OF_FIRST_LIFE * len(requests_during(*first))
 
 
-def _crash_loop(facts: Facts, node: NodeRecord, last: Life, exits: str) -> Objection:
+def _object_to_crash_loop(facts: Facts, node: NodeRecord, last: Life, exits: str) -> Objection:
     if never_worked(facts, node, last) and not starvation(facts):
         return never_came_up(node, last, f"it {exits}")
     violation = crash(node.name, last.status, last.log, last.end, f"is in a crash loop: it {exits}")
