@@ -63,7 +63,7 @@ def _find_stalls(facts: Facts, kind: str, span: Span, nodes: Collection[str]) ->
     for gap in _long_gaps(facts, _success_times(tracks, span), span):
         able_nodes = sorted(tracks.keys() & able_to_serve(tracks, nodes, gap.start))
         failures = _failures(tracks, able_nodes, gap)
-        if _has_asked_a_server(facts, kind, gap) and _were_asking(failures, gap):
+        if _has_serving_node_failed(tracks, gap) and _cover_most_of_gap(failures, gap):
             yield _describe_stall(kind, gap, failures, able_nodes)
 
 
@@ -81,8 +81,8 @@ def _find_final_stalls(facts: Facts) -> Iterator[Doubt]:
         tracks = facts.attempts.by_kind[kind]
         for gap in _long_gaps(facts, [span.start, *_success_times(tracks, span)], span):
             # If no node has served this kind yet, the one that last served any other should.
-            server = _last_server(tracks, gap.start) or _last_server(facts.attempts.by_node, gap.start)
-            failures = _failures(tracks, [server] if server in tracks else [], gap)
+            node = _last_to_serve(tracks, gap.start) or _last_to_serve(facts.attempts.by_node, gap.start)
+            failures = _failures_of_node(tracks, node, gap)
             if has_lasted(failures, max(facts.recovery, SETTLE)):
                 stall = Span(failures[0].invoked, failures[-1].ended)
                 at_all_nodes = _failures(tracks, tracks.keys(), stall)
@@ -105,7 +105,7 @@ def _failures(tracks: Mapping[str, Track], nodes: Iterable[str], gap: Span) -> l
     return [attempt for node in nodes for attempt in tracks[node].within(*gap) if not attempt.served]
 
 
-def _were_asking(failures: Sequence[Attempt], gap: Span) -> bool:
+def _cover_most_of_gap(failures: Sequence[Attempt], gap: Span) -> bool:
     """Return whether some failures are spread over most of a gap."""
     if len(failures) < MIN_REFUSALS:
         return False
@@ -122,40 +122,36 @@ def _describe_stall(kind: str, gap: Span, failures: Sequence[Attempt], nodes: Se
     )
 
 
-def _last_server(tracks: Mapping[str, Track], time: int) -> str | None:
+def _last_to_serve(tracks: Mapping[str, Track], time: int) -> str | None:
+    """Return the node with the latest success among the attempts that began by some time, if any."""
     served = [attempt for track in tracks.values() if (attempt := track.last_served(time))]
     return max(served, key=attrgetter("ended")).node if served else None
 
 
-def _has_asked_a_server(facts: Facts, kind: str, gap: Span) -> bool:
+def _failures_of_node(tracks: Mapping[str, Track], node: str | None, gap: Span) -> list[Attempt]:
+    """Return the failures of one node in a gap. There are none if the node has no track, or is None."""
+    if node is None or node not in tracks:
+        return []
+    return _failures(tracks, [node], gap)
+
+
+def _has_serving_node_failed(tracks: Mapping[str, Track], gap: Span) -> bool:
     """Return whether the node that served last failed repeatedly in a gap.
 
     Otherwise a rare kind of operation may just have gone to followers, and never to the leader.
     """
-    tracks = facts.tracks[kind]
-    return len(_failures(tracks, tracks.keys() & {_last_server(tracks, gap.start)}, gap)) >= MIN_REFUSALS
+    node = _last_to_serve(tracks, gap.start)
+    return len(_failures_of_node(tracks, node, gap)) >= MIN_REFUSALS
 
 
 def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
     """Yield the outages of a run that was interrupted. Nobody waited for their end, so none is proved."""
     if not must_serve(facts):
         return
-    # `WEATHER` faults (loss, delay, slow disks) count as calm here. A system need not serve under them, but
-    # nobody will see whether this one would have come back.
-    calm = replace(facts, faults=[fault for fault in facts.faults if fault.fault not in WEATHER]).quiet
-    for view in facts.with_and_without_aborts:
-        for outage in outages(view, Span(0, facts.now), 0):
-            # The outage began when the last of its nodes stopped serving.
-            began = max(refusals[0].invoked for refusals in outage.refusals.values())
-            ended = max(refusals[-1].ended for refusals in outage.refusals.values())
-            time_without_faults = sum(max(0, min(end, ended) - max(start, began)) for start, end in calm)
-            if time_without_faults > facts.recovery:
-                where = "" if outage.is_total else f" at {listed(sorted(outage.refusals))}"
-                yield Doubt(
-                    Cause.DID_NOT_SERVE, f"No {outage.kind} had succeeded{where} since {seconds(began)}."
-                )
+    yield from _find_unfinished_outages(facts)
     objections = [*judge_rates(facts), *judge_keys(facts), *judge_stalls(facts)]
-    if (quiet := facts.after_faults) and quiet.end - quiet.start > facts.recovery:
+    quiet = facts.after_faults
+    if quiet is not None and quiet.end - quiet.start > facts.recovery:
         objections += judge_staying_up(facts, 0)
         if idle := idle_workers(facts, quiet.start):
             yield Doubt(
@@ -163,3 +159,27 @@ def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
             )
     for objection in objections:
         yield objection if isinstance(objection, Doubt) else Doubt(Cause.DID_NOT_SERVE, objection.summary)
+
+
+def _find_unfinished_outages(facts: Facts) -> Iterator[Doubt]:
+    """Yield the outages that were going on at the end, and had outlasted a recovery while no fault was on."""
+    # Loss, delay and slow disks (`WEATHER`) don't count as faults here. A system need not serve under them,
+    # but nobody will see whether this one would have come back.
+    harsh_faults = [fault for fault in facts.faults if fault.fault not in WEATHER]
+    spans_without_faults = replace(facts, faults=harsh_faults).quiet
+    whole_run = Span(0, facts.now)
+    for view in facts.with_and_without_aborts:
+        for outage in outages(view, whole_run, since=0):
+            # The outage began when the last of its nodes stopped serving.
+            began = max(refusals[0].invoked for refusals in outage.refusals.values())
+            ended = max(refusals[-1].ended for refusals in outage.refusals.values())
+            time_without_faults = sum(_overlap(span, Span(began, ended)) for span in spans_without_faults)
+            if time_without_faults > facts.recovery:
+                where = "" if outage.is_total else f" at {listed(sorted(outage.refusals))}"
+                yield Doubt(
+                    Cause.DID_NOT_SERVE, f"No {outage.kind} had succeeded{where} since {seconds(began)}."
+                )
+
+
+def _overlap(one: Span, other: Span) -> int:
+    return max(0, min(one.end, other.end) - max(one.start, other.start))
