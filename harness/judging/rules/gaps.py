@@ -1,5 +1,7 @@
 """Accounts for the kinds of operation that a sanity check did not see, and excused.
 
+A sanity check is a `Gate`: a condition without which a pass would mean nothing.
+
 A *gap* is a span, such as one fault, that lacks a kind of operation. The runner asks the workload to send
 every kind under each fault (`runner/every_kind.py`). That can fail: all clients may be waiting for answers,
 the rate may be low, or the workload may ignore the request. The run has then not tested that kind there. So a
@@ -15,7 +17,7 @@ A gap, say of deletes, is excused as follows:
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import Caveat
@@ -24,7 +26,7 @@ from splitbrain.systems.contract import SECOND
 from ...verdict import BY_CHANCE, Aside, Gate
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from ...faults.occurrence import FaultRecord
 
@@ -59,42 +61,63 @@ def with_gaps(gate: Gate, absent: Mapping[str, set[str]]) -> Gate:
     return Gate(gate.gate, held=True, observed={**gate.observed, BY_CHANCE: gaps})
 
 
+class _Gap(NamedTuple):
+    """The `kinds` of operation that a sanity `check` did not see in a span."""
+
+    check: str
+    span: str
+    """The id of a fault, "any kill" for all faults of that kind, or `WHOLE_RUN`."""
+    kinds: Sequence[str]
+
+    @property
+    def is_minor(self) -> bool:
+        """Whether it only says that some kinds were not tried during a single fault."""
+        return self.check == "attempted-during-faults" and not self.span.startswith("any ")
+
+
 def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -> list[str]:
     """Name the first gaps of a run, and count the others.
 
-    A gap's `span` is the id of a fault, "any kill" for all faults of that kind, or `WHOLE_RUN`. If the only
-    gaps are kinds that were not tried during single faults, the remark is an `Aside`, which a pass shows
-    only with `--verbose`.
+    If the only gaps are kinds that were not tried during single faults, the remark is an `Aside`, which a
+    pass shows only with `--verbose`.
     """
-    gaps = [
-        (check, span, kinds)
-        for check in CLAUSES
-        for gate in gates
-        if gate.gate == check
-        for span, kinds in gate.observed.get(BY_CHANCE, {}).items()
-    ]
+    gaps = list(_read_gaps(gates))
     if not gaps:
         return []
-    kind_of_fault = {fault.id: fault.fault for fault in faults}
-    # If no kill at all met a delete, say so once, and not again for each kill.
-    kinds_by_gap = {(check, span): kinds for check, span, kinds in gaps}
-    gaps = [
-        (check, span, kinds)
-        for check, span, kinds in gaps
-        if kinds_by_gap.get((check, f"any {kind_of_fault.get(span)}")) != kinds
-    ]
+    gaps = _drop_implied_gaps(gaps, faults)
     names = {fault.id: f"the {fault.fault} at {(fault.began or 0) / SECOND:.1f} s" for fault in faults}
     clauses = [
-        CLAUSES[check].format(kinds=listed(kinds, "or"), span=names.get(span, span))
-        for check, span, kinds in gaps
+        CLAUSES[gap.check].format(kinds=listed(gap.kinds, "or"), span=names.get(gap.span, gap.span))
+        for gap in gaps[:GAPS_SHOWN]
     ]
-    if others := len(clauses[GAPS_SHOWN:]):
-        clauses[GAPS_SHOWN:] = [f"and {others} more, which the report lists with the sanity checks"]
+    if len(gaps) > GAPS_SHOWN:
+        clauses.append(f"and {len(gaps) - GAPS_SHOWN} more, which the report lists with the sanity checks")
     remark = Caveat(
         f"Some kinds of operation were not tested under every fault: {'; '.join(clauses)}. To test them, "
         "raise --rate and --concurrency."
     )
-    is_minor = all(
-        check == "attempted-during-faults" and not span.startswith("any ") for check, span, _ in gaps
-    )
-    return [Aside(remark) if is_minor else remark]
+    return [Aside(remark) if all(gap.is_minor for gap in gaps) else remark]
+
+
+def _read_gaps(gates: Sequence[Gate]) -> Iterator[_Gap]:
+    """Yield the gaps that `with_gaps` has stored, in the order of `CLAUSES`."""
+    for check in CLAUSES:
+        for gate in gates:
+            if gate.gate == check:
+                for span, kinds in gate.observed.get(BY_CHANCE, {}).items():
+                    yield _Gap(check, span, kinds)
+
+
+def _drop_implied_gaps(gaps: Sequence[_Gap], faults: Sequence[FaultRecord]) -> list[_Gap]:
+    """Drop the gap of a single fault if all faults of its kind together have the same one.
+
+    If no kill at all met a delete, that is said once, and not again for each kill.
+    """
+    kind_of_fault = {fault.id: fault.fault for fault in faults}
+    missing_kinds = {(gap.check, gap.span): gap.kinds for gap in gaps}
+
+    def is_implied(gap: _Gap) -> bool:
+        all_of_its_kind = f"any {kind_of_fault.get(gap.span)}"
+        return missing_kinds.get((gap.check, all_of_its_kind)) == gap.kinds
+
+    return [gap for gap in gaps if not is_implied(gap)]
