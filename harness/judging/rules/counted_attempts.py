@@ -21,14 +21,14 @@ from itertools import groupby
 from operator import attrgetter
 from typing import TYPE_CHECKING
 
-from .attempts import FOREVER, NEVER_REFUSED, Attempt
+from .attempts import FOREVER, NEVER_REFUSED, Attempt, Track
 from .facts import Facts, Span, once_for_facts
 from .roles import serving_at_once
 from .service import able_to_serve
 from .thresholds import MIN_REFUSALS
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ...faults.occurrence import FaultRecord
 
@@ -101,37 +101,58 @@ def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]
     Say only a leader serves, so one node at a time. If n1 begins to refuse and n2 serves meanwhile, the role
     has moved, and n1's failures are left out. If no other node serves meanwhile, they count.
     """
-    tracks = facts.tracks[kind]
-    if all(attempt.served for attempts in by_node.values() for attempt in attempts):
-        yield from (attempt for attempts in by_node.values() for attempt in attempts)
+    all_attempts = [attempt for attempts in by_node.values() for attempt in attempts]
+    if all(attempt.served for attempt in all_attempts):
+        yield from all_attempts
         return
-    # A node that has served before, but has no attempts here, can't be expected among those that serve.
-    absent = sum(not by_node.get(node) and track.last_served() is not None for node, track in tracks.items())
-    at_once = serving_at_once(facts, kind)
-    has_standbys = at_once < len(tracks)
-    # Without standbys every failure counts, since the other nodes are always fewer than `len(tracks)`.
-    others_needed = max(1, at_once - absent) if has_standbys else len(tracks)
+    tracks = facts.tracks[kind]
+    peers_needed = _peers_needed_to_stand_by(facts, kind, by_node)
     for node, attempts in by_node.items():
         for is_served, group in groupby(attempts, lambda attempt: attempt.served):
             series = list(group)
-            if is_served or _others_serving(facts, kind, node, series, by_node) < others_needed:
+            if is_served:
+                yield from series
+                continue
+            outage = _span_between_successes(tracks[node], series)
+            was_standby = _count_serving_peers(tracks, node, outage, by_node) >= peers_needed
+            if not was_standby:
                 yield from series
 
 
-def _others_serving(
-    facts: Facts, kind: str, node: str, failures: Sequence[Attempt], by_node: dict[str, list[Attempt]]
-) -> int:
-    """Count the other nodes that served in the window, between a node's successes around some failures."""
+def _peers_needed_to_stand_by(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]) -> int:
+    """Return how many other nodes must serve, so that a node which refuses counts as a standby."""
     tracks = facts.tracks[kind]
-    last = tracks[node].last_served(failures[0].invoked)
-    following = tracks[node].first_served(failures[-1].invoked)
-    start = last.invoked if last else 0
+    at_once = serving_at_once(facts, kind)
+    has_standbys = at_once < len(tracks)
+    if not has_standbys:
+        return len(tracks)  # more than any node has peers, so every failure counts
+    # A node that has served at some time, but has no attempts here, can't be expected among those that serve.
+    absent = sum(not by_node.get(node) and track.last_served() is not None for node, track in tracks.items())
+    return max(1, at_once - absent)
+
+
+def _span_between_successes(track: Track, failures: Sequence[Attempt]) -> Span:
+    """Return the span from a node's last success before a series of failures to its first one after it."""
+    previous = track.last_served(failures[0].invoked)
+    following = track.first_served(failures[-1].invoked)
+    start = previous.invoked if previous else 0
     end = following.invoked if following else FOREVER
+    return Span(start, end)
+
+
+def _count_serving_peers(
+    tracks: Mapping[str, Track], node: str, outage: Span, by_node: dict[str, list[Attempt]]
+) -> int:
+    """Count the peers that served during a node's outage, and within the span of their attempts `by_node`."""
     count = 0
     for peer, attempts in by_node.items():
-        if peer != node and attempts:
-            served = tracks[peer].first_served(max(start, attempts[0].invoked))
-            count += served is not None and served.invoked <= min(end, attempts[-1].invoked)
+        if peer == node or not attempts:
+            continue
+        start = max(outage.start, attempts[0].invoked)
+        end = min(outage.end, attempts[-1].invoked)
+        success = tracks[peer].first_served(start)
+        if success is not None and success.invoked <= end:
+            count += 1
     return count
 
 
