@@ -27,7 +27,7 @@ plan that strikes many times, such as a crash at one disk call after another.
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
 from splitbrain.systems.promise import all_of_kind
@@ -38,6 +38,7 @@ from ...faults.kinds.clock import too_small
 from ...verdict import Aside, Gate
 from .attempts import FOREVER, READS, WRITES, Attempt, Track, not_tried, unseen
 from .availability import Availability
+from .facts import Facts, Span
 from .gaps import WHOLE_RUN, gate_with, with_gaps, without_any
 from .hits import effective_faults, misses, only_killed
 from .roles import calm_spans
@@ -50,7 +51,6 @@ if TYPE_CHECKING:
     from splitbrain.systems.system import System
 
     from ...faults.occurrence import FaultRecord
-    from .facts import Facts
 
 REMARKS_SHOWN = 3
 
@@ -61,13 +61,14 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
     if facts.has_dense_faults:
         # Many of these never get their turn, and a request to change the members may find no leader.
         effects = _check_some_took_effect(facts)
-        due_faults = [fault for fault in facts.faults if fault.began]
-        accountable_faults = [fault for fault in facts.faults if fault.took_effect]
-        kinds = {"operation": facts.attempts.all}
+        faults_whose_triggers_count = [fault for fault in facts.faults if fault.began]
+        faults_whose_errors_count = [fault for fault in facts.faults if fault.took_effect]
+        to_try_under_faults = {"operation": facts.attempts.all}
     else:
         effects = _check_all_took_effect(facts)
-        due_faults = accountable_faults = list(facts.faults)
-        kinds = functions
+        faults_whose_triggers_count = list(facts.faults)
+        faults_whose_errors_count = list(facts.faults)
+        to_try_under_faults = functions
     service = [] if facts.is_safety_only else _check_service(Availability(facts))
     return [
         _check_completions(facts, functions),
@@ -75,10 +76,10 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
         _check_progress(notes, facts.system),
         effects,
         _check_faults_ended(facts.faults),
-        _check_triggers(due_faults, facts.aimed_series),
-        _check_attempts(_fault_windows(facts.faults, as_one=facts.has_dense_faults), kinds),
+        _check_triggers(faults_whose_triggers_count, facts.aimed_series),
+        _check_attempts(_fault_windows(facts.faults, as_one=facts.has_dense_faults), to_try_under_faults),
         *service,
-        _check_soundness(accountable_faults, facts.errors),
+        _check_soundness(faults_whose_errors_count, facts.errors),
     ]
 
 
@@ -91,19 +92,22 @@ def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> Gate:
     counts = Counter(attempt.status for attempt in facts.attempts.all)
     succeeded = {f: track.succeeded_during(0, FOREVER) for f, track in functions.items()}
     # Without faults, no other check would notice that, for example, no write ever succeeded.
-    in_vain = [f for f, track in functions.items() if track and not succeeded[f]]
+    without_success = [f for f, track in functions.items() if track and not succeeded[f]]
     beyond_chance = unseen(functions, succeeded)
-    never = [f for f in in_vain if f in beyond_chance or _failed_without_a_fault(functions[f], facts)]
+    unexcused = [
+        f for f in without_success if f in beyond_chance or _failed_without_a_fault(functions[f], facts)
+    ]
     has_any_write = any(map(_has_written, facts.attempts.all))
     # Reads of an empty store are always right, so no chance excuses a run without any write. Only a sweep,
     # which aims each fault at one message of an application, may have none.
-    if not (has_any_write or facts.strikes_messages):
-        never += [f for f in functions if f in WRITES and f not in never]
+    is_sweep = facts.strikes_messages
+    if not (has_any_write or is_sweep):
+        unexcused += [f for f in functions if f in WRITES and f not in unexcused]
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
-    if never:
-        observed["never"] = never
-    gate = Gate("operations-completed", counts["ok"] > 0 and not never, observed)
-    return with_gaps(gate, {WHOLE_RUN: set(in_vain)})
+    if unexcused:
+        observed["never"] = unexcused
+    gate = Gate("operations-completed", counts["ok"] > 0 and not unexcused, observed)
+    return with_gaps(gate, {WHOLE_RUN: set(without_success)})
 
 
 def _has_written(attempt: Attempt) -> bool:
@@ -121,12 +125,17 @@ def _check_overlap(attempts: Track, *, but_last_reads: bool) -> Gate:
 
     `but_last_reads` leaves out the reads after the last change, which overlap however idle the run was.
     """
-    changes = [attempt.ended for attempt in attempts if but_last_reads and attempt.kind not in READS]
+    counts_until = FOREVER
+    if but_last_reads:
+        counts_until = max(
+            (attempt.ended for attempt in attempts if attempt.kind not in READS), default=FOREVER
+        )
     overlapping = 0
-    latest_completion = -1
-    last_change = max(changes, default=FOREVER)
+    latest_completion = -1  # a position in the history
     for attempt in attempts:
-        overlapping += attempt.position < latest_completion and attempt.invoked <= last_change
+        is_concurrent = attempt.position < latest_completion
+        if is_concurrent and attempt.invoked <= counts_until:
+            overlapping += 1
         latest_completion = max(latest_completion, attempt.completion)
     return Gate("operations-overlapped", overlapping > 0, {"overlapping": overlapping, "of": len(attempts)})
 
@@ -315,51 +324,68 @@ def _gate_of_total(name: str, word: str, total: int, missing: Mapping[str, Any])
     return gate_with(name, {word: total - len(missing), "of": total}, missing)
 
 
-def _check_attempts(windows: Mapping[tuple[str, str], tuple[int, int]], tracks: Mapping[str, Track]) -> Gate:
+class _Window(NamedTuple):
+    """The span in which faults of one `kind` were on. `name` is the id of the fault or of its series."""
+
+    name: str
+    kind: str
+    span: Span
+
+
+def _check_attempts(windows: Sequence[_Window], tracks: Mapping[str, Track]) -> Gate:
     """Check that clients tried each kind of operation under each kind of fault."""
     missing: dict[str, list[str]] = {}
-    untried: dict[str, set[str]] = {}
-    spans_by_kind: dict[str, list[tuple[int, int]]] = defaultdict(list)
+    gaps: dict[str, set[str]] = {}
+    windows_by_kind: dict[str, list[_Window]] = defaultdict(list)
 
     # What a single fault has not met is only a gap.
-    for (fault_id, fault_kind), (start, end) in windows.items():
-        spans_by_kind[fault_kind].append((start, end))
-        counts = {f: track.open_during(start, end) for f, track in tracks.items()}
-        if end - start >= LONG_FAULT or not any(counts.values()):
-            untried[fault_id] = without_any(counts)
+    for window in windows:
+        windows_by_kind[window.kind].append(window)
+        counts = _count_open_attempts(tracks, [window])
+        if _are_long([window]) or not any(counts.values()):
+            gaps[window.name] = without_any(counts)
 
     # What no fault of a kind has met may fail the check.
-    for fault_kind, spans in spans_by_kind.items():
-        counts = {f: sum(track.open_during(*span) for span in spans) for f, track in tracks.items()}
+    for fault_kind, of_kind in windows_by_kind.items():
+        counts = _count_open_attempts(tracks, of_kind)
         if not any(counts.values()):
-            missing |= {fault_id: ["any operation"] for fault_id, kind in windows if kind == fault_kind}
-        elif sum(end - start for start, end in spans) >= LONG_FAULT:
-            if len(spans) > 1:
-                untried[f"any {fault_kind}"] = without_any(counts)
+            missing |= {window.name: ["any operation"] for window in of_kind}
+        elif _are_long(of_kind):
+            if len(of_kind) > 1:
+                gaps[f"any {fault_kind}"] = without_any(counts)
             if absent := not_tried(tracks, counts):
                 missing[fault_kind] = absent
     gate = gate_with("attempted-during-faults", {"windows": len(windows), "of": len(windows)}, missing)
-    return with_gaps(gate, untried)
+    return with_gaps(gate, gaps)
 
 
-def _fault_windows(records: Sequence[FaultRecord], *, as_one: bool) -> dict[tuple[str, str], tuple[int, int]]:
-    """Return when each fault was on, by id and kind. A series is one window: its strikes are too short.
+def _count_open_attempts(tracks: Mapping[str, Track], windows: Sequence[_Window]) -> dict[str, int]:
+    """Count, for each kind of operation, the attempts that were under way in each window, and add them up."""
+    return {f: sum(track.open_during(*window.span) for window in windows) for f, track in tracks.items()}
+
+
+def _are_long(windows: Sequence[_Window]) -> bool:
+    """Return whether some windows together last long enough to meet every kind of operation."""
+    return sum(window.span.end - window.span.start for window in windows) >= LONG_FAULT
+
+
+def _fault_windows(records: Sequence[FaultRecord], *, as_one: bool) -> list[_Window]:
+    """Return when each fault was on. A series is one window: its strikes are too short.
 
     With `as_one`, all faults are one window.
     """
-    windows: dict[tuple[str, str], tuple[int, int]] = {}
+    spans: dict[tuple[str, str], Span] = {}
     for record in records:
         span = _span_of(record)
         if span is None:
             continue
-        start, end = span
-        key = ("the faults", "all faults") if as_one else (record.series or record.id, record.fault)
-        window_start, window_end = windows.get(key, span)
-        windows[key] = (min(window_start, start), max(window_end, end))
-    return windows
+        name_and_kind = ("the faults", "all faults") if as_one else (record.series or record.id, record.fault)
+        so_far = spans.get(name_and_kind, span)
+        spans[name_and_kind] = Span(min(so_far.start, span.start), max(so_far.end, span.end))
+    return [_Window(name, kind, span) for (name, kind), span in spans.items()]
 
 
-def _span_of(record: FaultRecord) -> tuple[int, int] | None:
+def _span_of(record: FaultRecord) -> Span | None:
     """Return when a fault was on, or None if it never began or never ended.
 
     A fault has `ended` when its undoing begins, and is `cleared` when that is complete.
@@ -370,8 +396,8 @@ def _span_of(record: FaultRecord) -> tuple[int, int] | None:
     has_silenced_a_node = bool(record.silent)
     # Undoing these may need a restart, which may take long.
     if (is_strike or has_silenced_a_node) and record.cleared:
-        return record.began, record.cleared
-    return record.began, record.ended
+        return Span(record.began, record.cleared)
+    return Span(record.began, record.ended)
 
 
 def _check_soundness(records: Sequence[FaultRecord], remarks: Sequence[str]) -> Gate:
