@@ -19,7 +19,7 @@ import re
 from bisect import bisect_left, bisect_right
 from dataclasses import dataclass
 from itertools import accumulate, chain, pairwise
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.histories.columns import column
 from splitbrain.histories.history import FAIL, NO_TIME, OK, STATUSES
@@ -57,6 +57,7 @@ REQUIRABLE = {
 
 COMPARISONS = {">=": operator.ge, "<=": operator.le, ">": operator.gt, "<": operator.lt}
 UNITS = {("ms", "ms"): 1.0, ("s", "ms"): 1000.0, ("s", "s"): 1.0, ("ms", "s"): 0.001}
+"""The factor that converts a number from the first unit to the second."""
 FORM = re.compile(r"^\s*([\w-]+)\s*(>=|<=|>|<)\s*(\d+(?:\.\d+)?)\s*(ms|s)?\s*$")
 
 
@@ -77,20 +78,17 @@ def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict
     """
     final_reads_begin = _final_reads_begin(history)
     starts, ends = _ok_times(history, final_reads_begin)
-    first, last = _span(history, final_reads_begin)
+    first, last = _first_and_last_time(history, final_reads_begin)
     seconds = (last - first) / SECOND
     # Columns, since a list of numbers takes five times as much memory.
     latencies = column(sorted(end - start for start, end in zip(starts, ends, strict=True)))
     completions = column(sorted(ends))
-    outcomes = _outcomes(history)
+    outcomes = _count_outcomes(history)
     ok = sum(counts["ok"] for counts in outcomes.values())
     final_ok = sum(outcomes[f]["ok"] for f in FINAL_READS if f in outcomes)
-    asked = len(history) - _count_aborts(history)
-    recoveries = _recoveries(starts, ends, windows)
-    recovery_times = [recovery[edge] for recovery in recoveries for edge in ("begin", "end")]
-    known_times = [seconds for seconds in recovery_times if seconds is not None]
-    ended = [recovery for recovery, (_, end) in zip(recoveries, windows, strict=True) if end is not None]
-    has_recovered = all(recovery["end"] is not None for recovery in ended)
+    not_aborted = len(history) - _count_aborts(history)
+    recoveries = _measure_recoveries(starts, ends, windows)
+    outages = _longest_outage_of_each(completions, first, last, windows)
     return {
         "operations": len(history),
         "seconds": round(seconds, 3),
@@ -99,13 +97,13 @@ def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict
         "p95": _percentile(latencies, 95),
         "p99": _percentile(latencies, 99),
         "max": _percentile(latencies, 100),
-        "availability": round(ok / asked, 6) if asked else None,
+        "availability": round(ok / not_aborted, 6) if not_aborted else None,
         "served": _share_of_time_served(completions, first, last),
         "longest_outage": _longest_outage(completions, first, last),
-        "recovery": max(known_times) if known_times and has_recovered else None,
+        "recovery": _slowest_recovery(recoveries, windows),
         "recoveries": [
-            {**recovery, "outage": outage}
-            for recovery, outage in zip(recoveries, _outages(completions, first, last, windows), strict=True)
+            {"begin": recovery.after_begin, "end": recovery.after_end, "outage": outage}
+            for recovery, outage in zip(recoveries, outages, strict=True)
         ],
         "functions": outcomes,
     }
@@ -131,7 +129,7 @@ def _ok_times(history: History, before: float) -> tuple[Sequence[int], Sequence[
     return starts, ends
 
 
-def _span(history: History, before: float) -> tuple[int, int]:
+def _first_and_last_time(history: History, before: float) -> tuple[int, int]:
     all_times = chain(history.time, history.end_time)
     times = column(time for time in all_times if time != NO_TIME and time < before)
     return (min(times), max(times)) if times else (0, 0)
@@ -141,11 +139,15 @@ def _percentile(ordered: Sequence[int], percent: int) -> float | None:
     """Return the smallest latency that that percentage of operations did not exceed, in milliseconds."""
     if not ordered:
         return None
-    rank = -(-percent * len(ordered) // 100)
+    rank = _divide_rounding_up(percent * len(ordered), 100)
     return round(ordered[rank - 1] / MILLISECOND, 3)
 
 
-def _outcomes(history: History) -> dict[str, dict[str, int]]:
+def _divide_rounding_up(dividend: int, divisor: int) -> int:
+    return -(-dividend // divisor)
+
+
+def _count_outcomes(history: History) -> dict[str, dict[str, int]]:
     outcomes = {function: {"ok": 0, "fail": 0, "info": 0} for function in history.functions}
     for function, status in zip(history.f, history.status, strict=True):
         outcomes[history.functions[function]][STATUSES[status]] += 1
@@ -160,7 +162,7 @@ def _count_aborts(history: History) -> int:
 
 
 def _share_of_time_served(completions: Sequence[int], first: int, last: int) -> float | None:
-    slices = -(-(last - first) // SLICE)
+    slices = _divide_rounding_up(last - first, SLICE)
     if not slices:
         return None
     hit = {min((time - first) // SLICE, slices - 1) for time in completions}
@@ -174,7 +176,7 @@ def _longest_outage(completions: Sequence[int], first: int, last: int) -> float 
     return round(max(after - before for before, after in pairwise(times)) / SECOND, 3)
 
 
-def _outages(
+def _longest_outage_of_each(
     completions: Sequence[int], first: int, last: int, windows: Sequence[tuple[int, int | None]]
 ) -> list[float]:
     """Return for each fault the longest outage that touches its time, in seconds."""
@@ -188,22 +190,43 @@ def _outages(
     return outages
 
 
-def _recoveries(
-    starts: Sequence[int], ends: Sequence[int], windows: Sequence[tuple[int, int | None]]
-) -> list[dict[str, float | None]]:
-    """For each fault, find the seconds from its begin and its end to the next success."""
-    order = column(sorted(range(len(starts)), key=starts.__getitem__))
-    invoked = column(starts[index] for index in order)
-    # earliest[i]: the first completion among the operations invoked i-th or later.
-    earliest = column(accumulate((ends[index] for index in reversed(order)), min))[::-1]
+class _Recovery(NamedTuple):
+    """The seconds from a fault's begin, and from its end, to the next success. None if there was none."""
 
-    def until_success(instant: int | None) -> float | None:
+    after_begin: float | None
+    after_end: float | None
+
+
+def _measure_recoveries(
+    starts: Sequence[int], ends: Sequence[int], windows: Sequence[tuple[int, int | None]]
+) -> list[_Recovery]:
+    """Return the recovery from each fault. `starts` and `ends` are the times of the ok operations."""
+    by_start = column(sorted(range(len(starts)), key=starts.__getitem__))
+    sorted_starts = column(starts[index] for index in by_start)
+    # earliest_end[i] is the first completion among the operations that were invoked i-th or later.
+    ends_backwards = (ends[index] for index in reversed(by_start))
+    earliest_end = column(accumulate(ends_backwards, min))[::-1]
+
+    def seconds_until_success(instant: int | None) -> float | None:
         if instant is None:
             return None
-        position = bisect_left(invoked, instant)
-        return round((earliest[position] - instant) / SECOND, 3) if position < len(earliest) else None
+        first_invoked = bisect_left(sorted_starts, instant)
+        if first_invoked == len(earliest_end):
+            return None
+        return round((earliest_end[first_invoked] - instant) / SECOND, 3)
 
-    return [{"begin": until_success(begin), "end": until_success(end)} for begin, end in windows]
+    return [_Recovery(seconds_until_success(begin), seconds_until_success(end)) for begin, end in windows]
+
+
+def _slowest_recovery(
+    recoveries: Sequence[_Recovery], windows: Sequence[tuple[int, int | None]]
+) -> float | None:
+    """Return the longest known time to a success, or None if nothing succeeded after some fault had ended."""
+    for recovery, (_, fault_end) in zip(recoveries, windows, strict=True):
+        if fault_end is not None and recovery.after_end is None:
+            return None
+    times = (time for recovery in recoveries for time in (recovery.after_begin, recovery.after_end))
+    return max((time for time in times if time is not None), default=None)
 
 
 @dataclass(frozen=True)
