@@ -83,9 +83,7 @@ def check_catching_up(
     stalls = [stall for standstill in standstills if (stall := _as_stall(run, standstill, fields, patience))]
     if not stalls:
         return [CheckResult(CHECK, True, "notes", "No member was seen to stay behind its peers.")]
-    proven = next(
-        (stall for stall in stalls if certain or _is_no_fault_of_the_machine(run, stall, fields)), None
-    )
+    proven = next((stall for stall in stalls if certain or _rules_out_busy_machine(run, stall, fields)), None)
     if proven is None:
         reason = f"{_describe(stalls[0], fields)} A busy machine may be to blame; a simulated run could tell."
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.DID_NOT_SERVE)]
@@ -108,16 +106,22 @@ def _calm_spans(run: Run) -> Iterator[tuple[int, int]]:
     """Yield the spans without a fault, in which all members ran and reached each other."""
     if run.exits:
         return  # a member that has exited is behind for a reason that another check reports
-    troubles = [(fault.began, run.ended if fault.ended is None else fault.ended) for fault in run.faults]
-    for now, following in pairwise([*run.disturbances, None]):
-        if now is not None and (now.silent or now.impaired):
-            troubles.append((now.time, run.ended if following is None else following.time))
     start = 0
-    for began, ended in sorted(troubles):
+    for began, ended in sorted(_disturbed_spans(run)):
         if began > start:
             yield start, began
         start = max(start, ended)
     yield start, run.ended
+
+
+def _disturbed_spans(run: Run) -> Iterator[tuple[int, int]]:
+    """Yield the spans in which a fault was on, a node was silent or a link was impaired. They may overlap."""
+    for fault in run.faults:
+        yield fault.began, run.ended if fault.ended is None else fault.ended
+    # Each entry of `disturbances` is the state of the cluster until the next one.
+    for state, following in pairwise([*run.disturbances, None]):
+        if state is not None and (state.silent or state.impaired):
+            yield state.time, run.ended if following is None else following.time
 
 
 def _position(note: NodeNote, fields: Mapping[str, str]) -> int:
@@ -132,31 +136,36 @@ def _standstills(
     run: Run, node: str, fields: Mapping[str, str], calm: Sequence[tuple[int, int]], patience: int
 ) -> Iterator[Standstill]:
     """Yield the calm spans of at least `patience` in which a node made no headway."""
-    since = 0  # the time of its last headway
+    last_headway = 0
     position = 0
-    most_received = 0  # the bytes of a snapshot, since its last position and the last fault
     reached = None
+    most_received = 0  # the bytes of a snapshot, since its last position and the last fault
 
     def standstills_until(time: int) -> Iterator[Standstill]:
-        for start, end in calm:
-            if min(end, time) - max(start, since) >= patience:
-                yield Standstill(node, max(start, since), min(end, time), position, reached)
+        """Yield the long calm parts of the time since the last headway."""
+        for calm_start, calm_end in calm:
+            start = max(calm_start, last_headway)
+            end = min(calm_end, time)
+            if end - start >= patience:
+                yield Standstill(node, start, end, position, reached)
 
     for note in of_kind(run.notes[node], *fields, catching_up.NOTE):
-        if note.kind == catching_up.NOTE:  # a snapshot is arriving
+        is_snapshot_arriving = note.kind == catching_up.NOTE
+        if is_snapshot_arriving:
             received = note.fields.get("received")
-            was_calm = any(start <= since and note.time <= end for start, end in calm)
             if type(received) is not int:
                 continue
+            was_calm = any(start <= last_headway and note.time <= end for start, end in calm)
             is_repetition = received <= most_received and was_calm
             if is_repetition:
                 continue
             most_received = received  # it may be lower, since a fault may make a transfer start over
         else:
             most_received = 0
-        if note.time - since >= patience:
+        # The note is headway, so it ends any standstill.
+        if note.time - last_headway >= patience:
             yield from standstills_until(note.time)
-        since = note.time
+        last_headway = note.time
         if note.kind in fields and _position(note, fields) > position:
             position = _position(note, fields)
             reached = note
@@ -169,19 +178,22 @@ def _as_stall(run: Run, standstill: Standstill, fields: Mapping[str, str], patie
     for peer, notes in run.notes.items():
         if peer == standstill.node or groups.get(peer) != groups.get(standstill.node):
             continue
-        ahead = next(
-            (note for note in of_kind(notes, *fields) if _position(note, fields) > standstill.position), None
-        )
-        if ahead is not None and (start := max(standstill.start, ahead.time)) + patience <= standstill.end:
-            return Stall(standstill, start, ahead)
+        higher = (note for note in of_kind(notes, *fields) if _position(note, fields) > standstill.position)
+        ahead = next(higher, None)
+        if ahead is None:
+            continue
+        behind_since = max(standstill.start, ahead.time)
+        if standstill.end - behind_since >= patience:
+            return Stall(standstill, behind_since, ahead)
     return None
 
 
-def _is_no_fault_of_the_machine(run: Run, stall: Stall, fields: Mapping[str, str]) -> bool:
+def _rules_out_busy_machine(run: Run, stall: Stall, fields: Mapping[str, str]) -> bool:
     """Return whether the peer went on throughout a stall, and the stalled member got to run too."""
     standstill = stall.standstill
 
     def is_steady(notes: Iterator[NodeNote]) -> bool:
+        """Return whether each of `STEADY_PARTS` equal parts of the stall has one of these notes."""
         parts = {(note.time - stall.start) * STEADY_PARTS // (standstill.end - stall.start) for note in notes}
         return parts.issuperset(range(STEADY_PARTS))
 
