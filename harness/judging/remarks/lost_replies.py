@@ -93,27 +93,30 @@ def suspect_strikes(
     spans_by_witness = [_operation_spans(witness, history) for witness in witnesses[:MOST_WITNESSES]]
     suspects_by_witness = [_strikes_during(spans, strikes) for spans in spans_by_witness]
     witnesses_by_kind = Counter(
-        kind for suspects in suspects_by_witness for kind in {strike.kind for strike in suspects}
+        kind for of_witness in suspects_by_witness for kind in {strike.kind for strike in of_witness}
     )
-    moment = _time_of_violation(witnesses[0], history)
-    # If no strike came while an operation of the first witness was open, take all up to the violation. But a
-    # property may cite only the start of the story, such as the submission of a job that gets lost. Then take
-    # all from that start on.
-    if moment is not None and "cited_operations" not in witnesses[0]:
-        earliest = 0
-        latest = float(moment)
-    else:
-        earliest = min((start for start, _ in spans_by_witness[0]), default=0)
-        latest = inf
-    near = suspects_by_witness[0] or _strikes_during([(earliest, latest)], strikes)
-    return sorted(
-        near,
-        key=lambda strike: (
-            not strike.is_reply,
-            -witnesses_by_kind[strike.kind],
-            abs(strike.time - (moment or 0)),
-        ),
-    )
+    violation_time = _time_of_violation(witnesses[0], history)
+    suspects = suspects_by_witness[0]
+    if not suspects:
+        wider_span = _span_of_possible_causes(witnesses[0], spans_by_witness[0], violation_time)
+        suspects = _strikes_during([wider_span], strikes)
+
+    def rank(strike: Strike) -> tuple[bool, int, int]:
+        distance_from_violation = abs(strike.time - (violation_time or 0))
+        return not strike.is_reply, -witnesses_by_kind[strike.kind], distance_from_violation
+
+    return sorted(suspects, key=rank)
+
+
+def _span_of_possible_causes(
+    witness: Mapping[str, Any], operation_spans: Sequence[tuple[int, int]], violation_time: int | None
+) -> tuple[float, float]:
+    """Return where to look for strikes if none came while an operation of the witness was open."""
+    if violation_time is not None and "cited_operations" not in witness:
+        return 0, float(violation_time)
+    # A property may cite only the start of the story, such as the submission of a job that gets lost. So
+    # look from that start on.
+    return min((start for start, _ in operation_spans), default=0), inf
 
 
 def _strikes_during(spans: Sequence[tuple[float, float]], strikes: Sequence[Strike]) -> list[Strike]:
@@ -159,22 +162,26 @@ def remarks_on_lost_replies(
 def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
     """Return faults that each repeat one kind of suspect: a reply on one link to a request of one size."""
     entries = {entry.id: entry for entry in plan.faults if entry.at is not None}  # those at a fixed time
-    kinds: dict[object, Strike] = {}
+    targets = _choose_targets([strike for strike in suspects if strike.fault in entries])
+    return [_aim(entries[strike.fault], strike, count) for count in AIMED_STRIKES for strike in targets]
+
+
+def _choose_targets(suspects: Sequence[Strike]) -> list[Strike]:
+    """Return the first suspect of each kind, in the order in which they are worth repeating."""
+    first_of_kind: dict[object, Strike] = {}
     for strike in suspects:
-        if strike.fault in entries:
-            kinds.setdefault(strike.kind, strike)
+        first_of_kind.setdefault(strike.kind, strike)
     # The ranking is a guess, so only its first kind keeps its place. The shortest requests come next: the
     # lost reply to a commit does most harm, and a commit carries no data.
-    ranked = list(kinds.values())
+    ranked = list(first_of_kind.values())
     by_size = sorted(ranked[1:], key=lambda strike: strike.request_bytes or inf)
-    aims = [*ranked[:1], *by_size][:MOST_AIMS]
-    aimed = []
-    for count in AIMED_STRIKES:
-        for strike in aims:
-            entry = entries[strike.fault]
-            parameters = {**entry.parameters, "links": [list(strike.link)], "strikes": count}
-            if strike.request_bytes:  # a reset that hit a reply is a lost reply, and only that can be aimed
-                entry = replace(entry, fault="lost-reply")
-                parameters["request_bytes"] = strike.request_bytes
-            aimed.append(replace(entry, target=None, lasts=AIMED_SECONDS, parameters=parameters))
-    return aimed
+    return [*ranked[:1], *by_size][:MOST_AIMS]
+
+
+def _aim(entry: PlannedFault, strike: Strike, count: int) -> PlannedFault:
+    """Return a plan's entry, changed so that it makes `count` strikes like this one."""
+    parameters = {**entry.parameters, "links": [list(strike.link)], "strikes": count}
+    if strike.request_bytes:  # a reset that hit a reply is a lost reply, and only that can be aimed
+        entry = replace(entry, fault="lost-reply")
+        parameters["request_bytes"] = strike.request_bytes
+    return replace(entry, target=None, lasts=AIMED_SECONDS, parameters=parameters)
