@@ -5,7 +5,11 @@ A plan is a sequence of slots with quiet gaps between them. A slot holds one fau
     quiet | AAAAAA | gap | BBBBBBBB     | gap | DDDDD | ... recovery
                              CCCCCCCC
 
-A slot's *window* is the time for which all its faults are on. A *round* has each kind of fault once.
+A slot's *window* is the time for which all its faults are on. A *round* has each kind of fault once, and a
+fault's *turn* is the number of its round. A `Room` holds the nodes of one role, and how many of them the
+system can spare.
+
+`draw_plan` arranges the slots, spreads the remaining time over them, and then draws each fault's target.
 
 A system claims to serve again within `recovery` seconds of each change. A window or gap is *long* if it
 exceeds that time by some slack; only then can the claim be tested. Each fault is placed at least twice, in
@@ -32,6 +36,7 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
 from itertools import combinations, islice
+from math import ceil
 from random import Random
 from typing import NamedTuple
 
@@ -99,6 +104,21 @@ class _Slot:
         return self.window + 2 * STAGGER_SECONDS * (len(self.members) - 1)
 
 
+class _RoleRotation(NamedTuple):
+    """The order in which each kind of fault goes through the roles."""
+
+    rooms: Sequence[Room]
+    kinds: Sequence[str]
+    stride: int
+    """Each kind begins so many roles further on than the kind before it."""
+    turns_per_role: int
+
+    def room_for(self, planned: _Planned) -> Room:
+        first_position = self.stride * self.kinds.index(planned.name)
+        position = first_position + planned.turn // self.turns_per_role
+        return self.rooms[position % len(self.rooms)]
+
+
 def draw_plan(
     faults: Sequence[Fault] | Mapping[str, Fault],
     cluster: Cluster,
@@ -127,9 +147,9 @@ def draw_plan(
         check_size(name, fault, len(cluster.members))
     random = Random(f"plan/{seed}")
     # After the last fault there must be time for the whole claim to be tested, and for a slow restart.
-    rest = recovery + SLACK_GAP
+    recovery_phase = recovery + SLACK_GAP
     if not named:
-        return Plan(seed, duration, rest)
+        return Plan(seed, duration, recovery_phase)
     rooms = rooms_of(cluster, serves, clock_bound)
     if final := next((name for name, fault in named.items() if fault.is_final), None):
         others = {name: fault for name, fault in named.items() if not fault.is_final}
@@ -144,46 +164,62 @@ def draw_plan(
             paced=paced,
             roles=roles,
         )
-        # The rooms of the chosen roles. All count if none were chosen, or if the cluster has only one role.
-        exposed = [room for room in rooms if not (roles and room.aim) or room.aim in roles]
-        plan = _ending_with(
-            final, named[final], exposed, draw_others, duration=duration, recovery=recovery, random=random
+        if roles:  # the room of a cluster's only role has no `aim`, and always counts
+            rooms = [room for room in rooms if not room.aim or room.aim in roles]
+        plan = _draw_plan_with_final_fault(
+            final, named[final], rooms, draw_others, duration=duration, recovery=recovery, random=random
         )
         return replace(plan, paced=True, limit=plan.duration) if paced else plan
     # Two overlapping faults need a spare node each.
     may_pair = all(room.spare >= 2 for room in rooms)
     slots = _arrange_periods(named, random, duration, recovery, paced=paced, may_pair=may_pair)
+    remaining_seconds = duration - _total_seconds(slots) - 0.001
+    start = QUIET_START_SECONDS + _spread_time(slots, remaining_seconds, random, gaps=not paced)
+    rotation = _draw_rotation(rooms, list(named), cluster, random, roles=roles, seed=seed)
     entries: list[PlannedFault] = []
-    start = QUIET_START_SECONDS + _spread(slots, duration - _total(slots) - 0.001, random, gaps=not paced)
-    kinds = list(named)
-    # The n-th kind of fault begins its rotation `n * lead` roles further on.
-    lead = 1
-    if roles and len(rooms) > 1:
-        rooms = [room for room in rooms if room.aim in roles]
-        random.shuffle(rooms)
-        # Rounded up. Kinds begin far apart, so that together they soon hit all roles.
-        lead = -(-len(rooms) // len(kinds))
-    else:  # a run has few occurrences of each fault, so consecutive seeds begin with consecutive roles
-        rooms = [*rooms[seed % len(rooms) :], *rooms[: seed % len(rooms)]]
     for slot in slots:
-        # Each kind takes turns over the roles. If the system has a leader, every other turn is for the
-        # leader, so the role changes only after two turns.
-        first = slot.members[0]
-        turn = first.turn // 2 if cluster.leaders else first.turn
-        entries += _fill(slot, start, random, rooms[(turn + lead * kinds.index(first.name)) % len(rooms)])
+        entries += _draw_entries(slot, start, random, rotation.room_for(slot.members[0]))
         start += slot.length + slot.gap
-    # Number the entries of each kind (kill-1, kill-2), and take the aim off a name such as `kill@worker`.
-    numbers: Counter[str] = Counter()
-    named_entries = []
-    for entry in sorted(entries, key=lambda entry: entry.instant):
-        kind = named[entry.fault].name
-        numbers[kind] += 1
-        named_entries.append(replace(entry, id=f"{kind}-{numbers[kind]}", fault=split_aim(entry.fault)[0]))
-    plan = Plan(seed, duration, rest, tuple(named_entries))
+    plan = Plan(seed, duration, recovery_phase, _number_entries(entries, named))
     return replace(plan, paced=True, limit=duration) if paced else plan
 
 
-def _ending_with(
+def _draw_rotation(
+    rooms: Sequence[Room],
+    kinds: Sequence[str],
+    cluster: Cluster,
+    random: Random,
+    *,
+    roles: Sequence[str],
+    seed: int,
+) -> _RoleRotation:
+    """Shuffle the chosen `roles`. If none were chosen, take all in their order."""
+    # If the system has a leader, every other turn is for the leader, so the role changes only after two.
+    turns_per_role = 2 if cluster.leaders else 1
+    if roles and len(rooms) > 1:
+        chosen = [room for room in rooms if room.aim in roles]
+        random.shuffle(chosen)
+        # Kinds begin far apart, so that together they soon hit all roles.
+        stride = ceil(len(chosen) / len(kinds))
+        return _RoleRotation(chosen, kinds, stride, turns_per_role)
+    # A run has few occurrences of each fault, so consecutive seeds begin with consecutive roles.
+    first = seed % len(rooms)
+    return _RoleRotation([*rooms[first:], *rooms[:first]], kinds, stride=1, turns_per_role=turns_per_role)
+
+
+def _number_entries(entries: Sequence[PlannedFault], named: Mapping[str, Fault]) -> tuple[PlannedFault, ...]:
+    """Give the entries their ids in order of time (kill-1, kill-2), and turn `kill@worker` into `kill`."""
+    counts: Counter[str] = Counter()
+    numbered = []
+    for entry in sorted(entries, key=lambda entry: entry.instant):
+        kind = named[entry.fault].name
+        counts[kind] += 1
+        name_without_role, _ = split_aim(entry.fault)
+        numbered.append(replace(entry, id=f"{kind}-{counts[kind]}", fault=name_without_role))
+    return tuple(numbered)
+
+
+def _draw_plan_with_final_fault(
     name: str,
     fault: Fault,
     rooms: Sequence[Room],
@@ -197,7 +233,9 @@ def _ending_with(
 
     Each loss begins one window after the previous one, and all of them last to the end of the plan.
     """
+    # One room for each node that can be lost. If none can, the fault is still planned once.
     losses = [room._replace(spare=1) for room in rooms for _ in range(room.spare)] or [rooms[0]]
+    # Windows are long if they fit into a third of the time, and the gap before them if it fits into a sixth.
     window = round(max(SHORT_WINDOW, min(recovery + SLACK_WINDOW, duration / 3 / len(losses))), 3)
     gap = max(SHORT_GAP, min(recovery + SLACK_GAP, duration / 6))
     length = window * len(losses)
@@ -211,8 +249,16 @@ def _ending_with(
         target, parameters = fault.draw(random, room._replace(turn=turn))
         at = round(start + turn * window, 3)
         lasts = round(length - turn * window, 3)
-        entry_id = f"{fault.name}-{turn + 1}"
-        entries.append(PlannedFault(entry_id, split_aim(name)[0], lasts, at, None, target, parameters))
+        entries.append(
+            PlannedFault(
+                id=f"{fault.name}-{turn + 1}",
+                fault=split_aim(name)[0],
+                lasts=lasts,
+                at=at,
+                target=target,
+                parameters=parameters,
+            )
+        )
     return replace(before, duration=round(start + length, 3), faults=(*before.faults, *entries))
 
 
@@ -225,12 +271,12 @@ def rooms_of(cluster: Cluster, serves: Callable[[Up], bool], clock_bound: float)
     rooms = []
     for role in roles:
         nodes = tuple(member.name for member in cluster.members if member.role == role)
-        spare = _spare(cluster, nodes, serves)
+        spare = _count_spare_nodes(cluster, nodes, serves)
         rooms.append(Room(cluster, role if len(roles) > 1 else "", nodes, spare, 0, clock_bound))
     return rooms
 
 
-def _spare(cluster: Cluster, nodes: Sequence[str], serves: Callable[[Up], bool]) -> int:
+def _count_spare_nodes(cluster: Cluster, nodes: Sequence[str], serves: Callable[[Up], bool]) -> int:
     """Return how many of these nodes the system can do without, whichever they are."""
     everyone = frozenset(cluster.nodes)
     for count in range(1, len(nodes) + 1):
@@ -257,9 +303,9 @@ def _arrange_periods(
     for _ in range(periods):
         period = arrange(named, random, duration / periods, recovery, may_pair=may_pair)
         check_limit(FAULTS, periods * sum(len(slot.members) for slot in period), TOO_MANY_FAULTS)
-        turns = slots[-1].members[-1].turn + 1 if slots else 0
+        first_turn = slots[-1].members[-1].turn + 1 if slots else 0
         for slot in period:
-            slot.members = tuple(member._replace(turn=turns + member.turn) for member in slot.members)
+            slot.members = tuple(member._replace(turn=first_turn + member.turn) for member in slot.members)
         slots += period
     return slots
 
@@ -272,14 +318,15 @@ def _arrange(
     gap = max(SHORT_GAP, recovery + SLACK_GAP)
     rounds = int((duration - QUIET_START_SECONDS) / (window + gap) / len(named))
     rounds = max(2, rounds)
-    order = _rounds(named, random, rounds)
+    order = _draw_rounds(named, random, rounds)
     fewest_slots = len(_pair(order, len(order))) if may_pair else len(order)
     most_pairs = len(order) - fewest_slots
     tightest = [_Slot(members) for members in _pair(order, most_pairs)]
-    if _total(tightest) > duration:
+    if _total_seconds(tightest) > duration:
+        needed_tenths = -(-_total_seconds(tightest) // 0.1)  # rounded up
         raise UsageError(
             f"{duration:g} s is too short to inject each fault twice ({', '.join(named)}); use a "
-            f"--time-limit of at least {-(-_total(tightest) // 0.1) / 10:.1f}."
+            f"--time-limit of at least {needed_tenths / 10:.1f}."
         )
     # At least one overlap where there may be one; more of them only where time is short.
     for pairs in range(min(1, most_pairs), most_pairs + 1):
@@ -297,31 +344,44 @@ def _arrange_paced(
     If fewer than two rounds would fit, the slots are arranged as in an ordinary plan.
     """
     window = max(SHORT_WINDOW, recovery + SLACK_WINDOW)
-    # As many long windows as fit into half of the time, or else a single one that takes a little more.
-    long_ones = min(len(named), int(duration / 2 / window) or int(window <= 0.6 * duration))
-    half = duration / 2
-    if not long_ones and half >= LEAST_CUT_WINDOW and _paced_occurrences(duration, 1, half) >= 2 * len(named):
-        long_ones = 1
-        window = half
-    rounds = _paced_occurrences(duration, long_ones, window) // len(named)
+    long_windows = _count_long_windows(len(named), duration, window)
+    if not long_windows and _may_give_half_to_one_fault(len(named), duration):
+        long_windows = 1
+        window = duration / 2
+    rounds = _paced_occurrences(duration, long_windows, window) // len(named)
     if rounds < 2:
         return _arrange(named, random, duration, recovery, may_pair=may_pair)
-    order = _rounds(named, random, rounds)
-    slots = [_Slot(members, gap=PACED_GAP) for members in _pair(order, len(order) // 4 if may_pair else 0)]
-    for slot in slots[:long_ones]:
+    order = _draw_rounds(named, random, rounds)
+    pairs = len(order) // 4 if may_pair else 0
+    slots = [_Slot(members, gap=PACED_GAP) for members in _pair(order, pairs)]
+    for slot in slots[:long_windows]:
         slot.window = window
-        if _total(slots) > duration:
+        if _total_seconds(slots) > duration:
             slot.window = SHORT_WINDOW
     return slots
 
 
-def _paced_occurrences(duration: float, long_ones: int, window: float) -> int:
+def _count_long_windows(kinds: int, duration: float, window: float) -> int:
+    """Return how many fit into half of a paced plan, at most one for each kind of fault."""
+    fitting = int(duration / 2 / window)
+    if not fitting and window <= 0.6 * duration:  # a single one may take a little more than half
+        return 1
+    return min(kinds, fitting)
+
+
+def _may_give_half_to_one_fault(kinds: int, duration: float) -> bool:
+    """Return whether half of a paced plan makes a useful window, and each kind would still occur twice."""
+    half = duration / 2
+    return half >= LEAST_CUT_WINDOW and _paced_occurrences(duration, 1, half) >= 2 * kinds
+
+
+def _paced_occurrences(duration: float, long_windows: int, window: float) -> int:
     """Return how many faults fit into a paced plan, if some of them have a long window."""
-    short_ones = (duration - QUIET_START_SECONDS - long_ones * window) / (PACED_WINDOW + PACED_GAP)
-    return int(long_ones + short_ones)
+    short_windows = (duration - QUIET_START_SECONDS - long_windows * window) / (PACED_WINDOW + PACED_GAP)
+    return int(long_windows + short_windows)
 
 
-def _rounds(named: Mapping[str, Fault], random: Random, rounds: int) -> list[_Planned]:
+def _draw_rounds(named: Mapping[str, Fault], random: Random, rounds: int) -> list[_Planned]:
     """Shuffle each round so that it doesn't begin with the kind that the last one ended with."""
     order: list[_Planned] = []
     for turn in range(rounds):
@@ -337,42 +397,45 @@ def _pair(order: Sequence[_Planned], pairs: int) -> list[tuple[_Planned, ...]]:
     groups: list[tuple[_Planned, ...]] = []
     rest = deque(order)
     while rest:
-        paired = (
-            pairs > 0
-            and len(rest) > 1
-            and rest[0].name != rest[1].name
-            and all(member.fault.overlaps for member in islice(rest, 2))
-        )
-        size = 2 if paired else 1
-        pairs -= paired
-        groups.append(tuple(rest.popleft() for _ in range(size)))
+        first = rest.popleft()
+        if pairs > 0 and rest and _may_share_slot(first, rest[0]):
+            groups.append((first, rest.popleft()))
+            pairs -= 1
+        else:
+            groups.append((first,))
     return groups
 
 
-def _total(slots: Sequence[_Slot]) -> float:
+def _may_share_slot(first: _Planned, second: _Planned) -> bool:
+    return first.name != second.name and first.fault.overlaps and second.fault.overlaps
+
+
+def _total_seconds(slots: Sequence[_Slot]) -> float:
     """Return the total seconds of the slots. The recovery phase serves as the last slot's gap."""
     return QUIET_START_SECONDS + sum(slot.length + slot.gap for slot in slots) - slots[-1].gap
 
 
 def _lengthen(slots: list[_Slot], duration: float, window: float, gap: float) -> bool:
     """Make windows and gaps long while they fit, in order of importance; return whether all did."""
-    first = [slot for slot in slots if any(member.turn == 0 for member in slot.members)]
-    wishes = [
-        *((slot, "window", window) for slot in first),
-        *((slot, "gap", gap) for slot in slots[:-1]),
-        *((slot, "window", window) for slot in slots if slot not in first),
-    ]
-    everything = True
-    for slot, what, length in wishes:
-        before = getattr(slot, what)
-        setattr(slot, what, length)
-        if _total(slots) > duration:
-            setattr(slot, what, before)
-            everything = False
-    return everything
+    first_round = [slot for slot in slots if any(member.turn == 0 for member in slot.members)]
+    later_rounds = [slot for slot in slots if slot not in first_round]
+    steps = (
+        (first_round, "window", window),
+        (slots[:-1], "gap", gap),
+        (later_rounds, "window", window),
+    )
+    all_fit = True
+    for chosen, attribute, long_seconds in steps:
+        for slot in chosen:
+            short_seconds = getattr(slot, attribute)
+            setattr(slot, attribute, long_seconds)
+            if _total_seconds(slots) > duration:
+                setattr(slot, attribute, short_seconds)
+                all_fit = False
+    return all_fit
 
 
-def _spread(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps: bool = True) -> float:
+def _spread_time(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps: bool = True) -> float:
     """Distribute the remaining time randomly over windows and gaps; return the extra time at the start."""
     # Slot n has share 2n for its window and 2n + 1 for its gap. The last share is for the quiet start.
     shares = [random.random() for _ in range(2 * len(slots) + 1)]
@@ -386,30 +449,39 @@ def _spread(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps: boo
     return min(shares[-1] * unit, QUIET_START_SECONDS)
 
 
-def _fill(slot: _Slot, start: float, random: Random, room: Room) -> list[PlannedFault]:
-    """Draw targets and parameters for a slot's faults, within what the system can spare."""
-    # How many nodes each fault may take. Two faults divide the spare nodes between them.
-    shares = [room.spare]
-    if len(slot.members) == 2:
-        one = random.randint(1, room.spare - 1)
-        shares = [one, room.spare - one]
-    # A fault that stops nodes may be wild only when alone, since it would hide its neighbour's effect.
+def _divide_spare_nodes(slot: _Slot, spare: int, random: Random) -> list[int]:
+    """Return how many nodes each of a slot's faults may take."""
+    if len(slot.members) == 1:
+        return [spare]
+    for_first = random.randint(1, spare - 1)
+    return [for_first, spare - for_first]
+
+
+def _draw_wild_member(slot: _Slot, random: Random) -> int | None:
+    """Return the index of the slot's fault that may take more nodes than the system can spare, or None."""
     is_paired = len(slot.members) > 1
-    drawn_wild = [
-        member.turn > 0
-        and random.random() < WILD_PROBABILITY
-        and not (is_paired and member.fault.stops_nodes)
-        for member in slot.members
-    ]
+    candidates = []
+    for number, member in enumerate(slot.members):
+        is_drawn = member.turn > 0 and random.random() < WILD_PROBABILITY
+        would_hide_neighbour = is_paired and member.fault.stops_nodes
+        if is_drawn and not would_hide_neighbour:
+            candidates.append(number)
+    # At most one wild fault per slot: a later wild neighbour would void the first one's claim.
+    return candidates[0] if candidates else None
+
+
+def _draw_entries(slot: _Slot, start: float, random: Random, room: Room) -> list[PlannedFault]:
+    """Draw targets and parameters for a slot's faults. The entries have no ids yet."""
+    shares = _divide_spare_nodes(slot, room.spare, random)
+    wild_member = _draw_wild_member(slot, random)
+    offset = STAGGER_SECONDS if len(slot.members) > 1 else 0.0
     entries = []
     for number, member in enumerate(slot.members):
-        # At most one wild fault per slot: a later wild neighbour would void the first one's claim.
-        is_wild = drawn_wild[number] and not any(drawn_wild[:number])
+        is_wild = number == wild_member
         share = len(room.nodes) if is_wild else max(1, shares[number])
         drawn = member.fault.draw(random, room._replace(spare=share, turn=member.turn, wild=is_wild))
         if not isinstance(drawn, Draw):
             raise UsageError(f"The fault {member.name}: `draw` must return a Draw, not {drawn!r}.")
-        offset = STAGGER_SECONDS if len(slot.members) > 1 else 0.0
         entries.append(
             PlannedFault(
                 id="",
