@@ -24,7 +24,7 @@ import time
 from collections import defaultdict, deque
 from dataclasses import asdict
 from itertools import count
-from typing import TYPE_CHECKING, Any, Self
+from typing import TYPE_CHECKING, Any, NamedTuple, Self
 
 from splitbrain.systems.contract import SECOND, Member, Note
 from splitbrain.systems.runtime.notes_file import NotesFile
@@ -73,6 +73,13 @@ START_POLL_SECONDS = 0.05
 """How often the conditions for starting further nodes are looked at."""
 ABORT_LOG_LINES = 4
 """Lines of a program's log that the verdict of an aborted run quotes."""
+
+
+class _TimedNote(NamedTuple):
+    """A note that the controller has made for a node. `time` is the cluster's `origin` plus its `now`."""
+
+    time: int
+    note: Note
 
 
 def stepped(
@@ -178,8 +185,9 @@ class ProcessCluster:
         """Gets each watched note as it comes."""
         self.on_tap: Callable[[Mapping[str, Any]], None] = lambda _tapped: None
         """Gets what the taps report (`agent/network/tap.py`). Data waits until `answer_tap`."""
-        self._notes: dict[str, list[tuple[int, Note]]] = defaultdict(list)
-        self.send, self.retire = self.clients.send, self.clients.retire
+        self._notes: dict[str, list[_TimedNote]] = defaultdict(list)
+        self.send = self.clients.send
+        self.retire = self.clients.retire
         self.measure_hosts = placement.measure_hosts
         placement.cluster = self
 
@@ -225,33 +233,35 @@ class ProcessCluster:
         "started" once none of that role's nodes is waiting, or "ready" once the role serves. `clients.form`
         says which roles serve, of those whose nodes are all up.
         """
-        roles: dict[str, set[str]] = defaultdict(set)
+        nodes_by_role: dict[str, set[str]] = defaultdict(set)
         for node, launch in self.launches.items():
-            roles[launch["role"]].add(node)
+            nodes_by_role[launch["role"]].add(node)
         waiting = {node: launch["after"] for node, launch in self.launches.items() if launch.get("after")}
-        serving: Collection[str] = ()
+        serving_roles: Collection[str] = ()
         deadline = self._start_deadline()
-        are_linked = False
-        while len(serving) < len(roles):
+        are_links_checked = False
+        while len(serving_roles) < len(nodes_by_role):
             self.turn(START_POLL_SECONDS)
             self._check_start()
-            started = [role for role in roles if roles[role].isdisjoint(waiting)]
-            for node in _nodes_that_may_start(waiting, started=started, ready=serving):
+            started_roles = [role for role, nodes in nodes_by_role.items() if nodes.isdisjoint(waiting)]
+            for node in _nodes_that_may_start(waiting, {"started": started_roles, "ready": serving_roles}):
                 self.placement.agents[self.placement.homes[node]].write({"start": node})
                 del waiting[node]
                 deadline = self._start_deadline()
-            are_all_up = self._came_up.issuperset(set(self.nodes).difference(waiting))
-            if not are_all_up and self.clock() >= deadline:
+            started_nodes = set(self.nodes).difference(waiting)
+            are_started_nodes_up = started_nodes <= self._came_up
+            if not are_started_nodes_up and self.clock() >= deadline:
                 raise HarnessError(
                     f"The nodes were not ready within {self.startup + SILENCE_SECONDS:.0f} s; their machine "
                     "may be too busy."
                 )
-            if are_all_up and not waiting and not are_linked:
-                are_linked = True  # before the cluster is formed, which a blocked link would prevent
+            is_every_node_up = are_started_nodes_up and not waiting
+            if is_every_node_up and not are_links_checked:
+                are_links_checked = True  # before the cluster is formed, which a blocked link would prevent
                 await_links(self)
-            up = [role for role, nodes in roles.items() if nodes <= self._came_up]
+            roles_up = [role for role, nodes in nodes_by_role.items() if nodes <= self._came_up]
             try:
-                serving = self.clients.form(up, are_all_up=are_all_up)
+                serving_roles = self.clients.form(roles_up, are_all_up=are_started_nodes_up)
             except UndecidedError:
                 check_ports_of_servers(self)
                 raise
@@ -281,7 +291,7 @@ class ProcessCluster:
 
     def note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:
         """Record a note on behalf of a node that writes none itself."""
-        self._notes[node].append((self.origin + self.now(), Note(kind, fields)))
+        self._notes[node].append(_TimedNote(self.origin + self.now(), Note(kind, fields)))
 
     def _write_notes(self) -> None:
         """Add those notes to each node's `notes.jsonl`, dated by the clock of its host."""
@@ -316,22 +326,23 @@ class ProcessCluster:
         Raises:
             HarnessError: the cluster is gone.
         """
-        has_looked = False  # the sockets are served at least once, even if events wait or the time is up
-        while not (has_looked and self.events):
-            wait = until - self.now()
-            if has_looked and wait <= 0:
-                break
-            has_looked = True
-            # Each part says when it next has work, by `clock`. The wait must end by then.
-            for due in (self.clients.pump(), self.probes.due(), self.placement.pump()):
-                if due is not None:
-                    wait = min(wait, due - self.clock())
-            self.turn(0.0 if self.events else max(0, wait) / SECOND)
-            if not self.events and self._failure is None:
-                self.placement.check(is_starting=False)
+        # The sockets are served at least once, even if events wait or the time is up.
+        self._poll_once(until - self.now())
+        while not self.events and (wait := until - self.now()) > 0:
+            self._poll_once(wait)
         events = list(self.events)
         self.events.clear()
         return events
+
+    def _poll_once(self, wait: int) -> None:
+        """Wait at most `wait` nanoseconds for a pipe or a socket. If no event came, check the hosts."""
+        # Each part says when it next has work, by `clock`. The wait must end by then.
+        for due in (self.clients.pump(), self.probes.due(), self.placement.pump()):
+            if due is not None:
+                wait = min(wait, due - self.clock())
+        self.turn(0.0 if self.events else max(0, wait) / SECOND)
+        if not self.events and self._failure is None:
+            self.placement.check(is_starting=False)
 
     def turn(self, seconds: float) -> None:
         """Wait that long at most for a pipe or a socket, and handle what is ready or due."""
@@ -347,17 +358,19 @@ class ProcessCluster:
     def perform(self, action: Action) -> int:
         """Begin an action and return its ticket. Never blocks."""
         ticket = next(self._tickets)
-        problem: str | None = "The cluster has not been started, or has already been shut down."
-        if self.placement.agents:
-            problem = self._find_problem(action)
+        problem = self._find_problem(action)
         if problem is not None:
             self.events.append(ActionDone(ticket, {}, problem))
         elif self.clients.perform(ticket, action):
             pass  # the clients have carried it out themselves
         elif isinstance(action, Probe):
             self._probe(ticket, action)
-        elif isinstance(action, SetLinks | ClearLinks | LinkCounters):
-            self._perform_on_links(ticket, action)
+        elif isinstance(action, SetLinks):
+            self._set_links(ticket, action)
+        elif isinstance(action, ClearLinks):
+            self._clear_links(ticket, action)
+        elif isinstance(action, LinkCounters):
+            self._order(ticket, action, {host: {} for host in self.placement.agents}, self.clients.counts())
         else:
             self._order(ticket, action, {self.placement.homes[action.node]: asdict(action)})
         return ticket
@@ -384,40 +397,44 @@ class ProcessCluster:
                 self.orders.lost(host)
 
     def _probe(self, ticket: int, probe: Probe) -> None:
-        ends = (probe.source, probe.destination)
-        placement = self.placement
-        source, destination = (placement.homes[node] for node in ends)
-        self.probes.begin(ticket, ends, probe.within, placement.lag(source, destination))
-        if source in placement.agents:
-            placement.agents[source].write({"probe": {"id": ticket, "source": ends[0], "dest": ends[1]}})
+        source_host = self.placement.homes[probe.source]
+        destination_host = self.placement.homes[probe.destination]
+        lag = self.placement.lag(source_host, destination_host)
+        self.probes.begin(ticket, (probe.source, probe.destination), probe.within, lag)
+        if source_host in self.placement.agents:
+            order = {"id": ticket, "source": probe.source, "dest": probe.destination}
+            self.placement.agents[source_host].write({"probe": order})
 
-    def _perform_on_links(self, ticket: int, action: SetLinks | ClearLinks | LinkCounters) -> None:
-        """Set, clear or count link policies.
+    def _set_links(self, ticket: int, action: SetLinks) -> None:
+        """Send each link's policy to the hosts at both of its ends.
 
-        A policy goes to the hosts at both ends of its link. `CLIENTS` as an end stands for all clients, which
-        may apply such a policy themselves (`lay`, `lift`).
+        `CLIENTS` as an end stands for all clients. They get such a policy too (`lay`), and if they apply it
+        themselves, no host does.
         """
-        hosts, homes = self.placement.agents, self.placement.homes
-        match action:
-            case SetLinks(fault, links):
-                self._links_by_fault[fault] = links.keys()
-                self.clients.lay(fault, {ends: links[ends] for ends in links if CLIENTS in ends})
-                commands: dict[str, dict[str, Any]] = {}
-                for ends, policy in links.items():
-                    if not (self.clients.applies_policies and CLIENTS in ends):
-                        for host in hosts.keys() & map(homes.get, ends):
-                            command = commands.setdefault(host, {"fault": fault, "links": []})
-                            command["links"].append([*ends, asdict(policy)])
-                self._order(ticket, action, commands, {"links": len(links)})
-            case ClearLinks(fault):
-                outcome_of_clients = dated(self.clients.lift(fault), self.now())
-                cleared = {"links": len(self._links_by_fault.pop(fault, ())), **outcome_of_clients}
-                self._order(ticket, action, {host: {"fault": fault} for host in hosts}, cleared)
-            case LinkCounters():
-                self._order(ticket, action, {host: {} for host in hosts}, self.clients.counts())
+        self._links_by_fault[action.fault] = action.links.keys()
+        client_links = {ends: policy for ends, policy in action.links.items() if CLIENTS in ends}
+        self.clients.lay(action.fault, client_links)
+        commands: dict[str, dict[str, Any]] = {}
+        for ends, policy in action.links.items():
+            if self.clients.applies_policies and CLIENTS in ends:
+                continue
+            hosts_at_ends = self.placement.agents.keys() & map(self.placement.homes.get, ends)
+            for host in hosts_at_ends:
+                command = commands.setdefault(host, {"fault": action.fault, "links": []})
+                command["links"].append([*ends, asdict(policy)])
+        self._order(ticket, action, commands, {"links": len(action.links)})
+
+    def _clear_links(self, ticket: int, action: ClearLinks) -> None:
+        """Remove a fault's policies from the clients (`lift`) and from all hosts."""
+        outcome_of_clients = dated(self.clients.lift(action.fault), self.now())
+        links = self._links_by_fault.pop(action.fault, ())
+        commands = {host: {"fault": action.fault} for host in self.placement.agents}
+        self._order(ticket, action, commands, {"links": len(links), **outcome_of_clients})
 
     def _find_problem(self, action: Action) -> str | None:
-        """Return why an action is invalid, so that it is never sent to an agent."""
+        """Return why an action can't be performed, so that it is never sent to an agent."""
+        if not self.placement.agents:
+            return "The cluster has not been started, or has already been shut down."
         for name in _nodes_named_in(action):
             if name not in self.nodes and name != CLIENTS:
                 return f"The cluster has no node {name!r}."
@@ -499,34 +516,44 @@ class ProcessCluster:
         """Record the first reason why an agent can't start its nodes, or has aborted the run."""
         if self._failure is not None:
             return
-        sentence = fields["sentence"]
-        blame = fields.get("blame")
-        if blame is None:  # `aborted` during the run. Only a `refused` start says who is to blame
-            log_tail = " | ".join(
-                line.strip()[:200] for line in fields["log"].splitlines()[-ABORT_LOG_LINES:]
-            )
-            sentence += f" Its standard error ends with `{log_tail}`." if log_tail else ""
+        if fields.get("blame") is None:  # only a `refused` start says who is to blame
+            sentence = fields["sentence"] + _quote_log_tail(fields["log"])
             self._failure = UndecidedError(sentence)
             self.events.append(Aborted(sentence))
-            return
+        else:
+            self._failure = self._error_for_refused_start(host, fields)
+
+    def _error_for_refused_start(self, host: str, fields: Mapping[str, str]) -> Exception:
+        """Return the error that fits whom the agent blames: the faults, the harness, or else the user."""
+        sentence = fields["sentence"]
         if self.placement.addresses and not sentence.startswith(f"{host} "):
             sentence = f"{host}: {sentence}"
-        if blame == "faults":
-            can_be_simulated = self.launches[self.nodes[0]]["protocol"] == "steps"
-            advice = f"Leave out the faults that need it{', or use --on sim' * can_be_simulated}."
-            refusal = self._failure = UnavailableFaultError(f"{sentence} {advice}")
-            refusal.lacks = tuple(fields.get("lacks", ()))
-            refusal.why = sentence
-            return
-        self._failure = (HarnessError if blame == "harness" else UsageError)(sentence)
+        if fields["blame"] == "harness":
+            return HarnessError(sentence)
+        if fields["blame"] != "faults":
+            return UsageError(sentence)
+        can_be_simulated = self.launches[self.nodes[0]]["protocol"] == "steps"
+        alternative = ", or use --on sim" if can_be_simulated else ""
+        error = UnavailableFaultError(f"{sentence} Leave out the faults that need it{alternative}.")
+        error.lacks = tuple(fields.get("lacks", ()))
+        error.why = sentence
+        return error
 
 
-def _nodes_that_may_start(waiting: Mapping[str, Mapping[str, str]], **roles_in: Collection[str]) -> list[str]:
-    """Return the nodes whose awaited roles have all reached their states. `roles_in` has them by state."""
+def _quote_log_tail(log: str) -> str:
+    """Return a sentence, with a space before it, that quotes the end of a log. "" if there is nothing."""
+    log_tail = " | ".join(line.strip()[:200] for line in log.splitlines()[-ABORT_LOG_LINES:])
+    return f" Its standard error ends with `{log_tail}`." if log_tail else ""
+
+
+def _nodes_that_may_start(
+    waiting: Mapping[str, Mapping[str, str]], roles_by_state: Mapping[str, Collection[str]]
+) -> list[str]:
+    """Return the `waiting` nodes whose awaited roles have all reached the awaited states."""
     return [
         node
         for node, awaited in waiting.items()
-        if all(role in roles_in[state] for role, state in awaited.items())
+        if all(role in roles_by_state[state] for role, state in awaited.items())
     ]
 
 
