@@ -37,7 +37,7 @@ from dataclasses import dataclass
 from functools import cached_property, partial
 from hashlib import blake2b
 from itertools import zip_longest
-from typing import TYPE_CHECKING, Any, TextIO
+from typing import TYPE_CHECKING, Any, NamedTuple, TextIO
 
 from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.external import OWN_PROCESS
@@ -91,9 +91,11 @@ class Divergence:
         """Return it as text of a few lines."""
         if self.here == self.there:
             return self.hint
-        differing = (at for at, (one, other) in enumerate(zip_longest(self.here, self.there)) if one != other)
-        start = max(0, next(differing) - SHOWN_CHARS // 2)
-        here, there = (_excerpt(entry, start) for entry in (self.here, self.there))
+        pairs = enumerate(zip_longest(self.here, self.there))
+        first_differing_column = next(column for column, (one, other) in pairs if one != other)
+        start = max(0, first_differing_column - SHOWN_CHARS // 2)
+        here = _excerpt(self.here, start)
+        there = _excerpt(self.there, start)
         return (
             f"The same simulated test ran differently a second time, first at step {self.step}, "
             f"{self.time / 1e9:.6f} s, on {self.node or 'no node'}:\n  one run:   {here}\n  the other: "
@@ -101,12 +103,19 @@ class Divergence:
         )
 
 
+def _global_state_only(hint: str) -> Divergence:
+    """Return the divergence of runs whose traces are equal, but whose nodes have changed a global."""
+    return Divergence(step=0, time=0, node="", here="", there="", hint=hint)
+
+
 def _excerpt(entry: str, start: int) -> str:
     """Return the head of a trace entry, and its part from `start` on. An entry may hold a whole file."""
     if len(entry) <= 2 * SHOWN_CHARS:
         return entry
     head = entry[:start] if start <= SHOWN_CHARS // 2 else f"{entry[: SHOWN_CHARS // 2]}..."
-    return f"{head}{entry[start : start + SHOWN_CHARS]}{'...' * (start + SHOWN_CHARS < len(entry))}"
+    end = start + SHOWN_CHARS
+    ellipsis = "..." if end < len(entry) else ""
+    return f"{head}{entry[start:end]}{ellipsis}"
 
 
 def compare_traces(
@@ -124,7 +133,6 @@ def compare_traces(
     resolved = resolved or resolve(case)
     if has_python_programs(resolved.system):  # the case pins their hash seed, so one other process is enough
         hash_seeds = [hash_seed_of(case.settings) for _ in hash_seeds[:1]]
-    # If the nodes are processes of their own, we can't look into them for the cause.
     has_own_processes = any_can(resolved.classes.values(), OWN_PROCESS)
     with ExitStack() as stack:
         others = [stack.enter_context(closing(_OtherProcess(case, seed, "digests"))) for seed in hash_seeds]
@@ -133,21 +141,22 @@ def compare_traces(
             return None
         digest = _digest_of_lines(trace)
         for other in others:
-            for run, other_digest in enumerate(other.first["digests"]):
+            for run, other_digest in enumerate(other.digests):
                 if other_digest != digest:
-                    find_cause = partial(_find_likely_cause, case, other)
-                    hint = (lambda: PROGRAM_HINT) if has_own_processes else find_cause
+                    hint = partial(_find_likely_cause, case, other, has_own_processes=has_own_processes)
                     return first_difference(trace.lines, other.ask("lines", run), hint)
-        has_changed_globals = any(other.first["places"] for other in others)
-        changes = outside(case) if has_changed_globals else []
-        return Divergence(0, 0, "", "", "", explain_outside(changes)) if changes else None
+        if not any(other.has_changed_globals for other in others):
+            return None
+        changes = outside(case)
+        return _global_state_only(explain_outside(changes)) if changes else None
 
 
 def first_difference(here: Sequence[str], there: Sequence[str], hint: Callable[[], str]) -> Divergence | None:
     """Return where the lines of a trace differ from those of another one, None if nowhere."""
     for step, (one, other) in enumerate(zip_longest(here, there, fillvalue=NOTHING)):
         if one != other:
-            time, _, node, _ = here[min(step, len(here) - 1)].split(" ", 3)
+            entry = here[min(step, len(here) - 1)]  # the last one, if this trace is the shorter
+            time, _kind, node, _rest = entry.split(" ", 3)
             return Divergence(
                 step, literal_eval(time), node, one, other, _describe_exception(here, there) + hint()
             )
@@ -171,7 +180,9 @@ def compare_here(case: RunSpec, resolved: Resolved) -> Divergence | None:
     else:
         hint = "Both runs were in one process, so the node reads a real clock or unseeded randomness."
     divergence = first_difference(traces[0].lines, traces[1].lines, lambda: hint)
-    return Divergence(0, 0, "", "", "", hint) if changed_globals and divergence is None else divergence
+    if divergence is None and changed_globals:
+        return _global_state_only(hint)
+    return divergence
 
 
 def _record_trace(case: RunSpec, resolved: Resolved) -> Trace:
@@ -208,7 +219,7 @@ def _describe_exception(here: Sequence[str], there: Sequence[str]) -> str:
     return ""
 
 
-def _find_likely_cause(case: RunSpec, other: _OtherProcess) -> str:
+def _find_likely_cause(case: RunSpec, other: _OtherProcess, *, has_own_processes: bool) -> str:
     """Return the likely cause of a divergence, by ruling out one cause after another.
 
     1. If two fresh processes with one hash seed differ, the code reads a clock, randomness or the like. The
@@ -217,10 +228,13 @@ def _find_likely_cause(case: RunSpec, other: _OtherProcess) -> str:
     3. Otherwise, if this process has the other's hash seed, a library keeps state between runs.
     4. Otherwise only the hash seed is left.
     """
+    if has_own_processes:  # we can't look into such nodes for the cause
+        return PROGRAM_HINT
     with closing(_OtherProcess(case, other.hash_seed, "digests")) as again:
-        is_repeatable = again.first["digests"] == other.first["digests"]
+        is_repeatable = again.digests == other.digests
     suspects = other.ask("suspects")
-    if suspects and (not is_repeatable or any("hash" in suspect for suspect in suspects)):
+    calls_hash = any("hash" in suspect for suspect in suspects)
+    if suspects and (not is_repeatable or calls_hash):
         return (
             f"Likely cause: {'; '.join(suspects)}. A node must take the time from `now`, and its randomness "
             "from the seed of `Started`."
@@ -262,29 +276,35 @@ def explain_outside(kept: Sequence[str]) -> str:
     )
 
 
-_started_early: list[tuple[dict[str, str], subprocess.Popen[str]]] = []
-"""The processes that still wait for their case, each with its environment."""
+class _IdleProcess(NamedTuple):
+    """A process that still waits for its case, and the environment in which it was started."""
+
+    environment: dict[str, str]
+    process: subprocess.Popen[str]
+
+
+_started_early: list[_IdleProcess] = []
 
 
 @contextmanager
 def other_process_started() -> Iterator[None]:
     """Start the process of the next check now, so that it does its imports while the caller works."""
     environment = _environment(HASH_SEEDS[0])
-    _started_early.append((environment, _start_process(environment)))
+    _started_early.append(_IdleProcess(environment, _start_process(environment)))
     try:
         yield
     finally:
         while _started_early:
-            _, unused = _started_early.pop()
+            unused = _started_early.pop().process
             unused.kill()
             unused.communicate()
 
 
-def _process_with(hash_seed: str) -> subprocess.Popen[str]:
+def _take_fresh_process(hash_seed: str) -> subprocess.Popen[str]:
     """Return a fresh process. An early one won't do if the environment has changed since, as by a build."""
     environment = _environment(hash_seed)
-    if _started_early and _started_early[-1][0] == environment:
-        return _started_early.pop()[1]
+    if _started_early and _started_early[-1].environment == environment:
+        return _started_early.pop().process
     return _start_process(environment)
 
 
@@ -309,7 +329,7 @@ class _OtherProcess:
 
     def __init__(self, case: RunSpec, hash_seed: str, *request: Any) -> None:
         self.hash_seed = hash_seed
-        self._process = _process_with(hash_seed)
+        self._process = _take_fresh_process(hash_seed)
         self._send(to_json(case))
         self._send(request)
 
@@ -317,6 +337,16 @@ class _OtherProcess:
     def first(self) -> Any:
         """The answer to the request that it was started with."""
         return self.hear()
+
+    @property
+    def digests(self) -> list[str]:
+        """The digest of each of its runs, if it was started with the request `digests`."""
+        return list(self.first["digests"])
+
+    @property
+    def has_changed_globals(self) -> bool:
+        """Whether its first run changed a global, if it was started with the request `digests`."""
+        return bool(self.first["places"])
 
     def ask(self, *request: Any) -> list[str]:
         self._send(request)
@@ -368,31 +398,45 @@ def _answer_requests(requests: TextIO) -> Iterator[dict[str, Any]]:
     if not first:  # the command has ended without a case
         return
     try:
-        case = from_json(RunSpec, json.loads(first), "the case")
-        resolved = resolve(case)
-        traces: list[Trace] = []
-
-        run = partial(simulate, case, resolved)
+        responder = _Responder(from_json(RunSpec, json.loads(first), "the case"))
         for line in requests:
             request, *arguments = json.loads(line)
-            answer: Any
-            if request == "digests":
-                classes = resolved.classes.values()
-                places = changed_by(lambda: traces.append(_record_trace(case, resolved)), classes)
-                if not has_python_programs(resolved.system):  # their modules are new in each run
-                    traces.append(_record_trace(case, resolved))
-                answer = {"digests": [*map(_digest_of_lines, traces)], "places": places}
-            elif request == "lines":
-                answer = traces[arguments[0]].lines
-            elif request == "suspects":
-                answer = [str(suspect) for suspect in watched(run)]
-            elif request == "places":
-                answer = changed_by(run, resolved.classes.values())
-            else:
-                answer = _describe_changes(run, [Place(*fields) for fields in arguments[0]])
-            yield {"answer": answer}
+            yield {"answer": responder.answer(request, arguments)}
     except (UsageError, HarnessError) as error:
         yield {"error": str(error)}
+
+
+class _Responder:
+    """The other process's side: answers the requests that the module's docstring lists, about one case."""
+
+    def __init__(self, case: RunSpec) -> None:
+        self._case = case
+        self._resolved = resolve(case)
+        self._traces: list[Trace] = []
+
+    def answer(self, request: str, arguments: Sequence[Any]) -> Any:
+        run = partial(simulate, self._case, self._resolved)
+        match request:
+            case "digests":
+                return self._run_for_digests()
+            case "lines":
+                return self._traces[arguments[0]].lines
+            case "suspects":
+                return [str(suspect) for suspect in watched(run)]
+            case "places":
+                return changed_by(run, self._resolved.classes.values())
+            case _:  # "changes"
+                return _describe_changes(run, [Place(*fields) for fields in arguments[0]])
+
+    def _run_for_digests(self) -> dict[str, Any]:
+        """Run the case twice, or once if it has Python programs, whose modules are new in each run."""
+        places = changed_by(self._add_trace, self._resolved.classes.values())
+        if not has_python_programs(self._resolved.system):
+            self._add_trace()
+        return {"digests": [_digest_of_lines(trace) for trace in self._traces], "places": places}
+
+    def _add_trace(self) -> None:
+        self._traces.append(_record_trace(self._case, self._resolved))
 
 
 def _describe_changes(run: Callable[[], object], places: Sequence[Place]) -> list[str]:
