@@ -16,7 +16,7 @@ import re
 import sys
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
 
@@ -42,28 +42,46 @@ if TYPE_CHECKING:
 PYTHON = re.compile(r"python[\d.]*")
 
 
-def _python_script(command: Sequence[object]) -> tuple[Path, tuple[str, ...], bool] | None:
-    """Return the script of a command, its arguments, and whether `-u` is on; None if it is not Python."""
+class _PythonScript(NamedTuple):
+    """The script that a command runs, and the arguments that it gets."""
+
+    path: Path
+    arguments: tuple[str, ...]
+    unbuffered: bool
+    """Whether Python has the option `-u`."""
+
+
+def _parse_command(command: Sequence[object]) -> _PythonScript | None:
+    """Return the Python script that a command runs, or None if it runs something else."""
     program, *arguments = map(str, command)
     if PYTHON.fullmatch(Path(program).name) or program == sys.executable:
-        position = next((i for i, argument in enumerate(arguments) if not argument.startswith("-")), None)
-        if position is None or not Path(arguments[position]).is_file():
-            return None
-        options_of_python = arguments[:position]
-        return (
-            Path(arguments[position]).absolute(),
-            tuple(arguments[position + 1 :]),
-            "-u" in options_of_python,
-        )
+        return _parse_arguments_of_python(arguments)
+    shebang = _read_shebang(program)
+    if not any(PYTHON.fullmatch(Path(word).name) for word in shebang):
+        return None
+    return _PythonScript(Path(program).absolute(), tuple(arguments), unbuffered="-u" in shebang)
+
+
+def _parse_arguments_of_python(arguments: Sequence[str]) -> _PythonScript | None:
+    """Take the first argument that is no option as the script. Return None unless it is a file."""
+    position = next((i for i, argument in enumerate(arguments) if not argument.startswith("-")), None)
+    if position is None or not Path(arguments[position]).is_file():
+        return None
+    return _PythonScript(
+        path=Path(arguments[position]).absolute(),
+        arguments=tuple(arguments[position + 1 :]),
+        unbuffered="-u" in arguments[:position],
+    )
+
+
+def _read_shebang(program: str) -> list[str]:
+    """Return the words of a file's `#!` line, or none if it has no such line or can't be read."""
     try:
         with Path(program).open("rb") as file:
             first_line = file.readline(256)  # as much of a `#!` line as Linux reads
     except OSError:
-        return None
-    words = os.fsdecode(first_line[2:]).split() if first_line.startswith(b"#!") else []
-    if not any(PYTHON.fullmatch(Path(word).name) for word in words):
-        return None
-    return Path(program).absolute(), tuple(arguments), "-u" in words
+        return []
+    return os.fsdecode(first_line[2:]).split() if first_line.startswith(b"#!") else []
 
 
 def programs_of(nodes: Iterable[type[BaseNode]]) -> list[type[Program]]:
@@ -82,10 +100,12 @@ def are_in_python(programs: Iterable[type[Program]]) -> bool:
     return all(map(_script_of, programs))
 
 
-def _script_of(node: type[BaseNode]) -> Any:
-    """Return what `_python_script` says of a node class's command, or None if it has no command."""
+def _script_of(node: type[BaseNode]) -> _PythonScript | None:
+    """Return the Python script that a node class's `command` runs, if any."""
     command = getattr(node, "command", None)
-    return _python_script(command) if isinstance(command, tuple | list) and command else None
+    if not isinstance(command, tuple | list) or not command:
+        return None
+    return _parse_command(command)
 
 
 def check_simulable_programs(system: type[System], settings: Mapping[str, Any]) -> None:
@@ -103,12 +123,18 @@ def check_simulable_programs(system: type[System], settings: Mapping[str, Any]) 
         )
     if not has_python_programs(system):
         return
-    for name, most in (("preemption", 1), ("split_reads", 1), ("time_scale", 64), (SETTING, MAX_HASH_SEED)):
+    _check_settings(system, settings)
+    pin_hash_seed(hash_seed_of(settings))
+
+
+def _check_settings(system: type[System], settings: Mapping[str, Any]) -> None:
+    """Raise `UsageError` if the simulator can't run a Python program with these settings."""
+    maxima = {"preemption": 1, "split_reads": 1, "time_scale": 64, SETTING: MAX_HASH_SEED}
+    for name, most in maxima.items():
         if not 0 <= settings.get(name, 0) <= most:
             raise UsageError(f"The setting {name} must be from 0 to {most}, not {settings[name]}.")
     if settings.get("latency") and can(system, SUPERVISED):
         raise UsageError("The simulator draws its own latencies; leave out `latency`, or run it --on local.")
-    pin_hash_seed(hash_seed_of(settings))
 
 
 def with_hash_seed(case: RunSpec, system: type[System]) -> RunSpec:
@@ -134,16 +160,17 @@ def simulated_classes(case: RunSpec, resolved: Resolved) -> Mapping[str, type[Ba
 
 def _maelstrom_node(node: type[BaseNode], case: RunSpec, resolved: Resolved) -> type[BaseNode]:
     """Return a node class that runs the script of `node` inside the simulator."""
-    script, arguments, unbuffered = _script_of(node)
-    system = resolved.system
-    if can(system, SUPERVISED):
+    script = _script_of(node)
+    assert script is not None  # `check_simulable_programs` refuses any other program
+    arguments = script.arguments
+    if can(resolved.system, SUPERVISED):
         arguments = (*arguments, *case.settings.get("args", ()))
     attributes = {
         "__module__": parts.MaelstromNode.__module__,
-        "source": script.parent,
-        "script": script,
+        "source": script.path.parent,
+        "script": script.path,
         "arguments": arguments,
-        "unbuffered": unbuffered,
+        "unbuffered": script.unbuffered,
         "setup_requests": parts.setup_requests(resolved, case),
     }
     return type(node.__name__, (parts.MaelstromNode,), attributes)
