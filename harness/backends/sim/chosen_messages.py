@@ -59,6 +59,16 @@ class Rule:
     matches: Callable[[Message], object]
 
 
+class _Fate(NamedTuple):
+    """The delays in nanoseconds of a message and of its copy. None means that it does not arrive."""
+
+    delay: int | None
+    copy_delay: int | None = None
+
+
+_LOST = _Fate(delay=None)
+
+
 class _Held(NamedTuple):
     receive: Receive
     due: int
@@ -79,8 +89,8 @@ class ChosenMessages:
         self._network = network
         self._nodes = nodes
         self._latency = environment.network.latency
-        self._fates: dict[int, tuple[int | None, int | None]] = {}
-        """By number, the delays of a message and of its duplicate."""
+        self._fates: dict[int, _Fate] = {}
+        """By the number of a message, its fate, if a rule has changed that."""
         self._arrived: set[int] = set()
         """The numbers of the messages that have come. A second arrival of one is an echo."""
         self._echoes: dict[int, list[int]] = {}
@@ -91,15 +101,16 @@ class ChosenMessages:
     def deliver(self, message: Message, at: int) -> None:
         """Let a held message arrive at some time."""
         held = self.held.pop(message)
-        delay = self._latency + at - held.due
-        self._fates[message.number] = (self._latency, delay) if held.is_copy else (delay, None)
+        held_for = at - held.due
+        delay = self._latency + held_for
+        self._fates[message.number] = _Fate(self._latency, copy_delay=delay) if held.is_copy else _Fate(delay)
         arrive = partial(held.receive, message.source, message.dest, json_copy(message.body), message.number)
         # Simultaneous events run in the order of their numbers, and a message got its number when it was
         # sent.
         self._queue.in_place_of(message.number, at, arrive)
-        for due in self._echoes.pop(message.number, ()):
+        for echo_due in self._echoes.pop(message.number, ()):
             echo = (message.source, message.dest, json_copy(message.body), message.number)
-            self._queue.at(due + at - held.due, held.receive, *echo)
+            self._queue.at(echo_due + held_for, held.receive, *echo)
 
     def lose(self, message: Message) -> None:
         """Give up a held message. It counts as lost already, as long as it is not delivered."""
@@ -116,37 +127,47 @@ class ChosenMessages:
 
     def overrides(self) -> tuple[Override, ...]:
         """Return the fates of the chosen messages. One that is still held counts as lost."""
-        counts: Counter[tuple[str, str, str]] = Counter()
+        sent_before: Counter[tuple[str, str, str]] = Counter()
         overrides = []
         for message in self.sent():
-            lane = (message.source, message.dest, message.type)
-            if message.number in self._fates:
-                overrides.append(Override(Address(*lane, counts[lane]), *self._fates[message.number]))
-            counts[lane] += 1
+            link_and_type = (message.source, message.dest, message.type)
+            fate = self._fates.get(message.number)
+            if fate is not None:
+                address = Address(*link_and_type, ordinal=sent_before[link_and_type])
+                overrides.append(Override(address, fate.delay, fate.copy_delay))
+            sent_before[link_and_type] += 1
         return tuple(overrides)
 
     def _arrive(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:
         """Apply the first matching rule to a message that is due now. `receive` would deliver it."""
         if number in self._arrived:
-            self._follow_original(receive, source, dest, body, number)
+            self._handle_echo(receive, source, dest, body, number)
             return
         self._arrived.add(number)
-        network = self._network
-        rule = None
-        # A node's messages to itself use no link, and those on a cut one are lost anyway.
-        if self.rules and source != dest and network.link(source, dest) not in network.links.cuts:
-            message = Message(source, dest, json_copy(body), number)
-            rule = next((rule for rule in self.rules if rule.matches(message)), None)
-        if rule is None or rule.action in ("copy", "pass"):
+        if not self.rules or not self._uses_intact_link(source, dest):
             receive(source, dest, body, number)
-        else:
-            self._fates[number] = (None, None)
-        if rule is not None and rule.action in ("hold", "copy"):
-            self.held[message] = _Held(receive, self._queue.time, is_copy=rule.action == "copy")
+            return
+        message = Message(source, dest, json_copy(body), number)
+        match next((rule.action for rule in self.rules if rule.matches(message)), "pass"):
+            case "pass":
+                receive(source, dest, body, number)
+            case "copy":
+                receive(source, dest, body, number)
+                self.held[message] = _Held(receive, self._queue.time, is_copy=True)
+            case "hold":
+                self._fates[number] = _LOST  # until it is delivered
+                self.held[message] = _Held(receive, self._queue.time, is_copy=False)
+            case "drop":
+                self._fates[number] = _LOST
 
-    def _follow_original(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:
+    def _uses_intact_link(self, source: str, dest: str) -> bool:
+        """Return whether rules apply: a message to oneself uses no link, and one on a cut link is lost."""
+        network = self._network
+        return source != dest and network.link(source, dest) not in network.links.cuts
+
+    def _handle_echo(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:
         """Give a duplicate that a fault has made the fate of its original, as an override does."""
-        delay, _ = self._fates.get(number, (self._latency, None))
+        delay = self._fates.get(number, _Fate(self._latency)).delay
         if delay is None:
             self._echoes.setdefault(number, []).append(self._queue.time)
         elif delay == self._latency:
