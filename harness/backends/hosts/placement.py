@@ -21,7 +21,7 @@ import base64
 import secrets
 import time
 import zlib
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.systems.contract import SECOND
 
@@ -60,6 +60,13 @@ NEED_PRIVILEGES = frozenset({"disks", "full-disk", "delay", "hold", "strike", "m
 """Capabilities for which the whole agent may need sudo. For all others it runs single commands with sudo."""
 
 
+class _Stall(NamedTuple):
+    """A time in which the controller renewed no leases, in nanoseconds."""
+
+    ended: int
+    length: int
+
+
 class Hosts(Placement):
     """Hosts to which the nodes are assigned round-robin. `run` identifies the cluster there.
 
@@ -78,16 +85,18 @@ class Hosts(Placement):
         self._supplier: Supplier | None = None
         self._identities = HostIdentities()
         self._ports: dict[str, tuple[int, int]] = {}
+        """By node, the ports that its agent has reserved: for clients, and for peers."""
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
+        """By host, its answers to renewals. Each has a reading of its clocks."""
         self._closing: set[str] = set()
         """The hosts whose agents were told to end, and have not said that they are done."""
         self._deploying: set[str] = set()
         """The hosts that are setting up their nodes, and may be silent for longer."""
         self._lease_began: dict[str, int] = {}
         """By host, when its agent last said that it had renewed its lease."""
-        self._renewed_at = self._last_chunk_at = 0
-        self._last_stall = (0, 0)
-        """When the renewals were last held up for too long, and for how long."""
+        self._renewed_at = 0
+        self._last_chunk_at = 0
+        self._last_stall: _Stall | None = None
         self._on_measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
 
     def place_for(self, node: str) -> tuple[str, str]:
@@ -128,7 +137,7 @@ class Hosts(Placement):
         while self._logins.advance():
             cluster.turn(0.1)
         if self._supplier is not None:
-            self._supply(self._supplier, self._logins)
+            self._upload_supplies(self._supplier, self._logins)
         if self._logins.failures:
             raise refuse(self._logins.failures)
         for node, launch in cluster.launches.items():
@@ -137,8 +146,8 @@ class Hosts(Placement):
             self.addresses[node] = (self.address(self.homes[node]), launch.get("port", client), peer)
         return {"addresses": self.addresses}
 
-    def _supply(self, supplier: Supplier, logins: Logins) -> None:
-        """Equip the hosts, unless one has failed. Raises UsageError with all that they lack."""
+    def _upload_supplies(self, supplier: Supplier, logins: Logins) -> None:
+        """Upload what servers need, unless a host has failed. Raises UsageError with all that hosts lack."""
         if logins.failures:
             return
         lacks = supplier.look(logins.remotes, lambda: self.cluster.turn(0.1))
@@ -172,10 +181,12 @@ class Hosts(Placement):
         while self.agents and clock() < self._last_chunk_at + stretched(CLOSE_SECONDS) * SECOND:
             self.cluster.turn(0.1)
         # A host still in `_closing` never said that it was done. Its agent has exited, or hangs.
-        self.errors += tuple(map(self._describe_crash, sorted(self._closing - self.agents.keys())))
+        exited = sorted(self._closing - self.agents.keys())
+        hanging = sorted(self._closing & self.agents.keys())
+        self.errors += tuple(map(self._describe_crash, exited))
         self.errors += tuple(
             f"splitbrain's helper process on {host} stopped answering before it had sent all logs and notes."
-            for host in sorted(self._closing & self.agents.keys())
+            for host in hanging
         )
         if self._logins is not None:
             self._logins.close()
@@ -188,8 +199,11 @@ class Hosts(Placement):
 
     def lag(self, source: str, destination: str) -> int:
         """Return the sum of the latencies to both hosts, each half of the best recent round trip."""
-        recent = (self._answers[source][-LATENCY_SAMPLES:], self._answers[destination][-LATENCY_SAMPLES:])
-        return sum(min((answer.margin for answer in answers), default=0) for answers in recent)
+        return self._latency_to(source) + self._latency_to(destination)
+
+    def _latency_to(self, host: str) -> int:
+        recent = self._answers[host][-LATENCY_SAMPLES:]
+        return min((answer.margin for answer in recent), default=0)
 
     def pump(self) -> int:
         """Renew the leases if that is due, and return when it is due next."""
@@ -209,7 +223,7 @@ class Hosts(Placement):
         """Remember if the controller itself was held up, so that no host is blamed for its silence."""
         # A host's last answer is older than the last renewal, by up to the time between two of them.
         if self._renewed_at and now - self._renewed_at > stretched(HOST_TIMEOUT_NS) - 2 * RENEW:
-            self._last_stall = (now, now - self._renewed_at)
+            self._last_stall = _Stall(ended=now, length=now - self._renewed_at)
 
     def measure_hosts(self, measured: Callable[[str, Load, int], None]) -> None:
         self._on_measured = measured
@@ -257,16 +271,18 @@ class Hosts(Placement):
     def _store_chunk(self, name: str, data: str) -> None:
         """Store a chunk of a node's file. A host can't write outside that node's folder."""
         node, *parts = name.split("/")
-        if node in self.homes and parts and not {"", ".."}.intersection(parts):
-            target = self.cluster.directory / name
-            target.parent.mkdir(parents=True, exist_ok=True)
-            piece = zlib.decompress(base64.b64decode(data))
-            self._last_chunk_at = self.cluster.clock()
-            with target.open("ab") as out:
-                if piece.strip(b"\0"):
-                    out.write(piece)
-                else:  # a hole takes no room
-                    out.truncate(out.tell() + len(piece))
+        stays_in_folder = bool(parts) and {"", ".."}.isdisjoint(parts)
+        if node not in self.homes or not stays_in_folder:
+            return
+        target = self.cluster.directory / name
+        target.parent.mkdir(parents=True, exist_ok=True)
+        chunk = zlib.decompress(base64.b64decode(data))
+        self._last_chunk_at = self.cluster.clock()
+        with target.open("ab") as out:
+            if chunk.strip(b"\0"):
+                out.write(chunk)
+            else:  # only zeros, which take no space as a hole in a sparse file
+                out.truncate(out.tell() + len(chunk))
 
     def _record_lost_host(self, host: str, why: str = "") -> None:
         """Record that a host is gone, so its pending orders will get no answer."""
@@ -274,36 +290,46 @@ class Hosts(Placement):
             return
         nodes = tuple(self.nodes_of(host))
         why = why or self._remotes[host].last_words() or "splitbrain's helper process on it exited"
-        # If the controller has just been suspended, the leases ran out through no fault of the host.
-        self._note_stall(now := self.cluster.clock())
-        ended, stall = self._last_stall
-        if stall and now < ended + stretched(HOST_TIMEOUT_NS):
+        self._abort_if_controller_stalled()
+        self.cluster.events.append(HostLost(self._hosts[host].machine, nodes, why))
+        for node in nodes:
+            self.cluster.listening[node] = None
+        self.cluster.orders.lost(host)
+
+    def _abort_if_controller_stalled(self) -> None:
+        """Abort the run if the controller has just been suspended: no host is to blame for its lease then."""
+        now = self.cluster.clock()
+        self._note_stall(now)
+        stall = self._last_stall
+        if stall is not None and now < stall.ended + stretched(HOST_TIMEOUT_NS):
             sentence = (
-                f"splitbrain itself did not run for {stall / SECOND:.0f} s, as if it had been suspended. "
-                "The hosts heard nothing from it, and so have stopped their nodes."
+                f"splitbrain itself did not run for {stall.length / SECOND:.0f} s, as if it had been "
+                "suspended. The hosts heard nothing from it, and so have stopped their nodes."
             )
             self.cluster.events.append(Aborted(sentence))
-        self.cluster.events.append(HostLost(self._hosts[host].machine, nodes, why))
-        self.cluster.listening.update(dict.fromkeys(nodes))
-        self.cluster.orders.lost(host)
 
     def check(self, *, is_starting: bool) -> None:
         """Check for agents that timed out, or exited before the nodes were up."""
+        self._drop_silent_hosts()
+        if not is_starting:
+            return
+        failures = {
+            name: remote.failure or remote.host.transport.failure(remote.last_words())
+            for name, remote in self._remotes.items()
+            if name not in self.agents
+        }
+        if failures:
+            raise refuse(failures)
+
+    def _drop_silent_hosts(self) -> None:
         now = self.cluster.clock()
         for name in tuple(self.agents):
             timeout = stretched(HOST_TIMEOUT_NS) * (LEASES_TO_DEPLOY if name in self._deploying else 1)
-            if now - self._lease_began.get(name, now) > timeout:
+            silence = now - self._lease_began.get(name, now)
+            if silence > timeout:
                 self._remotes[name].failure = no_response("agent", timeout / SECOND)
                 self._remotes[name].close()
                 self._record_lost_host(name, f"it did not respond for {timeout / SECOND:.0f} s")
-        lost = {name: remote for name, remote in self._remotes.items() if name not in self.agents}
-        if is_starting and lost:
-            raise refuse(
-                {
-                    name: remote.failure or remote.host.transport.failure(remote.last_words())
-                    for name, remote in lost.items()
-                }
-            )
 
     def clocks(self) -> Sequence[HostClock]:
         """Return each host's clock readings over the whole run."""
@@ -313,11 +339,18 @@ class Hosts(Placement):
         """Return when the run began by a host's monotonic clock, and a sample of its wall clock's offsets."""
         offset = whole_run(answers)
         origin = self.cluster.origin
-        sample = answers[:: max(1, len(answers) // RECORDED_CLOCK_READINGS)]
+        stride = max(1, len(answers) // RECORDED_CLOCK_READINGS)
+        sample = answers[::stride]
         if sample[-1] is not answers[-1]:
             sample.append(answers[-1])
         walls = [
             ((answer.received - origin) / SECOND, answer.wall / SECOND, answer.margin / SECOND)
             for answer in sample
         ]
-        return HostClock(host, tuple(self.nodes_of(host)), origin + offset.ahead, offset.margin, tuple(walls))
+        return HostClock(
+            host=host,
+            nodes=tuple(self.nodes_of(host)),
+            origin=origin + offset.ahead,
+            margin=offset.margin,
+            walls=tuple(walls),
+        )
