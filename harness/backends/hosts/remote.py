@@ -40,11 +40,14 @@ if TYPE_CHECKING:
 
 
 FIND_PYTHON = (
+    # Set `found` to the path of the first Python 3.11 or later that has ctypes.
     "for python in python3 python3.14 python3.13 python3.12 python3.11; do "
     'found=$("$python" -I -S -c "import sys, _ctypes; sys.version_info < (3, 11) or print(sys.executable)" '
     '2>/dev/null); test -n "$found" && break; done; '
+    # If there is none, say `bare` with the platform. Then read a size, and run a script of that size.
     """test -n "$found" || { printf '\\n{"bare": "%s"}\\n' "$(uname -sm)"; """
     'read -r size && eval "$(head -c "$size")"; }; '
+    # Say `python`, and let it take the shell's place.
     """test -n "$found" && printf '\\n{"python": {}}\\n' && exec "$found" -I -S -c "$0" "$1" """
 )
 """A shell script that runs the code in `$0`, given `$1`, with the first Python that is new enough and whole.
@@ -133,8 +136,12 @@ class Remote:
         """The pending step: the `login`, `python`, an `upload`, the `ports`, the `packages`, or none."""
         self.answer: Mapping[str, Any] = {}
         """The agent's answer to the last order of `ask`."""
-        self._awaits_python = self._was_asked = False
+        self._awaits_python = False
+        """Whether the host needs our Python, which has not been offered to it yet."""
         self._python_pieces: Iterator[bytes] | None = None
+        """The rest of our Python, once its upload has begun."""
+        self._was_asked = False
+        """Whether `ask` has been called."""
         name = host.name.rpartition("/")[2]
         self._logins = logins
         self._step_began = logins.clock()
@@ -170,26 +177,36 @@ class Remote:
     def _receive(self, message: dict[str, Any]) -> None:
         if message.keys() & {"bare", "next_piece", "python", "again"}:
             self._start_python(message)
-        elif message.keys() & {"supplying", "supplied"}:
-            self.answer = message.get("supplied", self.answer)
-            self._begin_step("" if "supplied" in message else self.step)  # progress restarts the timeout
+        elif "supplied" in message:
+            self.answer = message["supplied"]
+            self._begin_step("")
+        elif "supplying" in message:
+            self._begin_step(self.step)  # progress restarts the timeout
         elif "booted" in message:
-            self._begin_step("upload")
-            if not message["booted"]["have"]:
-                self.pipe.send(self._logins.archive)
-            if self._logins.first is not None:
-                self.pipe.write(self._logins.first(self.host))
+            self._send_agent(has_archive=message["booted"]["have"])
         elif "unfit" in message:
             unfit = message["unfit"]
             self.failure = HostFailure(
                 unfit["step"], unfit["why"], ADVICE[unfit["step"]], unfit.get("full", False)
             )
         elif "garbage" not in message:  # garbage is output of a login script
-            if "host" in message:
-                self._begin_step("ports")
-            elif LAST.intersection(message):
-                self._begin_step("")
-            self._logins.heard(self.host.name, message)
+            self._pass_on(message)
+
+    def _send_agent(self, *, has_archive: bool) -> None:
+        """Send the agent's archive unless the host has it, and then the agent's first order, if any."""
+        self._begin_step("upload")
+        if not has_archive:
+            self.pipe.send(self._logins.archive)
+        if self._logins.first is not None:
+            self.pipe.write(self._logins.first(self.host))
+
+    def _pass_on(self, message: dict[str, Any]) -> None:
+        """Hand a message of the running agent to `Logins`. Some of them also end a step."""
+        if "host" in message:
+            self._begin_step("ports")
+        elif LAST.intersection(message):
+            self._begin_step("")
+        self._logins.heard(self.host.name, message)
 
     def _start_python(self, message: Mapping[str, Any]) -> None:
         """Answer the login's shell, which may have to be sent a Python, or to start it again under sudo."""
@@ -199,15 +216,23 @@ class Remote:
         elif "again" in message:
             self._send_bootstrap(login=message["again"])
         elif "next_piece" in message:
-            if self._python_pieces is None:
-                pieces = self._logins.python.result().pieces
-                announce(self.host.name, f"uploading Python ({sum(map(len, pieces)) / 1e6:.1f} MB)")
-                self._python_pieces = iter(pieces)
-            self.pipe.send(next(self._python_pieces, b""))
-        elif message["bare"] == (here := f"{platform.system()} {platform.machine()}"):
+            self._send_piece_of_python()
+        else:
+            self._handle_host_without_python(message["bare"])
+
+    def _handle_host_without_python(self, its_platform: str) -> None:
+        here = f"{platform.system()} {platform.machine()}"
+        if its_platform == here:
             self._awaits_python = True  # our Python fits this host. `look` offers it once it is packed
         else:
-            self._fail_for_lack_of_python(f"it is for {here}, and the host is {message['bare'] or 'unknown'}")
+            self._fail_for_lack_of_python(f"it is for {here}, and the host is {its_platform or 'unknown'}")
+
+    def _send_piece_of_python(self) -> None:
+        if self._python_pieces is None:
+            pieces = self._logins.python.result().pieces
+            announce(self.host.name, f"uploading Python ({sum(map(len, pieces)) / 1e6:.1f} MB)")
+            self._python_pieces = iter(pieces)
+        self.pipe.send(next(self._python_pieces, b""))
 
     def _offer_python(self) -> None:
         """Once our Python is packed, send the shell script that receives it, after a line with its size."""
@@ -243,15 +268,19 @@ class Remote:
     def _handle_end(self) -> None:
         """Handle the end of the connection. If a step was pending, that is the host's failure."""
         self.ended = True
-        is_deploying = self._was_asked or (self.step == "python" and self._python_pieces is not None)
-        has_failed_in_a_step = self.step and self.failure is None
-        if has_failed_in_a_step and is_deploying:
-            why = ": ".join(filter(None, ("the connection broke", self.last_words().rpartition("\n")[2])))
-            self.failure = HostFailure(self.step, why, "Try again.", passing=True)
-        elif has_failed_in_a_step:
-            errors = self._log.read_text(encoding="utf-8", errors="replace")
-            self.failure = self.host.transport.failure(errors)
+        if self.step and self.failure is None:
+            self.failure = self._explain_broken_connection()
         self._logins.ended(self.host.name)
+
+    def _explain_broken_connection(self) -> HostFailure:
+        """Return why the pending step failed. While we upload Python or supplies, another try may help."""
+        is_uploading_python = self.step == "python" and self._python_pieces is not None
+        if self._was_asked or is_uploading_python:
+            last_line = self.last_words().rpartition("\n")[2]
+            why = f"the connection broke: {last_line}" if last_line else "the connection broke"
+            return HostFailure(self.step, why, "Try again.", passing=True)
+        errors = self._log.read_text(encoding="utf-8", errors="replace")
+        return self.host.transport.failure(errors)
 
     def close(self) -> None:
         """Close the connection. Idempotent."""
