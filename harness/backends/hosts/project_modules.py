@@ -17,7 +17,7 @@ from contextlib import suppress
 from importlib.machinery import PathFinder
 from importlib.util import find_spec
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...plugins.allowed_code import code_files
 from ...plugins.siblings import imports_of
@@ -37,67 +37,84 @@ _RUN_AS_MODULE = re.compile(r"python[\d.]*[\"']?(?: +-\w+)*? +-\w*m +(\w+)")
 _IMPORT = re.compile(r"(?:^\s*|[;\"'] *|-c )(?:from|import) +(\w+)", re.MULTILINE)
 
 
+class _Import(NamedTuple):
+    """A top-level module that is imported or run."""
+
+    name: str
+    script: Path | None
+    """The file that does so, or None for a command."""
+
+
 def project_modules(bundle: Bundle, commands: Iterable[str] = ()) -> dict[str, Path]:
     """Return the files or folders of those packages by their names, with what they import in turn."""
     found: dict[str, Path] = {}
-    # Pairs of a top-level name and the script that imports it. A command has no script.
-    wanted = [(name, None) for command in commands for name in _named_in(command)]
-    waiting: list[tuple[str, Path | None]] = [*wanted, *_imports(bundle.files)]
-    for name, script in waiting:  # the loop also visits what it appends
-        if name not in found and (place := _in_project(name, script, bundle)):
+    pending = [_Import(name, None) for command in commands for name in _modules_named_in(command)]
+    pending += _find_imports(bundle.files)
+    for name, script in pending:  # the loop also visits what it appends
+        if name not in found and (place := _find_in_project(name, script, bundle)):
             found[name] = place
-            waiting += _imports(code_files(place))
+            pending += _find_imports(code_files(place))
     return found
 
 
-def _imports(files: Iterable[Path]) -> Iterator[tuple[str, Path]]:
-    """Yield each top-level module that some files import or run, with the file that does."""
+def _find_imports(files: Iterable[Path]) -> Iterator[_Import]:
+    """Yield each top-level module that some files import or run."""
     for file in sorted(files):
-        if environment_of(file):
-            continue
-        names = {name.partition(".")[0] for name in imports_of(file)}
-        with suppress(OSError), file.open("rb") as script:
-            if file.suffix != ".py" and (script.peek().startswith(b"#!") or file.suffix == ".sh"):
-                names = _named_in(script.read(MAX_SCRIPT_BYTES).decode(errors="replace"))
-        yield from ((name, file) for name in sorted(names))
+        if not environment_of(file):
+            yield from (_Import(name, file) for name in sorted(_modules_used_by(file)))
 
 
-def _named_in(text: str) -> set[str]:
+def _modules_used_by(file: Path) -> set[str]:
+    """Return the top-level modules of a file. The text of a script that is no .py file is only searched."""
+    imported = {name.partition(".")[0] for name in imports_of(file)}
+    with suppress(OSError), file.open("rb") as stream:
+        if file.suffix != ".py" and (stream.peek().startswith(b"#!") or file.suffix == ".sh"):
+            return _modules_named_in(stream.read(MAX_SCRIPT_BYTES).decode(errors="replace"))
+    return imported
+
+
+def _modules_named_in(text: str) -> set[str]:
     """Return the modules that a command or a script without the suffix .py runs or imports."""
-    return {*_RUN_AS_MODULE.findall(text), *(_IMPORT.findall(text) if "python" in text else ())}
+    run_as_module = _RUN_AS_MODULE.findall(text)
+    imported = _IMPORT.findall(text) if "python" in text else []
+    return {*run_as_module, *imported}
 
 
-def _in_project(name: str, script: Path | None, bundle: Bundle) -> Path | None:
+def _find_in_project(name: str, script: Path | None, bundle: Bundle) -> Path | None:
     """Return the project's file or package folder for a module, or None if it needs no upload of its own.
 
-    The place from which this Python would import it is tried first. Then come the `SOURCE_FOLDERS` of each
-    folder above the script, and of each project.
+    The place from which this Python would import it is tried first, and then the usual places in a project.
     """
     if name == "splitbrain" or name in sys.stdlib_module_names or not name.isidentifier():
         return None
-    is_in_package = script is not None and script.with_name("__init__.py").exists()
-    if script and not is_in_package and PathFinder.find_spec(name, [str(script.parent)]):
-        return None  # Python looks there first
-    homes = []
-    if script:
-        homes = [folder for folder in script.parents if _is_ours(folder, bundle)]
-    folders = (home / inner for home in (*homes, *bundle.projects) for inner in SOURCE_FOLDERS)
-    by_layout = (
-        file for folder in folders for file in (folder / name / "__init__.py", folder / f"{name}.py")
-    )
-    for file in (*_as_installed(name), *by_layout):
+    if script is not None and _is_found_beside(script, name):
+        return None
+    for path in (*_installed_places(name), *_usual_places(name, script, bundle)):
         # An adapter is often named after the client library that it imports. If the adapter redis.py says
         # `import redis`, it does not mean itself.
-        if (
-            _is_ours(file, bundle)
-            and file.exists()
-            and (file.stem != name or file not in bundle.system_files)
-        ):
-            return file.parent if file.name == "__init__.py" else file
+        is_adapter_itself = path.stem == name and path in bundle.system_files
+        if _belongs_to_project(path, bundle) and path.exists() and not is_adapter_itself:
+            return path.parent if path.name == "__init__.py" else path
     return None
 
 
-def _as_installed(name: str) -> list[Path]:
+def _is_found_beside(script: Path, name: str) -> bool:
+    """Return whether Python finds a module in a script's folder, where it looks first outside a package."""
+    is_in_package = script.with_name("__init__.py").exists()
+    return not is_in_package and PathFinder.find_spec(name, [str(script.parent)]) is not None
+
+
+def _usual_places(name: str, script: Path | None, bundle: Bundle) -> Iterator[Path]:
+    """Yield a module's possible files in the `SOURCE_FOLDERS` above the script, then in each project's."""
+    above_script = [] if script is None else list(script.parents)
+    roots = [folder for folder in above_script if _belongs_to_project(folder, bundle)]
+    for root in (*roots, *bundle.projects):
+        for source_folder in SOURCE_FOLDERS:
+            yield root / source_folder / name / "__init__.py"
+            yield root / source_folder / f"{name}.py"
+
+
+def _installed_places(name: str) -> list[Path]:
     """Return where this Python finds a module: the folders of a package, or else its file."""
     with suppress(ImportError, ValueError):
         if spec := find_spec(name):
@@ -105,5 +122,7 @@ def _as_installed(name: str) -> list[Path]:
     return []
 
 
-def _is_ours(path: Path, bundle: Bundle) -> bool:
-    return any(map(path.is_relative_to, (*bundle.projects, *bundle.listed))) and not environment_of(path)
+def _belongs_to_project(path: Path, bundle: Bundle) -> bool:
+    """Return whether a path is in a project or a listed path, and not part of a Python environment."""
+    roots = (*bundle.projects, *bundle.listed)
+    return any(path.is_relative_to(root) for root in roots) and not environment_of(path)
