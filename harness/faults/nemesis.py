@@ -1,6 +1,6 @@
 """The nemesis: executes a fault plan on a backend, and records the evidence of each fault.
 
-Like the interpreter it is sans-IO. It has three methods, and none of them blocks:
+Like the interpreter, which runs the clients, it is sans-IO. Three methods drive it, and none of them blocks:
 
     deliver      takes an event of the backend or the clients, or an order of the run, such as `AddFault`
     advance      does what is due at a time
@@ -65,7 +65,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.system import Leader
 
-    from .base import Fault
+    from .base import Fault, Injection
     from .plan import Plan, PlannedFault, Trigger
 
 RETRY = SECOND // 50
@@ -146,7 +146,9 @@ class Nemesis:
         self._performer = Performer(backend)
         self._executor = Executor(self._performer, self._nodes)
         self._closing = False
+        """Whether `EndAll` has been ordered."""
         self._dead: frozenset[str] = frozenset()
+        """The nodes that a fault has killed for good."""
         self._faults = faults
         self._served = served
         self._probes = probes
@@ -157,6 +159,7 @@ class Nemesis:
         for entry in plan.faults:
             self._plan_entry(entry)
         self._wake = NEVER
+        """When `advance` next has work."""
         self._refresh()
 
     def deliver(self, event: BackendEvent | Served | AddFault | EndFault | EndAll, now: int) -> None:
@@ -191,17 +194,22 @@ class Nemesis:
         self._executor.advance(now)
         self._plan_strikes(now)
         for occurrence in self.status.current:
-            if occurrence.phase is Phase.WAITING and occurrence.wake <= now:
-                self._start(occurrence, now)
-            elif occurrence.phase is Phase.ON and occurrence.watch is not None and occurrence.due is not None:
-                occurrence.watch.advance(now)
-                if now >= occurrence.due:
-                    self._end(occurrence, now)
-            elif occurrence.phase is Phase.ENDED and occurrence.watch is not None:
-                occurrence.watch.advance(now)
-                if occurrence.watch.decided:
-                    self._conclude(occurrence, occurrence.watch.verdict is True, now)
+            self._advance_occurrence(occurrence, now)
         self._refresh()
+
+    def _advance_occurrence(self, occurrence: Occurrence, now: int) -> None:
+        """Do what time alone causes. The phases that are not named here wait for an event."""
+        watch = occurrence.watch
+        if occurrence.phase is Phase.WAITING and occurrence.wake <= now:
+            self._begin_or_arm(occurrence, now)
+        elif occurrence.phase is Phase.ON and watch is not None and occurrence.due is not None:
+            watch.advance(now)
+            if now >= occurrence.due:
+                self._end(occurrence, now)
+        elif occurrence.phase is Phase.ENDED and watch is not None:
+            watch.advance(now)
+            if watch.decided:
+                self._conclude(occurrence, now, has_ended=watch.verdict is True)
 
     def next_wake(self) -> int | None:
         """Return when `advance` next has work, or None if it is only waiting for events."""
@@ -307,9 +315,9 @@ class Nemesis:
         if entry is not None:
             series.last = self._add(entry, series.entry.id)
             self.status.take_up(series.last.wake)
-            self._start(series.last, now)
+            self._begin_or_arm(series.last, now)
 
-    def _start(self, occurrence: Occurrence, now: int) -> None:
+    def _begin_or_arm(self, occurrence: Occurrence, now: int) -> None:
         if occurrence.entry.when is None:
             self._begin(occurrence, now)
         else:
@@ -360,10 +368,7 @@ class Nemesis:
         if occurrence is None or occurrence.phase is not Phase.ARMED or occurrence.entry.when is None:
             self._release(event.node, now, on_disk=event.where is not None)
             return
-        # A trigger for a leader is armed on all candidates, and counts only in one that leads right now.
-        aim = read_aim(occurrence.entry.when.node, self._cluster)
-        leader_kind = aim.kind if aim else None
-        if leader_kind and event.node not in self._nodes.leading()[leader_kind]:
+        if self._is_waiting_for_another_leader(occurrence.entry.when, event.node):
             # It is armed again before it goes on, so that no effect in between is missed.
             self._arm_on(event.node, occurrence, now, again=True)
             self._release(event.node, now, on_disk=occurrence.on_disk)
@@ -375,6 +380,13 @@ class Nemesis:
         self._log(occurrence, "fired", now, **occurrence.triggered_by)
         self._disarm(occurrence, now)
         self._begin(occurrence, now)
+
+    def _is_waiting_for_another_leader(self, when: Trigger, node: str) -> bool:
+        """Return whether a trigger is for a leader, and `node` is none now. It is armed on all candidates."""
+        aim = read_aim(when.node, self._cluster)
+        if aim is None or not aim.kind:
+            return False
+        return node not in self._nodes.leading()[aim.kind]
 
     # Beginning.
 
@@ -407,18 +419,17 @@ class Nemesis:
             )
             actions = [action_to_json(action) for action in injection.begin]
         except UnresolvedTargetError as error:
-            if entry.at is not None and now < occurrence.ends(now):
+            may_retry = entry.at is not None and now < occurrence.ends(now)
+            if may_retry:
                 occurrence.wake = now + RETRY
-                return
-            self._abandon(occurrence, f"It could not begin: {error}.", now)
+            else:
+                self._abandon(occurrence, f"It could not begin: {error}.", now)
             return
         except Exception as error:  # noqa: BLE001  an error in a custom fault must not end the run
             self._abandon(occurrence, f"It could not begin: {type(error).__name__}: {error}.", now)
             return
-        if injection.took_effect.links and not self._probes:
-            begun = Evidence(links_were_used)
-            ended = Evidence(actions_succeeded("end"))
-            injection = replace(injection, took_effect=begun, has_ended=ended)
+        if not self._probes:
+            injection = _without_probes(injection)
         occurrence.injection = injection
         self._dead = self._dead.union(injection.dead)
         occurrence.phase = Phase.BEGINNING
@@ -488,15 +499,16 @@ class Nemesis:
         )
         occurrence.watch.advance(now)
 
-    def _conclude(self, occurrence: Occurrence, has_ended: bool, now: int) -> None:  # noqa: FBT001  a verdict, not a mode
+    def _conclude(self, occurrence: Occurrence, now: int, *, has_ended: bool) -> None:
         """Record what was observed of a fault that is over."""
         assert occurrence.injection is not None
-        final = occurrence.injection.took_effect.judged(occurrence.observations)
-        occurrence.took_effect = occurrence.took_effect if final is None else final
+        final_verdict = occurrence.injection.took_effect.judged(occurrence.observations)
+        if final_verdict is not None:
+            occurrence.took_effect = final_verdict
         occurrence.has_ended = has_ended
         occurrence.phase = Phase.OVER
         record = occurrence.record()
-        if record.lapsed:
+        if record.lapsed:  # a sentence, if the fault was no longer in place when it was ended
             occurrence.took_effect = False
             occurrence.error = occurrence.error or record.lapsed
             record = occurrence.record()
@@ -523,12 +535,14 @@ class Nemesis:
         if not actions:
             self._enter_next_phase(occurrence, stage, now)
         elif occurrence.injection.in_order:
-            self._act(occurrence, stage, actions, now)
+            self._execute_first(occurrence, stage, actions, now)
         else:
             for action in actions:
-                self._act(occurrence, stage, (action,), now)
+                self._execute_first(occurrence, stage, (action,), now)
 
-    def _act(self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int) -> None:
+    def _execute_first(
+        self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int
+    ) -> None:
         """Execute the first action. The later ones are in no queue yet, so they hold up no other fault."""
         acted = partial(self._record_outcome, occurrence, actions[1:])
         self._executor.act(occurrence.entry.id, stage, actions[0], acted, now, until=occurrence.ends(now))
@@ -548,7 +562,7 @@ class Nemesis:
         if has_failed_to_begin and occurrence.injection.stops_at_error:
             self._enter_next_phase(occurrence, observation.stage, now)
         elif later:
-            self._act(occurrence, observation.stage, later, now)
+            self._execute_first(occurrence, observation.stage, later, now)
         elif occurrence.pending == 0:
             self._enter_next_phase(occurrence, observation.stage, now)
 
@@ -582,3 +596,12 @@ class Nemesis:
                 **fields,
             }
         )
+
+
+def _without_probes(injection: Injection) -> Injection:
+    """Return an injection whose evidence needs no probes of links."""
+    if not injection.took_effect.links:
+        return injection
+    return replace(
+        injection, took_effect=Evidence(links_were_used), has_ended=Evidence(actions_succeeded("end"))
+    )
