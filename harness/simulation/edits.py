@@ -42,7 +42,9 @@ def without_chases(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
     that it struck, and those become faults at fixed times, which can be removed one by one.
     """
     others = [fault for fault in case.plan.faults if fault.when is None or not fault.when.is_of_chase]
-    return case if len(others) == len(case.plan.faults) else with_faults(case, [*others, *outcome.strikes])
+    if len(others) == len(case.plan.faults):
+        return case
+    return with_faults(case, [*others, *outcome.strikes])
 
 
 def operations_of(invocations: Iterable[Mapping[str, Any]], threads: int) -> tuple[ScriptedOperation, ...]:
@@ -74,30 +76,35 @@ def without_faults(case: RunSpec, groups: Collection[str]) -> RunSpec:
     """Return the case without some groups of faults.
 
     A group has the faults that act alike, and is named after the plainest: "kill", "partition" and so on. A
-    power cut is in both "power-cut" and "kill". If only the first of those goes, a power cut becomes a kill.
-    That shows whether a bug needs the loss of unsynced data, or only the restart.
+    power cut is in both "power-cut" and "kill". If only the first of those goes, the fault `power-cut` and
+    each crash point become kills. That shows whether a bug needs the loss of unsynced data, or only the
+    restart.
     """
 
-    def stays(*faults: str) -> bool:
-        return groups_of(faults).isdisjoint(groups)
+    def stays(fault: str) -> bool:
+        return groups_of([fault]).isdisjoint(groups)
 
+    keeps_kills = stays("kill")
+    keeps_power_cuts = keeps_kills and stays("power-cut")
     faults = []
     for entry in case.plan.faults:
-        if entry.fault != "power-cut":
-            if stays(entry.fault):
-                faults.append(entry)
-        elif stays("kill") and stays("power-cut"):
+        if entry.fault == "power-cut" and not keeps_power_cuts:
+            if keeps_kills:
+                faults.append(replace(entry, fault="kill", parameters={}))
+        elif stays(entry.fault):
             faults.append(entry)
-        elif stays("kill"):
-            faults.append(replace(entry, fault="kill", parameters={}))
     points = []
-    if stays("kill"):
-        points = [replace(point, power=point.power and stays("power-cut")) for point in case.crash_points]
+    if keeps_kills:
+        points = [replace(point, power=point.power and keeps_power_cuts) for point in case.crash_points]
     case = replace(with_faults(case, faults), crash_points=tuple(points))
     if not stays("partition"):  # that group stands for all faults of the network
-        network = replace(case.environment.network, loss=0.0, duplicate=0.0, reorder=0.0, adversary=UNSET)
-        case = replace(case, environment=replace(case.environment, network=network), overrides=())
+        case = _with_reliable_network(case)
     return case.with_all_steps()
+
+
+def _with_reliable_network(case: RunSpec) -> RunSpec:
+    network = replace(case.environment.network, loss=0.0, duplicate=0.0, reorder=0.0, adversary=UNSET)
+    return replace(case, environment=replace(case.environment, network=network), overrides=())
 
 
 def incidents(case: RunSpec) -> tuple[PlannedFault | CrashPoint, ...]:
@@ -110,7 +117,10 @@ def with_overrides(case: RunSpec, overrides: Iterable[Override]) -> RunSpec:
 
 
 def with_item(case: RunSpec, part: str, number: int, *items: object) -> RunSpec:
-    """Return the case with other items, or none, in place of one of its operations, overrides or the like."""
+    """Return the case with `items`, or nothing, at the index `number` of one of its tuples.
+
+    `part` names that attribute of the case, such as "operations" or "overrides".
+    """
     before = getattr(case, part)
     return replace(case, **{part: (*before[:number], *items, *before[number + 1 :])})
 
@@ -178,12 +188,14 @@ def _remove_nodes(fault: PlannedFault, gone: Sequence[str]) -> PlannedFault | No
     if fault.when is not None and fault.when.node in gone:
         return None
     parameters = dict(fault.parameters)
+    # A partition may list its sides as `groups` of nodes, or the `links` that it cuts.
     if "groups" in parameters:
         groups = [[name for name in group if name not in gone] for group in parameters["groups"]]
         parameters["groups"] = [group for group in groups if group]
     if "links" in parameters:
-        parameters["links"] = [link for link in parameters["links"] if not set(link).intersection(gone)]
-    if any(parameters.get(name) == [] for name in ("groups", "links")):
+        parameters["links"] = [link for link in parameters["links"] if set(link).isdisjoint(gone)]
+    cuts_nothing = parameters.get("groups") == [] or parameters.get("links") == []
+    if cuts_nothing:
         return None
     return replace(fault, target=target, parameters=parameters)
 
@@ -193,26 +205,34 @@ def plain_values(case: RunSpec) -> RunSpec:
 
     Only scalars are renumbered, since the contents of a transaction or object have meaning to the system.
     """
-    keys: dict[str, Any] = {}
-    values: dict[str, Any] = {}
+    new_keys: dict[str, Any] = {}
+    new_values: dict[str, Any] = {}
     operations = []
     for operation in case.operations or ():
-        key = operation.key
-        if isinstance(key, str | int):
-            key = keys.setdefault(repr(key), f"k{len(keys)}" if isinstance(key, str) else len(keys))
-        value = operation.value
-        is_pair = operation.f == "cas" and isinstance(value, list | tuple)
-        value = [_renumber(half, values) for half in value] if is_pair else _renumber(value, values)
+        key = _renumber_key(operation.key, new_keys)
+        if operation.f == "cas" and isinstance(operation.value, list | tuple):  # the old value and the new
+            value = [_renumber_value(half, new_values) for half in operation.value]
+        else:
+            value = _renumber_value(operation.value, new_values)
         operations.append(replace(operation, key=key, value=value))
     return with_operations(case, operations)
 
 
-def _renumber(value: Any, values: dict[str, Any]) -> Any:
+def _renumber_key(key: Any, new_keys: dict[str, Any]) -> Any:
+    """Return "k0", "k1", ... for a string, or 0, 1, ... for an integer. `new_keys` remembers the choices."""
+    if not isinstance(key, str | int):
+        return key
+    number = len(new_keys)
+    return new_keys.setdefault(repr(key), f"k{number}" if isinstance(key, str) else number)
+
+
+def _renumber_value(value: Any, new_values: dict[str, Any]) -> Any:
+    """Return "v1 ", "v2 ", ... for a string, or 1, 2, ... for an integer. `new_values` remembers them."""
     if isinstance(value, bool) or not isinstance(value, int | str):
         return value
-    number = len(values) + 1
+    number = len(new_values) + 1
     # The space ends the value, so that "v1 " is no part of "v12 " in a string of appended values.
-    return values.setdefault(repr(value), number if isinstance(value, int) else f"v{number} ")
+    return new_values.setdefault(repr(value), number if isinstance(value, int) else f"v{number} ")
 
 
 def moments(case: RunSpec) -> list[int]:
