@@ -93,8 +93,9 @@ def _by_workload(table: Table) -> dict[str, dict[str, dict[str, int]]]:
     nested: dict[str, dict[str, dict[str, int]]] = {}
     for name, counts in sorted(table.items()):
         nested[name] = {}
-        for under, count in sorted(counts.items(), key=lambda item: (item[0].fault != NO_FAULT, item[0])):
-            nested[name].setdefault(under.workload, {})[under.fault] = count
+        no_fault_first = sorted(counts, key=lambda under: (under.fault != NO_FAULT, under))
+        for under in no_fault_first:
+            nested[name].setdefault(under.workload, {})[under.fault] = counts[under]
     return nested
 
 
@@ -156,19 +157,31 @@ def measure(case: RunSpec, resolved: Resolved) -> tuple[SimulatedOutcome, Covera
     return outcome, meter.coverage(outcome)
 
 
+class _ActiveFault(NamedTuple):
+    id: str
+    name: str
+
+
+class _Period(NamedTuple):
+    """The names of the faults that were on from `start` until the next period."""
+
+    start: int
+    faults: tuple[str, ...]
+
+
 class Meter:
     """Measures the coverage of one run. Simulate `classes`, and pass nemesis journal lines to `said`."""
 
     def __init__(self, classes: Mapping[str, type[BaseNode]], workload: str) -> None:
         self._workload = workload
         self._rules: dict[str, None] = {}
-        self._active_faults: tuple[tuple[str, str], ...] = ()
-        """The id and the name of each fault that is on."""
+        """The names under which rules are shown, as an ordered set."""
+        self._active_faults: set[_ActiveFault] = set()
         self._calls_by_faults: dict[tuple[str, ...], Counter[str]] = {}
         """How often each rule was called, by the names of the faults that were on."""
         self._current_calls = self._counter_for_active_faults()
-        self._changes: list[tuple[int, tuple[str, ...]]] = [(0, ())]
-        """From which time on which faults were on."""
+        """The one of those counters to which calls are added now."""
+        self._periods = [_Period(start=0, faults=())]
         self.classes = {role: self._add_meters(node) for role, node in classes.items()}
 
     def _add_meters(self, node: type[BaseNode]) -> type[BaseNode]:
@@ -182,42 +195,46 @@ class Meter:
         return type(node.__name__, (node,), counted)
 
     def said(self, line: Mapping[str, Any]) -> None:
-        """Record that a fault began or ended."""
-        fault = (line["id"], line["fault"])
+        """Take a line of the nemesis's journal, and record it if a fault began or ended."""
+        fault = _ActiveFault(line["id"], line["fault"])
         if line["phase"] == "begin":
-            self._active_faults = (*self._active_faults, fault)
+            self._active_faults.add(fault)
         elif line["phase"] in ("off", "abandoned"):
-            self._active_faults = tuple(other for other in self._active_faults if other != fault)
+            self._active_faults.discard(fault)
         else:
             return
         self._current_calls = self._counter_for_active_faults()
-        self._changes.append((line["time"], self._active_names()))
+        self._periods.append(_Period(line["time"], self._active_names()))
 
     def coverage(self, outcome: SimulatedOutcome) -> Coverage:
         """Return what was counted, and the notes of the run under the faults of their time."""
-        rules: Counts = {shown: Counter() for shown in self._rules}
-        for faults, table in self._calls_by_faults.items():
-            for name, calls in table.items():
-                self._add(rules[name], faults, calls)
+        rules = self._rule_counts()
         patterns = milestones_of(outcome.system)
         notes: Counts = {}
         milestones: Counts = {name: Counter() for name in patterns}
-        times = [time for time, _ in self._changes]
-        for series in outcome.notes.values():
-            for note in series:
-                faults = self._changes[bisect_right(times, note.time) - 1][1]
-                self._add(notes.setdefault(note.kind, Counter()), faults, 1)
+        starts = [period.start for period in self._periods]
+        for node_notes in outcome.notes.values():
+            for note in node_notes:
+                period = self._periods[bisect_right(starts, note.time) - 1]
+                self._add(notes.setdefault(note.kind, Counter()), period.faults, 1)
                 for name, pattern in patterns.items():
-                    if pattern.matches(note.kind, note.fields) and not is_initial(note, series):
-                        self._add(milestones[name], faults, 1)
+                    if pattern.matches(note.kind, note.fields) and not is_initial(note, node_notes):
+                        self._add(milestones[name], period.faults, 1)
         return Coverage(1, rules, notes, milestones)
+
+    def _rule_counts(self) -> Counts:
+        rules: Counts = {shown: Counter() for shown in self._rules}
+        for faults, calls_by_rule in self._calls_by_faults.items():
+            for name, calls in calls_by_rule.items():
+                self._add(rules[name], faults, calls)
+        return rules
 
     def _add(self, counts: Counter[Under], faults: tuple[str, ...], calls: int) -> None:
         for fault in faults or (NO_FAULT,):
             counts[Under(self._workload, fault)] += calls
 
     def _active_names(self) -> tuple[str, ...]:
-        return tuple(sorted({name for _, name in self._active_faults}))
+        return tuple(sorted({fault.name for fault in self._active_faults}))
 
     def _counter_for_active_faults(self) -> Counter[str]:
         return self._calls_by_faults.setdefault(self._active_names(), Counter())
