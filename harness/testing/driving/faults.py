@@ -34,6 +34,7 @@ if TYPE_CHECKING:
 
     from ...faults.base import Fault
     from ...faults.occurrence import Occurrence
+    from ...faults.plan import Target
 
 
 class Faults(Messages):
@@ -66,14 +67,11 @@ class Faults(Messages):
         # A fault that is given as a class is lent to the registry, so that the plan can name it.
         (name,), lent = named("faults", [fault])
         self._lent.update(lent)
-        aim = target if target is None or isinstance(target, str) else self._members(target)
+        planned_target = target if target is None or isinstance(target, str) else self._members(target)
         trigger = None
         if isinstance(when, str):
-            if isinstance(aim, tuple) and len(aim) > 1:
-                raise UsageError("With `when`, the target must be one node, or one role.")
-            trigger = Trigger(when, node=aim[0] if isinstance(aim, tuple) else aim or "any")
-            # The target has become the node to watch. The fault hits whichever node fires the trigger.
-            aim = "triggered"
+            trigger = Trigger(when, node=_node_to_watch(planned_target))
+            planned_target = "triggered"  # the fault hits whichever node fires the trigger
         elif when is not None:
             trigger = from_json(Trigger, when, "`when`")
         if trigger is not None and trigger.effect.startswith("send "):
@@ -81,15 +79,20 @@ class Faults(Messages):
         lasts = None if seconds is None else as_seconds(seconds, "`seconds`")
         with registry.lending(self._lent):
             begun = self._run.begin_fault(
-                name, aim, as_json(parameters, "parameters"), seconds=lasts, when=trigger
+                name, planned_target, as_json(parameters, "parameters"), seconds=lasts, when=trigger
             )
         self._faults.append(begun)
         if trigger is None:
-            what = f"the fault {name} to begin"
-            self.run_until(lambda: begun.phase not in (Phase.WAITING, Phase.BEGINNING), what=what)
-            if begun.began is None:
-                raise self._failure(f"The fault {name} did not begin. {begun.error}")
+            self._wait_until_on(begun, name)
         return begun
+
+    def _wait_until_on(self, fault: Occurrence, name: str) -> None:
+        """Let time pass until a fault is on. Raises `NeverHappened` if it could not begin."""
+        __tracebackhide__ = True
+        what = f"the fault {name} to begin"
+        self.run_until(lambda: fault.phase not in (Phase.WAITING, Phase.BEGINNING), what=what)
+        if fault.began is None:
+            raise self._failure(f"The fault {name} did not begin. {fault.error}")
 
     def end(self, *ended: Occurrence | Rule | Load) -> None:
         """End faults, and wait until they are undone. Or end rules about messages, or `keep_busy`.
@@ -114,7 +117,7 @@ class Faults(Messages):
 
         def is_undone(fault: Occurrence) -> bool:
             # A node comes back only with the last fault that stops it.
-            is_kept_down = fault.fault.stops_nodes and bool(self._stops_of(fault.nodes))
+            is_kept_down = fault.fault.stops_nodes and bool(self._faults_stopping(fault.nodes))
             return fault.phase is not Phase.ENDING or is_kept_down
 
         self.run_until(lambda: all(map(is_undone, faults)), what=what)
@@ -176,7 +179,7 @@ class Faults(Messages):
         names = set(self._members(nodes))
         if running := [node for node in self.up if node in names]:
             self.kill(*running)
-        stops = self._stops_of(names)
+        stops = self._faults_stopping(names)
         for fault in stops:
             # A fault ends as a whole, so those of its nodes that are to stay down need a new one.
             if staying_down := [node for node in fault.nodes if node not in names and node not in self.up]:
@@ -197,12 +200,14 @@ class Faults(Messages):
         timers = self.timers(node)
         if not self._run.world.processes.hosts[self._node(node)].running:
             raise UsageError(f"{node} is down or paused, so none of its timers can run out.")
+        # A timer is listed as its name, followed by a space and its arguments if it has any.
         matching = [name for name in timers if timer in (name, name.partition(" ")[0])]
         if not matching:
             raise UsageError(
                 f"{node} has not set a timer {timer!r}; it has set {', '.join(timers) or 'none'}."
             )
-        self.end(self.begin(EarlyTimeout.name, [node], timer=timer if timer in timers else matching[0]))
+        chosen = timer if timer in timers else matching[0]
+        self.end(self.begin(EarlyTimeout.name, [node], timer=chosen))
 
     def forge(self, body: Mapping[str, Any], *, source: str, dest: str) -> None:
         """Send a message in the name of a node, which knows nothing of it. It travels like any other.
@@ -231,10 +236,20 @@ class Faults(Messages):
             raise UsageError(f"Name the nodes for the {fault}.")
         return self.begin(fault, nodes, **parameters)
 
-    def _stops_of(self, nodes: Iterable[str]) -> list[Occurrence]:
+    def _faults_stopping(self, nodes: Iterable[str]) -> list[Occurrence]:
         """Return the faults that keep any of these nodes down or paused."""
         names = set(nodes)
         return [fault for fault in self._faults_on() if fault.fault.stops_nodes and names & set(fault.nodes)]
+
+
+def _node_to_watch(target: Target) -> str:
+    """Return the `node` of a trigger for the target that was given with `when`."""
+    __tracebackhide__ = True
+    if not isinstance(target, tuple):
+        return target or "any"
+    if len(target) > 1:
+        raise UsageError("With `when`, the target must be one node, or one role.")
+    return target[0]
 
 
 def _is_message(body: object) -> bool:
