@@ -11,6 +11,16 @@ newer ones, or a slow one would never end.
 
 With `size` characters, the receiver persists the snapshot, and `wrote_snapshot` installs it. A *slot* is a
 position in the log. Slots up to `done` are applied, and those up to `compacted` are in the snapshot.
+
+A snapshot holds the last applied slot, the state machine's `state`, and the `answers` to each client's last
+request. Taking or installing one prunes the tables of `Learner` and `Acceptor` that are kept by slot:
+
+    chosen      the commands that are known to be chosen
+    far_ahead   chosen commands that don't fit in the log yet
+    accepted    the accepted proposal with the highest ballot
+    waiting     the request to answer once the slot's command is applied
+
+The setting `patience` is the shortest election timeout, in seconds.
 """
 
 from dataclasses import dataclass
