@@ -88,8 +88,13 @@ class Request(NamedTuple):
 class _LatestRequest:
     """A client's newest request: the number of its copies that are unanswered, and the cached answer.
 
-    It is being served while `unanswered` is above 0. With neither that nor an `answer`, a retry is served
-    anew, as after a "try again".
+    `receive_request` counts `unanswered` up, and `reply` counts it down. Together the two fields decide what
+    happens to a retry, unless the node has turned `once` off and serves every copy:
+
+        unanswered   answer   the request                     a retry
+        above 0      None     is being served                 is ignored
+        any          a body   has its answer                  gets that answer, if `may_answer` allows it
+        0            None     is idle, as after "try again"   is served anew
     """
 
     __slots__ = ("answer", "msg_id", "unanswered")
@@ -127,7 +132,9 @@ class Node(contract.BaseNode):
         self._incarnation = self._ids_issued = 0
         self._member_names = frozenset(member.name for member in members)
         self._of_role: dict[tuple[str, str | None], tuple[Sequence[Member], tuple[str, ...]]] = {}
+        """The cache of `of_role`: by role and group, the members that were searched, and the names found."""
         self._timers: dict[str, tuple[Callable[..., None], tuple[Any, ...]]] = {}
+        """For each timer that is set, by its name with its arguments: its handler, and those arguments."""
         self._latest_requests: dict[str, _LatestRequest] = {}
         self._compaction_threshold: int | None = self.settings.get("compact_after")
         self._records_in_log = self._records_at_last_step = self._records_after_compaction = 0
