@@ -80,6 +80,13 @@ class Recorded(NamedTuple):
     ended: float
 
 
+class _Span(NamedTuple):
+    """The first and the last second that a story tells of."""
+
+    first: float
+    last: float
+
+
 def story_of(verdict: StoredVerdict | Json, violation: StoredViolation | None = None) -> FailureStory | None:
     """Return the story of a violation, by default the leading one. A bare history has only its witness."""
     verdict = typed(StoredVerdict, verdict)
@@ -140,46 +147,74 @@ def tell(
     evidence = violation.evidence
     witness = witness_of(violation, context)
     title = printable(title_of(violation.to_json()))
-    moment = witness.moment
-    if moment is None and recorded is not None:
-        moment = recorded.ended if evidence.time is None else evidence.time / SECOND
+    moment = _time_of_violation(witness, evidence, recorded)
     if moment is None:
         return None
-    outage = _outage(evidence, moment, recorded)
-    rows = [*outage, *_evidence(witness, moment)] or [Row(moment, "", title, "witness")]
-    first = min(rows).time - (
-        LEAD_SECONDS if witness.operations or outage else LEAD_SECONDS_WITHOUT_OPERATIONS
-    )
-    last = moment + (OUTAGE_SECONDS if outage else LAG_SECONDS)
-    around = _faults_around(witness, context, min(rows).time, moment)
-    faults = sorted(around, key=lambda fault: _distance(fault, rows))[:MAX_FAULTS]
-    first = min(first, max((fault.began for fault in faults), default=inf))
-    rows += _fault_rows(faults, last)
+
+    outage = _rows_of_outage(evidence, moment, recorded)
+    evidence_rows = [*outage, *_rows_of_witness(witness, moment)] or [Row(moment, "", title, "witness")]
+    evidence_began = min(evidence_rows).time
+    nearby_faults = _faults_around(witness, context, evidence_began, moment)
+    shown_faults = sorted(nearby_faults, key=lambda fault: _distance(fault, evidence_rows))[:MAX_FAULTS]
+    span = _choose_span(witness, evidence_began, moment, shown_faults, is_outage=bool(outage))
+
+    rows = [*evidence_rows, *_fault_rows(shown_faults, span.last)]
     # A deposed leader learns of that a moment after its wrong answer.
-    rows += _leaders_between(leaders, first, last + LEAD_SECONDS)
+    rows += _leaders_between(leaders, span.first, span.last + LEAD_SECONDS)
     if recorded is not None:
         from .notes import note_rows
 
-        rows += note_rows(recorded.notes, recorded.told_kinds, witness, evidence, (first, last))
-    by_log = {log: log.lines_around(moment) for log in logs}
-    logged = sorted((line for lines in by_log.values() for line in lines), key=_TIME)
+        rows += note_rows(recorded.notes, recorded.told_kinds, witness, evidence, span)
+
+    lines_by_log = {log: log.lines_around(moment) for log in logs}
+    logged = sorted((line for lines in lines_by_log.values() for line in lines), key=_TIME)
     closeness = _closeness(evidence, witness)
-    during = _log_lines_between(logged, first, last, closeness)
+    lines_of_span = _log_lines_between(logged, span.first, span.last, closeness)
     # What a node had logged often before this time is routine.
-    calm_until = min((fault.began for fault in faults), default=moment)
-    news = without_routine(during, logged, calm_until, len(context.faults or ()), closeness)
-    chosen = most_telling(news, logged, max(MIN_LOG_ROWS, ROWS - len(rows)), closeness, [*map(_TIME, rows)])
-    remarks = list(_gaps(by_log, witness))
-    if len(chosen) < len(during):
-        remarks.insert(0, f"This shows {len(chosen)} of the {plural(len(during), 'log line')} of that time.")
-    if unshown := len(around) - len(faults):
-        remarks.append(f"It leaves out {plural(unshown, 'other fault')} of that time.")
-    if unshown := sum(first <= row.time <= last and row not in rows for row in leaders):
-        remarks.append(f"It leaves out {plural(unshown, 'change')} of who says that it leads.")
-    return FailureStory(title, sorted([*rows, *(Row(*line) for line in chosen)], key=_TIME), logged, remarks)
+    calm_until = min((fault.began for fault in shown_faults), default=moment)
+    candidates = without_routine(lines_of_span, logged, calm_until, len(context.faults or ()), closeness)
+    room_for_lines = max(MIN_LOG_ROWS, ROWS - len(rows))
+    shown_lines = most_telling(candidates, logged, room_for_lines, closeness, [row.time for row in rows])
+
+    remarks = []
+    if len(shown_lines) < len(lines_of_span):
+        in_all = plural(len(lines_of_span), "log line")
+        remarks.append(f"This shows {len(shown_lines)} of the {in_all} of that time.")
+    remarks += _describe_unread_logs(lines_by_log, witness)
+    if hidden_faults := len(nearby_faults) - len(shown_faults):
+        remarks.append(f"It leaves out {plural(hidden_faults, 'other fault')} of that time.")
+    if hidden_changes := sum(span.first <= row.time <= span.last and row not in rows for row in leaders):
+        remarks.append(f"It leaves out {plural(hidden_changes, 'change')} of who says that it leads.")
+    rows += [Row(*line) for line in shown_lines]
+    return FailureStory(title, sorted(rows, key=_TIME), logged, remarks)
 
 
-def _outage(evidence: Evidence, moment: float, recorded: Recorded | None) -> list[Row]:
+def _time_of_violation(witness: WitnessView, evidence: Evidence, recorded: Recorded | None) -> float | None:
+    """Return the second at which a violation showed. If a run's evidence has no time, that is its end."""
+    if witness.moment is not None:
+        return witness.moment
+    if recorded is None:
+        return None
+    return recorded.ended if evidence.time is None else evidence.time / SECOND
+
+
+def _choose_span(
+    witness: WitnessView,
+    evidence_began: float,
+    moment: float,
+    faults: Sequence[FaultWindow],
+    *,
+    is_outage: bool,
+) -> _Span:
+    """Begin shortly before the evidence, or with the latest of the faults if that began earlier."""
+    shows_operations = bool(witness.operations) or is_outage
+    seconds_before = LEAD_SECONDS if shows_operations else LEAD_SECONDS_WITHOUT_OPERATIONS
+    seconds_after = OUTAGE_SECONDS if is_outage else LAG_SECONDS
+    last_fault_began = max((fault.began for fault in faults), default=inf)
+    return _Span(first=min(evidence_began - seconds_before, last_fault_began), last=moment + seconds_after)
+
+
+def _rows_of_outage(evidence: Evidence, moment: float, recorded: Recorded | None) -> list[Row]:
     if recorded is None:
         return []
     from .outage import is_outage, outage_rows
@@ -231,35 +266,46 @@ def _leaders_between(leaders: Sequence[Row], first: float, last: float) -> list[
     return rows[:half] + rows[half:][-half:]
 
 
-def _evidence(witness: WitnessView, moment: float) -> Iterator[Row]:
-    """Yield the rows of at most `MAX_EVENTS` events of a witness: a request, and its answer if it had one.
-
-    The blamed and the suspect operations are chosen first, and then the latest.
-    """
-    began = min((event.time or 0.0 for event in witness.operations), default=-inf)
-    # A write that timed out long ago would draw the story away from the failure.
-    cited = [event for event in witness.cited if not event.timed_out or (event.end_time or 0.0) >= began]
-    events = sorted(
-        [*reversed(witness.operations), *cited], key=lambda event: not (event.blamed or event.is_suspect)
-    )
-    for event in [event for event in events if event.time is not None and event.time <= moment][:MAX_EVENTS]:
+def _rows_of_witness(witness: WitnessView, moment: float) -> Iterator[Row]:
+    """Yield a row for each chosen note, and for each chosen operation its request and any answer."""
+    for event in _choose_events(witness, moment):
         assert event.time is not None
         if event.position is None:  # a note of a node, and no operation
             yield Row(event.time, event.node, f"{event.label} {event.fields}", "witness")
             continue
-        key = "" if witness.key is None or event in witness.cited else f" on key {witness.key}"
+        on_key = "" if witness.key is None or event in witness.cited else f" on key {witness.key}"
         if event.end_time is None or (event.end_time > moment and not event.blamed):
-            yield Row(
-                event.time, event.node, f"{event.by} sends {event.label}{key} (no answer yet)", "witness"
-            )
+            request = f"{event.by} sends {event.label}{on_key} (no answer yet)"
+            yield Row(event.time, event.node, request, "witness")
             continue
-        yield Row(event.time, event.node, f"{event.by} sends {event.label.split()[0]}{key}", "witness")
-        remark = "no order explains this" if event.blamed else event.says
-        answered = (
-            " gets no answer" if event.complete is None else " is refused" if event.failed else " gets ok"
-        )
-        outcome = f"{event.by}{answered}: {event.label}" + f" ({remark})" * bool(remark)
-        yield Row(event.end_time, event.node, outcome, "witness")
+        function = event.label.split()[0]
+        yield Row(event.time, event.node, f"{event.by} sends {function}{on_key}", "witness")
+        yield Row(event.end_time, event.node, _describe_answer(event), "witness")
+
+
+def _choose_events(witness: WitnessView, moment: float) -> list[WitnessEvent]:
+    """Return at most `MAX_EVENTS` events that had begun by `moment`.
+
+    The blamed and the suspect ones are preferred, then the latest operations, and then what is only cited.
+    """
+    began = min((event.time or 0.0 for event in witness.operations), default=-inf)
+    # A write that timed out long ago would draw the story away from the failure.
+    cited = [event for event in witness.cited if not event.timed_out or (event.end_time or 0.0) >= began]
+    events = [*reversed(witness.operations), *cited]
+    events.sort(key=lambda event: not (event.blamed or event.is_suspect))
+    return [event for event in events if event.time is not None and event.time <= moment][:MAX_EVENTS]
+
+
+def _describe_answer(operation: WitnessEvent) -> str:
+    if operation.complete is None:
+        outcome = "gets no answer"
+    elif operation.failed:
+        outcome = "is refused"
+    else:
+        outcome = "gets ok"
+    answer = f"{operation.by} {outcome}: {operation.label}"
+    remark = "no order explains this" if operation.blamed else operation.says
+    return f"{answer} ({remark})" if remark else answer
 
 
 def _closeness(evidence: Evidence, witness: WitnessView) -> Callable[[LogLine], int]:
@@ -272,7 +318,8 @@ def _closeness(evidence: Evidence, witness: WitnessView) -> Callable[[LogLine], 
     blamed = witness.blamed
     key = str(witness.key)
     values = [value for op in evidence.operations for value in (op.value, op.result) if value is not None]
-    value_words = set(_TOKEN.findall(str(values)) if witness.key and not key.isdigit() else ())
+    is_key_searchable = witness.key and not key.isdigit()
+    value_words = set(_TOKEN.findall(str(values)) if is_key_searchable else ())
     whole_key = re.compile(rf"(?<!\w){re.escape(key)}(?!\w)")
 
     def closeness(line: LogLine) -> int:
@@ -284,9 +331,11 @@ def _closeness(evidence: Evidence, witness: WitnessView) -> Callable[[LogLine], 
     return closeness
 
 
-def _gaps(by_log: Mapping[NodeLog, Sequence[LogLine]], witness: WitnessView) -> Iterator[str]:
+def _describe_unread_logs(
+    lines_by_log: Mapping[NodeLog, Sequence[LogLine]], witness: WitnessView
+) -> Iterator[str]:
     """Say which logs were read only in part, and quote the end of those that have no times."""
-    for log, lines in by_log.items():
+    for log, lines in lines_by_log.items():
         name = printable(f"{log.path.parent.name}/{log.path.name}")
         with open_log(log.path) as file:
             size = file.seek(0, SEEK_END)
@@ -295,6 +344,10 @@ def _gaps(by_log: Mapping[NodeLog, Sequence[LogLine]], witness: WitnessView) -> 
         elif lines and size > BYTES_BEFORE:
             yield f"{name} is long, and was read only around the failure."
         elif not lines and (ending := last_lines(log.path)[-MAX_UNTIMED_LINES:]):
-            is_quoted = witness.blamed is None or witness.blamed.node in (log.node, "")
-            yield f"The lines of {name} can't be placed in time." + " It ends with:" * is_quoted
-            yield from (f"  {shorten(line, MAX_LINE_CHARACTERS)}" for line in ending if is_quoted)
+            has_no_times = f"The lines of {name} can't be placed in time."
+            is_of_another_node = witness.blamed is not None and witness.blamed.node not in (log.node, "")
+            if is_of_another_node:
+                yield has_no_times
+            else:
+                yield f"{has_no_times} It ends with:"
+                yield from (f"  {shorten(line, MAX_LINE_CHARACTERS)}" for line in ending)
