@@ -82,40 +82,66 @@ def note_rows(
     span: tuple[float, float],
 ) -> list[Row]:
     """Return the notes of a `span` of seconds that bear on a witness. `told_kinds` have other rows."""
-    first, last = (second * SECOND for second in span)
+    first_ns, last_ns = (second * SECOND for second in span)
     cited = {(note.node, note.line) for note in evidence.notes or ()}
-    counts = Counter(note.kind for of_node in notes.values() for note in of_node)
-    newest_first = sorted(_until(notes, last, {*told_kinds, log_length.NOTE}), key=lambda note: -note.time)
-    named = _by_name(newest_first)
-    names = {name for note in newest_first if (note.node, note.line) in cited for name in _names(note, notes)}
-    names.update(filter(None, (_name_during(event, named, notes) for event in _at_fault(witness))))
+    candidates = _latest_notes(notes, last_ns, left_out={*told_kinds, log_length.NOTE})
+    newest_first = sorted(candidates, key=lambda note: -note.time)
+    # A note that is repeated on a restart (`again`) tells nothing new.
+    of_span = [
+        note for note in newest_first if note.time >= first_ns and not (note.again or _is_first_start(note))
+    ]
+
+    names = _names_of_witness(witness, cited, newest_first, nodes=notes.keys())
     keys = [witness.key, *(note.fields.get("key") for note in evidence.notes or ())]
-    # Rules 1 and 2. A note with a wanted name counts even if it is older than the span.
-    related = [
-        note
-        for note in newest_first
-        if any(name in names and name in named for name in _names(note, notes))
-        or (note.fields.get("key") is not None and note.fields.get("key") in keys and note.time >= first)
-    ]
-    # The candidates for rules 3 and 4. A note that is repeated on a restart (`again`) tells nothing new.
-    during = [
-        note for note in newest_first if note.time >= first and not (note.again or _is_first_start(note))
-    ]
-    routine = max(MIN_ROUTINE, ROUTINE_PER_SECOND * last / SECOND)
-    rare = [note for note in during if counts[note.kind] <= routine or note.kind == STARTED]
-    nodes = {event.node for event in (*witness.operations, *witness.cited)}
-    chosen = [
-        *_few_of_each_kind(related, MAX_RELATED_OF_KIND),
-        *_few_of_each_kind(_while_served(witness.blamed, during), 1)[:MAX_OF_KIND],
-        *_few_of_each_kind(sorted(rare, key=lambda note: note.node not in nodes), MAX_OF_KIND),
+
+    def is_related(note: NodeNote) -> bool:
+        if not names.isdisjoint(_names(note, notes.keys())):
+            return True  # even if it is older than the span
+        key = note.fields.get("key")
+        return key is not None and key in keys and note.time >= first_ns
+
+    related = filter(is_related, newest_first)
+    during_wrong_answer = _while_served(witness.blamed, of_span)
+    witness_nodes = {event.node for event in (*witness.operations, *witness.cited)}
+    rare = sorted(_of_rare_kinds(of_span, notes, last_ns), key=lambda note: note.node not in witness_nodes)
+    by_priority = [
+        *_few_of_each_kind(related, MAX_RELATED_OF_KIND),  # rules 1 and 2
+        *_few_of_each_kind(during_wrong_answer, 1)[:MAX_OF_KIND],  # rule 3
+        *_few_of_each_kind(rare, MAX_OF_KIND),  # rule 4
     ]
     # The notes that the witness cites have rows already.
-    distinct = {(note.node, note.line): note for note in chosen if (note.node, note.line) not in cited}
-    in_order = sorted(list(distinct.values())[:MAX_ROWS], key=lambda note: (note.time, note.node, note.line))
-    return [Row(note.time / SECOND, note.node, _text(note), "note") for note in in_order]
+    distinct = {(note.node, note.line): note for note in by_priority if (note.node, note.line) not in cited}
+    shown = list(distinct.values())[:MAX_ROWS]
+    shown.sort(key=lambda note: (note.time, note.node, note.line))
+    return [Row(note.time / SECOND, note.node, _text(note), "note") for note in shown]
 
 
-def _until(notes: Notes, last: float, left_out: Collection[str]) -> Iterator[NodeNote]:
+def _names_of_witness(
+    witness: WitnessView,
+    cited: Collection[tuple[str | None, int | None]],
+    notes: Sequence[NodeNote],
+    nodes: Collection[str],
+) -> set[Name]:
+    """Return the names in the `cited` notes, each given by node and line, and of the operations at fault."""
+    notes_by_name = _by_name(notes)
+    names: set[Name] = set()
+    for note in notes:
+        if (note.node, note.line) in cited:
+            names.update(name for name in _names(note, nodes) if name in notes_by_name)
+    for operation in _at_fault(witness):
+        if name := _name_during(operation, notes_by_name, nodes):
+            names.add(name)
+    return names
+
+
+def _of_rare_kinds(candidates: Iterable[NodeNote], notes: Notes, elapsed_ns: float) -> list[NodeNote]:
+    """Keep the restarts, and the notes whose kind is too seldom among all `notes` to be routine."""
+    count_by_kind = Counter(note.kind for of_node in notes.values() for note in of_node)
+    max_count = max(MIN_ROUTINE, ROUTINE_PER_SECOND * elapsed_ns / SECOND)
+    return [note for note in candidates if count_by_kind[note.kind] <= max_count or note.kind == STARTED]
+
+
+def _latest_notes(notes: Notes, last: float, left_out: Collection[str]) -> Iterator[NodeNote]:
     """Yield each node's latest notes up to the nanosecond `last`, without the kinds that are `left_out`."""
     for of_node in notes.values():
         wanted = (note for note in of_node if note.time <= last and note.kind not in left_out)
@@ -154,7 +180,7 @@ def _at_fault(witness: WitnessView) -> list[WitnessEvent]:
 
 
 def _name_during(
-    operation: WitnessEvent, named: Mapping[Name, Sequence[NodeNote]], nodes: Collection[str]
+    operation: WitnessEvent, notes_by_name: Mapping[Name, Sequence[NodeNote]], nodes: Collection[str]
 ) -> Name | None:
     """Return the name of what several nodes did for an operation. Notes don't say whose request they serve.
 
@@ -165,15 +191,19 @@ def _name_during(
     """
     began = (operation.time or 0.0) * SECOND
     ended = (operation.end_time or operation.time or 0.0) * SECOND
-    shapes = {name: tuple(sorted(note.kind for note in group)) for name, group in named.items()}
-    frequency = Counter(shapes.values())
+    shapes = {name: tuple(sorted(note.kind for note in notes)) for name, notes in notes_by_name.items()}
+    count_by_shape = Counter(shapes.values())
     ranks = {}
-    for name, group in named.items():
-        is_shared = len({note.node for note in group}) > 1 and name[1] not in nodes
-        on_node = [note.time for note in group if note.node == operation.node and note.time <= ended]
-        is_served_there = bool(on_node) or operation.complete is None
-        if is_shared and is_served_there and began <= min(note.time for note in group) <= ended:
-            ranks[name] = (frequency[shapes[name]], -max(on_node, default=0))
+    for name, notes in notes_by_name.items():
+        _, text = name
+        is_shared = len({note.node for note in notes}) > 1 and text not in nodes
+        times_on_its_node = [
+            note.time for note in notes if note.node == operation.node and note.time <= ended
+        ]
+        is_served_there = bool(times_on_its_node) or operation.complete is None
+        first_noted = min(note.time for note in notes)
+        if is_shared and is_served_there and began <= first_noted <= ended:
+            ranks[name] = (count_by_shape[shapes[name]], -max(times_on_its_node, default=0))
     return min(ranks, key=ranks.__getitem__, default=None)
 
 
