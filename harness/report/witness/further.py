@@ -22,7 +22,7 @@ from contextlib import suppress
 from dataclasses import replace
 from itertools import groupby, islice
 from pathlib import Path
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 import msgspec
 
@@ -51,6 +51,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
     from splitbrain.histories import History, Operation
 
+    from ..documents.evidence import Evidence
     from ..documents.verdict import StoredVerdict
 
 SECONDS, SECONDS_IF_ASKED = 3.0, 15.0
@@ -156,56 +157,71 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
     check again. A forgotten transaction looks as if it had timed out: its reads are gone, which breaks its
     cycle and invents no anomaly. The rounds end when the history passes, or nothing new shows.
     """
-    found = [
+    # Only the evidence of an isolation anomaly says which level `holds`.
+    anomalies = [
         violation.evidence
         for violation in verdict.violations
         if violation.evidence.holds is not msgspec.UNSET
     ]
-    if not found:
+    if not anomalies:
         return None
-    holds = None if found[0].holds is None else str(found[0].holds)
+    holds = None if anomalies[0].holds is None else str(anomalies[0].holds)
     level = verdict.checks[0].checker
     model = _model(verdict)
-    counts: Counter[str] = Counter()
+    counted_by_checker = Counter[str]({str(anomaly.anomaly): anomaly.times or 1 for anomaly in anomalies})
+    counted_here: Counter[str] = Counter()
     further: list[StoredViolation] = []
-    # The checker has counted some anomalies itself. `counts | totals` takes the larger number of each.
-    totals = Counter[str]({str(evidence.anomaly): evidence.times or 1 for evidence in found})
     budget = Budget(seconds)
     forgotten = set[int]()
+    is_all = False
     for _ in range(MAX_ROUNDS):
-        fresh = set[int]()
-        for anomaly in found:
-            members = {bisect_left(history.invoke, operation.position) for operation in anomaly.operations}
-            # Each witness of the verdict counts. A later one counts only if it has an ok transaction that no
-            # earlier witness had.
-            is_new = any(history.status[index] == OK for index in members - forgotten - fresh)
-            counts[str(anomaly.anomaly)] += is_new or not forgotten
-            fresh |= members
-        if fresh <= forgotten or model is None or not model.dependencies or level not in levels.LEVELS:
+        in_witnesses = _count_new_anomalies(anomalies, history, forgotten, counted_here)
+        if in_witnesses <= forgotten:
             break
-        forgotten |= fresh
+        if model is None or not model.dependencies or level not in levels.LEVELS:
+            break  # the check can't be repeated here, as with a user's own model
+        forgotten |= in_witnesses
         result = check_isolation(_without_reads(history, forgotten), model, consistency=level, budget=budget)
         if result.valid is not False:
-            return Anomalies(
-                holds,
-                _named(counts | totals),
-                result.valid is True or forgotten.issuperset(range(len(history))),
-                further,
-            )
-        again = [typed(StoredViolation, violation.to_json()) for violation in result.violations]
-        found = [violation.evidence for violation in again]
-        altered = {history.invoke[index] for index in forgotten}
-        further += [
-            violation
-            for violation in again
-            if violation.evidence.times is None  # that would count only what has not been forgotten
-            and altered.isdisjoint(operation.position for operation in violation.evidence.operations)
-        ]
-    return Anomalies(holds, _named(counts | totals), is_all=False, further=further)
+            is_all = result.valid is True or forgotten.issuperset(range(len(history)))
+            break
+        violations = [typed(StoredViolation, violation.to_json()) for violation in result.violations]
+        anomalies = [violation.evidence for violation in violations]
+        further += _unaffected_by_forgetting(violations, history, forgotten)
+    larger_counts = counted_here | counted_by_checker
+    counts = [(levels.in_words(name), count) for name, count in larger_counts.most_common() if count]
+    return Anomalies(holds, counts, is_all, further)
 
 
-def _named(counts: Counter[str]) -> list[tuple[str, int]]:
-    return [(levels.in_words(name), count) for name, count in counts.most_common() if count]
+def _count_new_anomalies(
+    anomalies: Sequence[Evidence], history: History, forgotten: set[int], counts: Counter[str]
+) -> set[int]:
+    """Add the anomalies of one round to `counts`, and return the indices of their transactions.
+
+    All of the first round count. A later one counts only if it has an ok transaction that no earlier witness
+    had.
+    """
+    is_first_round = not forgotten
+    in_witnesses = set[int]()
+    for anomaly in anomalies:
+        members = {bisect_left(history.invoke, operation.position) for operation in anomaly.operations}
+        is_new = any(history.status[index] == OK for index in members - forgotten - in_witnesses)
+        counts[str(anomaly.anomaly)] += int(is_first_round or is_new)
+        in_witnesses |= members
+    return in_witnesses
+
+
+def _unaffected_by_forgetting(
+    violations: Sequence[StoredViolation], history: History, forgotten: Collection[int]
+) -> list[StoredViolation]:
+    """Return the violations whose evidence is true of the original history too."""
+    forgotten_positions = {history.invoke[index] for index in forgotten}
+    return [
+        violation
+        for violation in violations
+        if violation.evidence.times is None  # that would count only what has not been forgotten
+        and forgotten_positions.isdisjoint(operation.position for operation in violation.evidence.operations)
+    ]
 
 
 def _without_reads(history: History, indices: Collection[int]) -> History:
@@ -230,44 +246,74 @@ class LostRow(NamedTuple):
     lacking: str
 
 
+_Element: TypeAlias = tuple[Any, Any]
+"""The key of a set, and a frozen value in it."""
+
+
+class _LostAdd(NamedTuple):
+    """The add of a lost element. Its fields are in the order by which the table is sorted."""
+
+    node: str
+    """The node that acknowledged it."""
+    position: int
+    readers: str
+    """The nodes whose final reads lack the element, with commas between them."""
+    operation_index: int
+
+
 def lost_rows(violations: Sequence[StoredViolation], history: History) -> tuple[list[LostRow], int]:
     """Return the rows of the table of lost elements, by node and time, and how many elements there are."""
-    # For each lost (key, element), the final reads that lack it. The stuck read lacks all of them.
-    lacking: dict[Any, list[Operation]] = {}
-    for evidence in (violation.evidence for violation in violations):
-        if evidence.lost is not None and evidence.stuck is not None:
-            read = _at(history, evidence.stuck)
-            key = history.key[read.index]
-            lost = set(map(freeze, evidence.lost))
-            for final_read in _final_reads(history, read):
-                for element in lost.difference(
-                    map(freeze, final_read.result) if final_read.index != read.index else ()
-                ):
-                    lacking.setdefault((key, element), []).append(final_read)
-    if not lacking:
+    reads_without = _find_reads_without_lost_elements(violations, history)
+    if not reads_without:
         return [], 0
-    adds: dict[Any, Operation] = {}
-    for index, (key, value) in enumerate(zip(history.key, history.values, strict=True)):
-        if value is not None and (element := (key, freeze(value))) in lacking and element not in adds:
-            adds[element] = history[index]
-    nodes = _nodes(history, [*adds.values(), *(read for reads in lacking.values() for read in reads)])
-    # For each lost element: the node that acknowledged it, the position of its add, the nodes whose reads
-    # lack it, and the index of its add. Neighbours with the same node and readers share a row.
-    placed = sorted(
-        (
-            nodes[add.index],
-            add.invoke,
-            ", ".join(dict.fromkeys(nodes[read.index] for read in lacking[element])),
-            add.index,
-        )
-        for element, add in adds.items()
-    )
-    rows = (
-        _lost_row(history, node, run, readers)
-        for (node, readers), group in groupby(placed, key=lambda placement: (placement[0], placement[2]))
-        for run in _runs([history[placement[3]] for placement in group])
-    )
+    adds = _find_first_adds(history, reads_without.keys())
+    all_reads = [read for reads in reads_without.values() for read in reads]
+    node_by_index = _find_nodes(history, [*adds.values(), *all_reads])
+    lost_adds = []
+    for element, add in adds.items():
+        readers = dict.fromkeys(node_by_index[read.index] for read in reads_without[element])
+        lost_adds.append(_LostAdd(node_by_index[add.index], add.invoke, ", ".join(readers), add.index))
+    rows = _group_into_rows(history, sorted(lost_adds))
     return list(islice(rows, MAX_LOST_ROWS)), len(adds)
+
+
+def _find_reads_without_lost_elements(
+    violations: Sequence[StoredViolation], history: History
+) -> dict[_Element, list[Operation]]:
+    """Return for each lost element the final reads that lack it."""
+    reads_without: dict[_Element, list[Operation]] = {}
+    for violation in violations:
+        evidence = violation.evidence
+        if evidence.lost is None or evidence.stuck is None:
+            continue
+        blamed_read = _at(history, evidence.stuck)
+        key = history.key[blamed_read.index]
+        lost = set(map(freeze, evidence.lost))
+        for read in _final_reads(history, blamed_read):
+            # The blamed read lacks all of them.
+            returned = () if read.index == blamed_read.index else read.result
+            for value in lost.difference(map(freeze, returned)):
+                reads_without.setdefault((key, value), []).append(read)
+    return reads_without
+
+
+def _find_first_adds(history: History, elements: Collection[_Element]) -> dict[_Element, Operation]:
+    """Return for each element the first operation that has it as its key and value."""
+    adds: dict[_Element, Operation] = {}
+    for index, (key, value) in enumerate(zip(history.key, history.values, strict=True)):
+        if value is None:
+            continue
+        element = (key, freeze(value))
+        if element in elements and element not in adds:
+            adds[element] = history[index]
+    return adds
+
+
+def _group_into_rows(history: History, lost_adds: Sequence[_LostAdd]) -> Iterator[LostRow]:
+    """Let neighbours with the same node and readers share a row, unless a pause lies between them."""
+    for (node, readers), group in groupby(lost_adds, key=lambda add: (add.node, add.readers)):
+        for adds in _split_at_pauses([history[add.operation_index] for add in group]):
+            yield _lost_row(history, node, adds, readers)
 
 
 def _final_reads(history: History, read: Operation) -> list[Operation]:
@@ -277,7 +323,7 @@ def _final_reads(history: History, read: Operation) -> list[Operation]:
     return [read, *(other for other in alike if isinstance(other.result, list))]
 
 
-def _runs(adds: Sequence[Operation]) -> Iterator[list[Operation]]:
+def _split_at_pauses(adds: Sequence[Operation]) -> Iterator[list[Operation]]:
     """Split adds wherever more than `PAUSE` lies between two of them."""
     run: list[Operation] = []
     for add in adds:
@@ -290,12 +336,13 @@ def _runs(adds: Sequence[Operation]) -> Iterator[list[Operation]]:
 
 def _lost_row(history: History, node: str, adds: Sequence[Operation], readers: str) -> LostRow:
     moments = dict.fromkeys(time_text(history, add.time) or add.place for add in (adds[0], adds[-1]))
-    elements = value_text([add.value for add in adds])[1:-1]
-    lacking = readers if readers.count(",") < STEPS_SHOWN else plural(readers.count(",") + 1, "reader")
+    elements = value_text([add.value for add in adds])[1:-1]  # without the brackets of the list
+    reader_count = readers.count(",") + 1
+    lacking = readers if reader_count <= STEPS_SHOWN else plural(reader_count, "reader")
     return LostRow(printable(node), " to ".join(moments), len(adds), printable(elements), printable(lacking))
 
 
-def _nodes(history: History, operations: Sequence[Operation]) -> dict[int, str]:
+def _find_nodes(history: History, operations: Sequence[Operation]) -> dict[int, str]:
     """Return by index the node that answered each operation, or else its client."""
     nodes = {}
     for operation in operations:
@@ -305,12 +352,14 @@ def _nodes(history: History, operations: Sequence[Operation]) -> dict[int, str]:
         nodes[operation.index] = next(named, operation.by)
     if (lines := history.lines) is None:
         return nodes
-    wanted = {lines[operation.complete or operation.invoke]: operation.index for operation in operations}
+    index_by_line = {
+        lines[operation.complete or operation.invoke]: operation.index for operation in operations
+    }
     with suppress(OSError, HistoryError):  # a history doesn't keep the field `node`, and its file may be gone
         source = files_of(Path(history.source))[0]
         if source.is_file():
             with source.open("rb") as file:
-                for number, line in enumerate(islice(file, max(wanted)), start=1):
-                    if number in wanted and len(found := NODE.findall(line)) == 1:
-                        nodes[wanted[number]] = found[0].decode(errors="replace")
+                for number, line in enumerate(islice(file, max(index_by_line)), start=1):
+                    if number in index_by_line and len(found := NODE.findall(line)) == 1:
+                        nodes[index_by_line[number]] = found[0].decode(errors="replace")
     return nodes
