@@ -154,27 +154,23 @@ class WitnessView(NamedTuple):
         from splitbrain.checkers.linearizability.explain.evidence import witness_graph
 
         operations = [{"position": operation.position, "event": operation} for operation in self.operations]
-        edges, cycle = (
-            [
-                {
-                    "from": operation.source,
-                    "to": operation.target,
-                    "why": operation.why,
-                    "text": operation.text,
-                }
-                for operation in some
-            ]
-            for some in (self.edges, self.cycle)
-        )
+        edges = [_edge_as_json(edge) for edge in self.edges]
+        cycle = [_edge_as_json(edge) for edge in self.cycle]
         graph = witness_graph({"operations": operations, "edges": edges, "circle": cycle})
         cycle_edges = [ends for ends in graph.edges if graph.edges[ends]["on_cycle"]]
         on_cycle = graph.edge_subgraph(cycle_edges)
         for position, node in graph.nodes.items():
-            is_stuck = "event" in node and node["event"].blamed
-            node["role"] = "stuck" if is_stuck else "cycle" if position in on_cycle else "plain"
+            if "event" in node and node["event"].blamed:
+                node["role"] = "stuck"
+            elif position in on_cycle:
+                node["role"] = "cycle"
+            else:
+                node["role"] = "plain"
         graph.remove_nodes_from([position for position in graph if "event" not in graph.nodes[position]])
         graph.graph["cycle"] = {
-            number: edge for number, edge in enumerate(self.cycle, start=1) if graph.has_edge(*edge[:2])
+            number: edge
+            for number, edge in enumerate(self.cycle, start=1)
+            if graph.has_edge(edge.source, edge.target)
         }
         return graph
 
@@ -197,46 +193,60 @@ def witness_of(violation: StoredViolation | Json, context: Context | Json | None
     evidence = violation.evidence
     summary = printable(violation.summary)
     story = [printable(str(sentence)) for sentence in evidence.explanation]
+
     shown = _up_to_the_cut(evidence)
     left_out = {op.position for op in evidence.operations} - {op.position for op in shown}
     edges = [_edge(edge) for edge in evidence.edges if left_out.isdisjoint((edge.source, edge.target))]
     cycle = [_edge(edge) for edge in evidence.circle]
     # The words and numbers that the sentences use. Labels keep these when they shorten a long value.
     mentioned = tokens_of([summary, *story, *(edge.text for edge in edges)])
+
     # In a stall, and in a cycle of transactions, no single operation is the wrong one.
     is_blameless = evidence.is_of_stall or any(edge.why in DEPENDENCIES for edge in cycle)
     blamed = None if is_blameless else _find_blamed(evidence)
     operations, cited = _events(evidence, shown, context, mentioned)
     operations = [event._replace(blamed=event.position == blamed) for event in operations]
     events = [*operations, *cited] or _crash(evidence)
-    faults = [FaultWindow.of(fault) for fault in context.faults or ()]
+
     where, moment = _where(evidence, events, edges, context)
+    faults = [FaultWindow.of(fault) for fault in context.faults or ()]
     # A request that was accepted and never carried out may have been lost to a fault after its last note.
     is_open = violation.kind == "LOST" and evidence.notes is not None and moment is not None
-    later = [fault for fault in faults if is_open and fault.began > (moment or 0.0)]
-    if later:
-        where += f" The next fault was {later[0].text} at {clock(later[0].began)}."
-    is_plain = not operations and evidence.notes is None
-    lines = {placed.position: placed.quoted for placed in context.operations if placed.quoted}
-    quoted = [line for event in operations or cited for line in lines.get(_position(event), ())]
+    later_faults = [fault for fault in faults if is_open and fault.began > (moment or 0.0)]
+    shown_faults = faults_around(events, [fault for fault in faults if fault not in later_faults])
+    if later_faults:
+        next_fault = later_faults[0]
+        where += f" The next fault was {next_fault.text} at {clock(next_fault.began)}."
+        shown_faults = [*shown_faults, next_fault]
+    where_sentences = [where, printable(context.size), *map(printable, context.remarks)]
+
+    has_only_plain_fields = not operations and evidence.notes is None
+    lacks_line_numbers = any(event.line is None for event in events)
+    are_positions_mentioned = bool(mentioned & {"position", "transaction"})
     return WitnessView(
         kind=printable(violation.kind),
         summary=summary,
-        where=" ".join(filter(None, (where, *map(printable, [context.size, *context.remarks])))),
+        where=" ".join(filter(None, where_sentences)),
         moment=moment,
         is_open=is_open,
         operations=operations,
         cited=cited,
-        faults=[*faults_around(events, [fault for fault in faults if fault not in later]), *later[:1]],
+        faults=shown_faults,
         edges=edges,
         cycle=cycle,
         story=story,
-        details=list(_details(violation.fields or {}, mentioned)) if is_plain else [],
+        details=list(_details(violation.fields or {}, mentioned)) if has_only_plain_fields else [],
         key=evidence.key,
-        quoted=list(dict.fromkeys(map(printable, quoted))),
-        by_position=any(event.line is None for event in events)
-        or bool(mentioned & {"position", "transaction"}),
+        quoted=_quote_lines(operations or cited, context),
+        by_position=lacks_line_numbers or are_positions_mentioned,
     )
+
+
+def _quote_lines(events: Sequence[WitnessEvent], context: Context) -> list[str]:
+    """Return the lines of the history's file that the context has for these events, each once."""
+    lines_by_position = {placed.position: placed.quoted for placed in context.operations if placed.quoted}
+    lines = [line for event in events for line in lines_by_position.get(_position(event), ())]
+    return list(dict.fromkeys(map(printable, lines)))
 
 
 def _position(event: WitnessEvent) -> int:
@@ -245,6 +255,10 @@ def _position(event: WitnessEvent) -> int:
 
 def _edge(edge: OrderEdge) -> Edge:
     return Edge(edge.source, edge.target, edge.why, printable(edge.text))
+
+
+def _edge_as_json(edge: Edge) -> dict[str, Any]:
+    return {"from": edge.source, "to": edge.target, "why": edge.why, "text": edge.text}
 
 
 def _up_to_the_cut(evidence: Evidence) -> list[ShownOperation]:
@@ -276,7 +290,7 @@ def _events(
         beside = [event._replace(label=with_short_numbers(event.label, mentioned)) for event in beside]
     cited = [*_notes(evidence, context), *beside]
     if context.faults is None:  # a bare file, whose times may have any unit
-        operations, cited = _with_telling_times(operations, cited, is_exact=context.in_nanoseconds)
+        operations, cited = _adjust_times(operations, cited, in_nanoseconds=context.in_nanoseconds)
     if all(event.time is not None for event in cited):
         cited.sort(key=lambda event: event.time or 0.0)
     return operations, cited
@@ -300,21 +314,21 @@ def _where(
     return where, moment
 
 
-def _with_telling_times(
-    operations: list[WitnessEvent], cited: list[WitnessEvent], *, is_exact: bool
-) -> list[list[WitnessEvent]]:
-    """Give the events of a file enough decimals to tell their times apart."""
-    if not is_exact and all(
-        (operation.end_time or operation.time or 0.0) < 0.0005 for operation in operations
-    ):
-        # The file's time stamps are probably not nanoseconds.
-        return [
-            [operation._replace(time=None, end_time=None) for operation in some]
-            for some in (operations, cited)
-        ]
-    times = {operation.time for operation in (*operations, *cited) if operation.time is not None}
-    decimals = 3 if len({round(time, 3) for time in times}) == len(times) else 6
-    return [[operation._replace(decimals=decimals) for operation in some] for some in (operations, cited)]
+def _adjust_times(
+    operations: list[WitnessEvent], cited: list[WitnessEvent], *, in_nanoseconds: bool
+) -> tuple[list[WitnessEvent], list[WitnessEvent]]:
+    """Give the events of a file enough decimals to tell their times apart, or drop times of another unit."""
+    all_round_to_zero = all((event.end_time or event.time or 0.0) < 0.0005 for event in operations)
+    has_other_unit = all_round_to_zero and not in_nanoseconds
+    times = {event.time for event in (*operations, *cited) if event.time is not None}
+    differ_in_milliseconds = len({round(time, 3) for time in times}) == len(times)
+
+    def adjust(event: WitnessEvent) -> WitnessEvent:
+        if has_other_unit:
+            return event._replace(time=None, end_time=None)
+        return event._replace(decimals=3 if differ_in_milliseconds else 6)
+
+    return list(map(adjust, operations)), list(map(adjust, cited))
 
 
 def _find_blamed(evidence: Evidence) -> int | None:
@@ -383,8 +397,7 @@ def _details(evidence: Json, mentioned: Collection[str]) -> Iterator[tuple[str, 
     """Yield the fields of the evidence as text, without those that other parts of the view tell already."""
     for name, value in evidence.items():
         text = value if isinstance(value, str) else as_json(value, MAX_DETAIL_CHARS)
-        repeats_summary = name in ("node", "status", "time") and (
-            name == "time" or tokens_of([text]) <= set(mentioned)
-        )
-        if name not in NOT_SHOWN and text.strip() and not repeats_summary:
+        is_in_summary = name in ("node", "status") and tokens_of([text]) <= set(mentioned)
+        is_told_elsewhere = name in NOT_SHOWN or name == "time" or is_in_summary
+        if text.strip() and not is_told_elsewhere:
             yield printable(name), "\n".join(map(printable, text.rstrip("\n").expandtabs().split("\n")))
