@@ -80,6 +80,15 @@ class GateRow(NamedTuple):
     observed: str
 
 
+class _Diagrams(NamedTuple):
+    """The pictures of a run's messages, under the names that the template has for them."""
+
+    diagram: str = ""
+    close_up: str = ""
+    no_diagram: str = ""
+    """The reason why a run that should have them has none."""
+
+
 def write_report(directory: RunDirectory) -> tuple[Path, dict[str, Any]]:
     """Write `report.html` into a run directory; return its path, and the verdict.
 
@@ -98,17 +107,9 @@ def report_page(directory: RunDirectory) -> str:
     Raises:
         UsageError: the files of the run can't be read.
     """
-    target = directory.path / REPORT
-    stored = None
-    with suppress(OSError):
-        sources = (directory.path / "verdict.json", *shrunk_runs(directory.path))
-        if all(target.stat().st_mtime >= source.stat().st_mtime for source in sources):
-            stored = target.read_text(encoding="utf-8")
-    # The commands on a stored page name the run's directory. If the run has moved, they need a new page.
-    if stored is not None:
-        has_moved = f"<h1>{escape(str(directory.path))}</h1>" not in stored
-        if not (has_moved and "splitbrain replay" in stored):
-            return stored
+    stored = _read_page_if_up_to_date(directory)
+    if stored is not None and not _has_commands_for_old_path(stored, directory):
+        return stored
     try:
         page = render_run_page(directory, kept_verdict(directory))
     except UsageError:  # such as code that is not allowed here
@@ -117,8 +118,24 @@ def report_page(directory: RunDirectory) -> str:
         return stored
     if not directory.is_going_on():
         with suppress(OSError):
-            target.write_text(page, encoding="utf-8")
+            (directory.path / REPORT).write_text(page, encoding="utf-8")
     return page
+
+
+def _read_page_if_up_to_date(directory: RunDirectory) -> str | None:
+    """Return the stored page, unless the verdict or a shrunk run is newer."""
+    page = directory.path / REPORT
+    with suppress(OSError):
+        sources = (directory.path / "verdict.json", *shrunk_runs(directory.path))
+        if all(page.stat().st_mtime >= source.stat().st_mtime for source in sources):
+            return page.read_text(encoding="utf-8")
+    return None
+
+
+def _has_commands_for_old_path(page: str, directory: RunDirectory) -> bool:
+    """Return whether the run has moved since its page was made, whose commands name its directory."""
+    has_moved = f"<h1>{escape(str(directory.path))}</h1>" not in page
+    return has_moved and "splitbrain replay" in page
 
 
 def kept_verdict(directory: RunDirectory) -> dict[str, Any]:
@@ -147,77 +164,93 @@ def render_run_page(directory: RunDirectory, verdict: StoredVerdict | Json) -> s
         return render_witness_page(directory, verdict)
     record = read_record(directory, as_it_was=True)
     spec = record.spec
-    try:
-        resolved: Resolved | None = resolve(spec)
-    except UsageError as error:
-        if not needs_a_library(error):
-            raise
-        resolved = None  # an adapter's client library is not needed to draw what it recorded
-    try:
-        history = read_history(directory.history, format="jsonl", tolerate_torn=True)
-        zero, origins = (record.outcome.clock, record.outcome.origins) if record.outcome else (0, {})
-        notes = load_notes(directory.path, zero, origins)
-    except (OSError, HistoryError) as error:
-        raise UsageError(str(error)) from error
     outcome = record.outcome
+    resolved = _resolve_if_installed(spec)
+    history, notes = _read_history_and_notes(directory, outcome)
     faults = outcome.faults if outcome else ()
-    ended = outcome.ended if outcome else max((*history.time, *history.end_time), default=0)
     verdict = replace(with_stored_context(verdict, history, notes, faults), run=str(directory.path))
     # The first story that exists is shown: that of a shrunk run, or else this run's own.
     stories = map(read_story, (*reversed(shrunk_runs(directory.path)), directory.path))
-    moment = violation_time(verdict)
-    skips = outcome.skips if outcome else ()
-    run = {  # the data for the page's script
-        "ended": max(1, ended // MICROSECOND),
-        "lanes": lanes(
-            verdict,
-            {name: notes.get(name, []) for name in spec.names},
-            resolved.system.leaders if resolved else LEADERS,
-            ended,
-        ),
-        "skips": [[time // MICROSECOND for time in skip] for skip in skips],
-        "moment": moment and moment // MICROSECOND,
-        **notes_data(notes, moment),
-    }
-    gates = [
-        GateRow(gate.gate, gate.held, GATES.get(gate.gate, ""), observed_text(gate)) for gate in verdict.gates
-    ]
-    failed = [gate.gate for gate in gates if not gate.held]
-    diagrams = _diagrams(spec, resolved, outcome, verdict) if resolved else {}
-    common = common_parts(verdict, history, _proof(directory, verdict), {"run": run})
+    script_data = _script_data(record, resolved, verdict, history, notes)
+    diagrams = _draw_diagrams(spec, resolved, outcome, verdict) if resolved else _Diagrams()
+    is_real_only = not resolved or can(resolved.system, FOREIGN)
+    shown_faults = _as_judged(faults, verdict) if spec.endpoints else faults
+    recoveries = typed(Measured, verdict.measurements).recoveries
+    sensitivity = sensitivity_lines(verdict.sensitivity, UNWRAPPED_WIDTH)
     return render(
         "run.html",
-        **common,
-        run=run,
+        **common_parts(verdict, history, _proof(directory, verdict), {"run": script_data}),
+        run=script_data,
         race=parts.race_of(verdict.context.trial and {"trial": verdict.context.trial}),
         story=next(filter(None, stories), None),
         facts=list(_facts(record)),
-        commands=list(
-            _commands(directory, spec, verdict, real_only=not resolved or can(resolved.system, FOREIGN))
-        ),
-        gates=sorted(gates, key=lambda gate: gate.held),
-        gates_failed=failed,
-        gates_told=f"{len(failed)} of {plural(len(gates), 'sanity check')} failed: {', '.join(failed)}"
-        if failed
-        else f"All {plural(len(gates), 'sanity check')} passed",
+        commands=list(_commands(directory, spec, verdict, real_only=is_real_only)),
+        **_sanity_check_parts(verdict),
         remarks=[printable(str(remark)) for remark in verdict.remarks],
-        faults=list(
-            _faults(
-                _as_judged(faults, verdict) if spec.endpoints else faults,
-                history,
-                typed(Measured, verdict.measurements).recoveries,
-            )
-        ),
+        faults=list(_faults(shown_faults, history, recoveries)),
         measured=measured_rows(verdict.measurements),
-        sensitivity=[
-            line.strip().removeprefix("- ")
-            for line in sensitivity_lines(verdict.sensitivity, UNWRAPPED_WIDTH)
-        ],
-        **{"diagram": "", "close_up": "", "no_diagram": ""} | diagrams,
+        sensitivity=[line.strip().removeprefix("- ") for line in sensitivity],
+        **diagrams._asdict(),
         logs=list(log_tails(directory)),
         began=record.started,
         versions=f"splitbrain {record.splitbrain}, Python {record.python}, {record.platform}",
     )
+
+
+def _resolve_if_installed(spec: RunSpec) -> Resolved | None:
+    """Load the run's code, or return None if it lacks a library. What it recorded can be drawn anyway."""
+    try:
+        return resolve(spec)
+    except UsageError as error:
+        if not needs_a_library(error):
+            raise
+        return None
+
+
+def _read_history_and_notes(
+    directory: RunDirectory, outcome: Outcome | None
+) -> tuple[History, Mapping[str, Sequence[NodeNote]]]:
+    try:
+        history = read_history(directory.history, format="jsonl", tolerate_torn=True)
+        if outcome:
+            return history, load_notes(directory.path, outcome.clock, outcome.origins)
+        return history, load_notes(directory.path)
+    except (OSError, HistoryError) as error:
+        raise UsageError(str(error)) from error
+
+
+def _script_data(
+    record: RunRecord,
+    resolved: Resolved | None,
+    verdict: StoredVerdict,
+    history: History,
+    notes: Mapping[str, Sequence[NodeNote]],
+) -> dict[str, Any]:
+    """Return what the page's script needs for the charts and the timeline."""
+    outcome = record.outcome
+    ended_ns = outcome.ended if outcome else max((*history.time, *history.end_time), default=0)
+    violation_ns = violation_time(verdict)
+    notes_by_node = {name: notes.get(name, []) for name in record.spec.names}
+    leaders = resolved.system.leaders if resolved else LEADERS
+    skips = outcome.skips if outcome else ()
+    return {
+        "ended": max(1, ended_ns // MICROSECOND),
+        "lanes": lanes(verdict, notes_by_node, leaders, ended_ns),
+        "skips": [[time // MICROSECOND for time in skip] for skip in skips],
+        "moment": None if violation_ns is None else violation_ns // MICROSECOND,
+        **notes_data(notes, violation_ns),
+    }
+
+
+def _sanity_check_parts(verdict: StoredVerdict) -> dict[str, Any]:
+    """Return what the template needs for the sanity checks. Those that failed come first."""
+    rows = [
+        GateRow(gate.gate, gate.held, GATES.get(gate.gate, ""), observed_text(gate)) for gate in verdict.gates
+    ]
+    failed = [row.gate for row in rows if not row.held]
+    in_all = plural(len(rows), "sanity check")
+    summary = f"{len(failed)} of {in_all} failed: {', '.join(failed)}" if failed else f"All {in_all} passed"
+    return {"gates": sorted(rows, key=lambda row: row.held), "gates_failed": failed, "gates_told": summary}
 
 
 def with_stored_context(
@@ -286,19 +319,19 @@ def _commands(
     # allowed. A page is often read on another machine, so its commands have the options that allow it.
     code = [str(directory.path / CODE)] if (directory.path / CODE).is_dir() else []
     with_code = shlex.join([str(directory.path), *allowing(code)])
-    allowed = shlex.join([str(directory.path), *allowing([*code, *spec.endpoints.values()])])
+    with_endpoints = shlex.join([str(directory.path), *allowing([*code, *spec.endpoints.values()])])
     issue = shlex.quote(f"issue-{directory.path.resolve().name}")  # that of another run may be there already
-    repeats = is_simulated(spec.on)
-    exactly = "step by step" if repeats else "with the same faults; messages may interleave differently"
-    yield f"Repeat the run, {exactly}", f"splitbrain replay {allowed}"
+    repeats_exactly = is_simulated(spec.on)
+    how = "step by step" if repeats_exactly else "with the same faults; messages may interleave differently"
+    yield f"Repeat the run, {how}", f"splitbrain replay {with_endpoints}"
     if any(check.valid == "unknown" for check in verdict.checks):
         yield "Check it again with more time", f"splitbrain check {with_code} --time-limit 600"
     if verdict.valid is False:
-        if repeats:
+        if repeats_exactly:
             yield "Find the smallest run that still fails", f"splitbrain shrink {with_code}"
         elif real_only:
             if not spec.plan.trials:  # a trial is as small as it gets
-                yield "Find the smallest fault plan that still fails", f"splitbrain shrink {allowed}"
+                yield "Find the smallest fault plan that still fails", f"splitbrain shrink {with_endpoints}"
             yield "Write a report for the maintainers", f"splitbrain report {path} --issue {issue}"
         else:
             yield (
@@ -350,12 +383,12 @@ def _seconds(value: float | None) -> str:
     return "never" if value is None else f"{value:.2f} s"
 
 
-def _diagrams(
+def _draw_diagrams(
     spec: RunSpec, resolved: Resolved, outcome: Outcome | None, verdict: StoredVerdict
-) -> dict[str, str]:
+) -> _Diagrams:
     """Return the message diagrams of an invalid simulated run, or else the reason why there are none."""
     if not is_simulated(spec.on) or verdict.valid is not False or outcome is None:
-        return {}
+        return _Diagrams()
     from ..simulation.check_case import assess
     from ..simulation.simulate import simulate
     from .spacetime.diagram import render_close_up, render_lamport
@@ -363,16 +396,16 @@ def _diagrams(
     try:
         again = simulate(spec, resolved, trace=True)
     except HarnessError as error:
-        return {
-            "no_diagram": f"The messages are not drawn, since the run could not be simulated again: {error}"
-        }
+        return _Diagrams(
+            no_diagram=f"The messages are not drawn, since the run could not be simulated again: {error}"
+        )
     if again.trace is None or again.trace.digest() != outcome.trace:
-        return {
-            "no_diagram": "The messages are not drawn: the code has changed, so the run no longer repeats."
-        }
+        return _Diagrams(
+            no_diagram="The messages are not drawn: the code has changed, so the run no longer repeats."
+        )
     assessment = assess(resolved, again)
-    first = next((violation.summary for violation in verdict.violations), "")
-    return {
-        "diagram": render_lamport(spec, again, assessment),
-        "close_up": render_close_up(spec, again, assessment, first),
-    }
+    first_summary = next((violation.summary for violation in verdict.violations), "")
+    return _Diagrams(
+        diagram=render_lamport(spec, again, assessment),
+        close_up=render_close_up(spec, again, assessment, first_summary),
+    )
