@@ -144,41 +144,54 @@ class _Repetitions:
         self._may_aim = may_aim
         self.needed = passes_needed(self._before)
         self.aims = Aims(record.spec.plan, record.outcome.crash_points if record.outcome else ())
-        self._passed = self._undecided = 0
+        self._undecided = 0
+        self._passed = 0
         self._passed_elsewhere = 0
         """Passes at other calls while the recorded call is still made. They don't count towards `needed`."""
 
     def add(self, verdict: Verdict, made: RunDirectory, aim: Aim | None) -> Result | None:
-        """Count a repetition, and return the result if there now is one."""
+        """Count a repetition, whose directory is `made`, and return the result if there now is one."""
         if verdict.valid is False:
-            return (
-                "reproduced" if _recurs(self._recorded, verdict.to_json()["violations"]) else "other-failure"
-            )
-        has_fired = all(gate.held for gate in verdict.gates if gate.gate == "triggers-fired")
-        has_changed = self._has_changed(made)
-        outcome = stored_record(made).outcome
+            has_recurred = _recurs(self._recorded, verdict.to_json()["violations"])
+            return "reproduced" if has_recurred else "other-failure"
+        have_triggers_fired = all(gate.held for gate in verdict.gates if gate.gate == "triggers-fired")
+        has_code_changed = self._has_code_changed(made)
         # A run that only tested too little, as when its trigger never fired, still shows the server's calls.
-        is_whole = verdict.valid is True or set(verdict.causes) == {Cause.TESTED_TOO_LITTLE}
-        may_look = self._may_aim and has_changed and is_whole
-        if may_look and outcome and self.aims.look(outcome.crash_points, has_fired=has_fired):
-            self._say(self._about_aims())
+        shows_disk_calls = verdict.valid is True or set(verdict.causes) == {Cause.TESTED_TOO_LITTLE}
+        if self._may_aim and has_code_changed and shows_disk_calls:
+            self._learn_aims(made, have_triggers_fired=have_triggers_fired)
         if verdict.valid is True:
             self._count_pass(aim)
-        elif aim and is_whole and not has_fired and not self.aims.passes[aim]:
+            if self._passed >= self.needed and self.aims.are_covered:
+                return "gone" if has_code_changed else "unchanged"
+        else:
+            self._count_undecided(verdict, aim, was_call_missed=shows_disk_calls and not have_triggers_fired)
+        return "undecided" if self._is_hopeless() else None
+
+    def _learn_aims(self, made: RunDirectory, *, have_triggers_fired: bool) -> None:
+        """Look for disk calls that a fix has added or removed, and tell the user of any."""
+        outcome = stored_record(made).outcome
+        if outcome and self.aims.look(outcome.crash_points, has_fired=have_triggers_fired):
+            self._say(self._describe_aims())
+
+    def _count_undecided(self, verdict: Verdict, aim: Aim | None, *, was_call_missed: bool) -> None:
+        """Count a repetition without a verdict, unless it only shows that its fault can't strike."""
+        if aim and was_call_missed and not self.aims.passes[aim]:
             del self.aims.passes[aim]
             self._say(f"The server does not make the call `{aim.effect}` while the fault is due.")
-        # The recorded plan can't strike once its call is removed, so such a run is not held against the
-        # replay.
-        elif aim or not self.aims.removed:
-            self._undecided += 1
-            self._say(f"This run does not count: {verdict.reason}")
-        if verdict.valid is True and self._passed >= self.needed and self.aims.are_covered:
-            return "gone" if has_changed else "unchanged"
-        has_no_aim = bool(self.aims.removed) and not self.aims.passes
-        passes = self._passed + self._passed_elsewhere
-        return "undecided" if has_no_aim or self._undecided - passes >= MAX_UNDECIDED else None
+            return
+        if not aim and self.aims.removed:
+            return  # the recorded plan can't strike once its call is removed
+        self._undecided += 1
+        self._say(f"This run does not count: {verdict.reason}")
 
-    def _has_changed(self, made: RunDirectory) -> bool:
+    def _is_hopeless(self) -> bool:
+        """Return whether no call is left to strike at, or too many repetitions had no verdict."""
+        has_no_aim_left = bool(self.aims.removed) and not self.aims.passes
+        passes = self._passed + self._passed_elsewhere
+        return has_no_aim_left or self._undecided - passes >= MAX_UNDECIDED
+
+    def _has_code_changed(self, made: RunDirectory) -> bool:
         if may_differ(self._record, stored_record(made)):
             return True
         return self._system is not None and has_newer_listed_file(self._record, self._system)
@@ -192,9 +205,10 @@ class _Repetitions:
         else:
             self._passed += 1
             counted = f"{self._passed} of {self.needed}" if self._passed <= self.needed else self._passed
-            self._say(f"Passed: {counted}{f', with the fault {aim}' if aim else ''}.")
+            with_aim = f", with the fault {aim}" if aim else ""
+            self._say(f"Passed: {counted}{with_aim}.")
 
-    def _about_aims(self) -> str:
+    def _describe_aims(self) -> str:
         calls = listed(sorted({f"`{aim.effect}`" for aim in self.aims.passes})) if self.aims.passes else ""
         if not self.aims.removed:
             return f"The server makes new calls on its disk, so the fault also strikes at {calls}."
@@ -204,24 +218,36 @@ class _Repetitions:
 
     def answer(self, result: Result, verdict: Verdict, aim: Aim | None) -> Answer:
         """Return the answer, given the verdict and the aim of the last repetition."""
-        runs = self._passed + self._passed_elsewhere + (verdict.valid is False)
+        has_failed = verdict.valid is False
+        runs = self._passed + self._passed_elsewhere + int(has_failed)
         now = Rate(int(result == "reproduced"), runs)
-        counts = f"showed in {now} runs, before in {self._before}"
-        there = f"has only moved, to a fault {aim}" if aim else "is still there"
-        reason = {
-            "reproduced": f"{verdict.reason} The recorded failure {there}: it {counts}.",
-            "other-failure": f"{verdict.reason} This is another failure than the recorded one "
-            f"({title_of_run(self._recorded)}), which {counts}.",
-            "gone": f"The recorded failure is gone: it {counts}.",
-            "unchanged": f"The recorded failure {counts}. But none of the code and the programs that the run "
-            f"recorded has changed, so nothing shows that it is gone. {HOW_TO_NAME_FILES}",
-            "undecided": f"The recorded failure {counts}. It takes {self.needed} passes to call it gone."
-            + f" The last run had no verdict: {verdict.reason}" * (verdict.valid == "unknown"),
-        }[result]
-        if verdict.valid is not False and (self.aims.passes or self.aims.removed):
-            reason += f" {self._about_aims()}"
+        reason = self._explain(result, now, verdict, aim)
+        if not has_failed and (self.aims.passes or self.aims.removed):
+            reason += f" {self._describe_aims()}"
         valid = "unknown" if result in ("unchanged", "undecided") else verdict.valid
         return Answer(result, now, self._before, replace(verdict, valid=valid, reason=reason))
+
+    def _explain(self, result: Result, now: Rate, verdict: Verdict, aim: Aim | None) -> str:
+        showed = f"showed in {now} runs, before in {self._before}"
+        if result == "reproduced":
+            fate = f"has only moved, to a fault {aim}" if aim else "is still there"
+            return f"{verdict.reason} The recorded failure {fate}: it {showed}."
+        if result == "other-failure":
+            return (
+                f"{verdict.reason} This is another failure than the recorded one "
+                f"({title_of_run(self._recorded)}), which {showed}."
+            )
+        if result == "gone":
+            return f"The recorded failure is gone: it {showed}."
+        if result == "unchanged":
+            return (
+                f"The recorded failure {showed}. But none of the code and the programs that the run "
+                f"recorded has changed, so nothing shows that it is gone. {HOW_TO_NAME_FILES}"
+            )
+        reason = f"The recorded failure {showed}. It takes {self.needed} passes to call it gone."
+        if verdict.valid == "unknown":
+            reason += f" The last run had no verdict: {verdict.reason}"
+        return reason
 
 
 def rate_before(directory: RunDirectory) -> Rate:
@@ -234,29 +260,26 @@ def rate_before(directory: RunDirectory) -> Rate:
     record = stored_record(directory)
     recorded = recorded_violations(directory)
     shrunk = read_shrunk(directory).get(nearest(recorded)["kind"], {})
-    folder = directory.path.resolve().parent
+    store = directory.path.resolve().parent
     if directory.path.name.startswith("shrunk-"):
         failed = shrunk.get("failed", 0)
         runs = shrunk.get("of", 0)
-        folder = folder.parent
+        store = store.parent
     else:
         failed, runs = shrunk.get("original", (0, 0))
     if not failed:  # then the recorded run is the only failure that is known
         failed = 1
-        runs = runs + 1
-    for other in map(RunDirectory, folder.glob(f"*-{record.spec.seed}*")):
+        runs += 1
+    for other in map(RunDirectory, store.glob(f"*-{record.spec.seed}*")):
         with suppress(UsageError):  # it is no run, or is still going on
-            again = stored_record(other)
+            other_record = stored_record(other)
             verdict = other.read("verdict.json")
-            is_replay = again.repeats.endswith(directory.path.name) and again.spec.plan == record.spec.plan
-            if (
-                again.repeats
-                and is_replay
-                and verdict["valid"] != "unknown"
-                and not may_differ(record, again)
-            ):
-                failed = failed + _recurs(recorded, verdict["violations"])
-                runs = runs + 1
+            is_replay = bool(other_record.repeats) and other_record.repeats.endswith(directory.path.name)
+            if not is_replay or other_record.spec.plan != record.spec.plan:
+                continue
+            if verdict["valid"] != "unknown" and not may_differ(record, other_record):
+                failed += int(_recurs(recorded, verdict["violations"]))
+                runs += 1
     return Rate(failed, runs)
 
 
@@ -270,8 +293,11 @@ def _are_alike(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
     They must be of one kind. If both have a signature, which describes the shape of a failure, two crashes
     must have the same shape, and any other two must blame the same thing.
     """
-    if old["kind"] != new["kind"] or not all(SIGNATURE in one.get("evidence", {}) for one in (old, new)):
-        return bool(old["kind"] == new["kind"])
+    if old["kind"] != new["kind"]:
+        return False
+    have_signatures = all(SIGNATURE in violation.get("evidence", {}) for violation in (old, new))
+    if not have_signatures:
+        return True
     before = grouped_shape(old)
     after = grouped_shape(new)
     return before == after if old["kind"] == "CRASH" else blamed_in(before) == blamed_in(after)
