@@ -33,41 +33,60 @@ def plain_bank(facts: Facts) -> Iterator[Found]:
     """Each balance is the opening one plus some transfers. The final ones add up to the opening total."""
     transfers = [transfer for transfer in facts.of("transfer") if transfer.status != "fail"]
     # A final read counts only if it began after this: each transfer had then succeeded, or at least begun.
-    quiet_since = max((end(one) if one.status == "ok" else one.invoke for one in transfers), default=-1)
+    quiet_since = max(
+        (end(transfer) if transfer.status == "ok" else transfer.invoke for transfer in transfers), default=-1
+    )
     reads = facts.ok("read", "final-read")
-    used = {name for transfer in transfers for name in _ends(transfer)}
+    accounts_with_transfers = {name for transfer in transfers for name in _payer_and_payee(transfer)}
+    accounts_with_reads = {name for read in reads for name in _accounts(read)}
     surplus = 0  # the final total minus the opening one
-    finals: dict[str, list[Operation]] = {}
-    for name in sorted(used.union(*(_accounts(read) for read in reads))):
-        own_transfers = [transfer for transfer in transfers if name in _ends(transfer)]
+    final_reads_by_account: dict[str, list[Operation]] = {}
+    for name in sorted(accounts_with_transfers | accounts_with_reads):
+        own_transfers = [transfer for transfer in transfers if name in _payer_and_payee(transfer)]
         own_reads = [read for read in reads if name in _accounts(read)]
         opening = _opening(facts, name, own_reads)
         if opening is None or any(transfer.invoke < end(opening) for transfer in own_transfers):
             continue  # its opening balance was not known before its transfers began
-        start = _balance(opening, name)
-        later = [read for read in own_reads if read.invoke > end(opening)]
-        yield from _unexpected_balances(facts, name, start, own_transfers, later)
+        opening_balance = _balance(opening, name)
+        later_reads = [read for read in own_reads if read.invoke > end(opening)]
+        yield from _unexpected_balances(facts, name, opening_balance, own_transfers, later_reads)
+
         final_reads = [read for read in own_reads if read.f == "final-read" and read.invoke > quiet_since]
-        certain = sum(_change(transfer, name) for transfer in own_transfers if transfer.status == "ok")
-        unknown = [_change(transfer, name) for transfer in own_transfers if transfer.status != "ok"]
-        if final_reads and _balance(final_reads[-1], name) not in _sums(facts, {start + certain}, unknown):
+        if not final_reads:
+            continue
+        final_balance = _balance(final_reads[-1], name)
+        if final_balance not in _possible_final_balances(facts, name, opening_balance, own_transfers):
             yield "wrong-balance", final_reads[-1]
-        if final_reads and name in used:
-            finals[name] = final_reads
-            surplus += _balance(final_reads[-1], name) - start
-    # A transfer that timed out may take effect between two final reads, and the total then only seems wrong.
-    # So a surplus counts only if there is no such transfer, or if the final reads are a snapshot.
-    if finals.keys() != used:
+        if name in accounts_with_transfers:
+            final_reads_by_account[name] = final_reads
+            surplus += final_balance - opening_balance
+
+    is_total_known = final_reads_by_account.keys() == accounts_with_transfers
+    if not is_total_known:
         yield UNDECIDED
-    elif surplus and (all(transfer.status == "ok" for transfer in transfers) or _is_snapshot(finals)):
-        yield (
-            "wrong-total",
-            max((final_reads[-1] for final_reads in finals.values()), key=lambda read: read.invoke),
-        )
     elif surplus:
-        yield UNDECIDED
+        yield _judge_wrong_total(transfers, final_reads_by_account)
     elif not facts.ok("transfer"):
         yield UNTESTED
+
+
+def _possible_final_balances(
+    facts: Facts, name: str, opening_balance: int, transfers: Sequence[Operation]
+) -> set[int]:
+    """Return an account's balance after all ok transfers, plus each subset of those that timed out."""
+    certain_change = sum(_change(transfer, name) for transfer in transfers if transfer.status == "ok")
+    possible_changes = [_change(transfer, name) for transfer in transfers if transfer.status != "ok"]
+    return _sums(facts, {opening_balance + certain_change}, possible_changes)
+
+
+def _judge_wrong_total(transfers: Sequence[Operation], finals: Mapping[str, Sequence[Operation]]) -> Found:
+    """Blame the last of the final reads, which `finals` has by account, unless a late transfer excuses it."""
+    # A transfer that timed out may take effect between two final reads, and the total then only seems wrong.
+    has_timed_out_transfer = any(transfer.status != "ok" for transfer in transfers)
+    if has_timed_out_transfer and not _is_snapshot(finals):
+        return UNDECIDED
+    last_reads = [reads[-1] for reads in finals.values()]
+    return "wrong-total", max(last_reads, key=lambda read: read.invoke)
 
 
 def _opening(facts: Facts, name: str, reads: Sequence[Operation]) -> Operation | None:
@@ -77,7 +96,9 @@ def _opening(facts: Facts, name: str, reads: Sequence[Operation]) -> Operation |
     first read.
     """
     attempts = [
-        one for one in facts.of("open-account") if one.status != "fail" and name in _accounts(one)[:1]
+        attempt
+        for attempt in facts.of("open-account")
+        if attempt.status != "fail" and name in _accounts(attempt)[:1]
     ]
     candidates = attempts or reads[:1]
     return candidates[0] if len(candidates) == 1 and candidates[0].status == "ok" else None
@@ -100,10 +121,11 @@ def _unexpected_balances(
 def _is_snapshot(finals: Mapping[str, Sequence[Operation]]) -> bool:
     """Return whether each account had its last balance both before some moment and after it."""
     moment = min(reads[-1].invoke for reads in finals.values())
-    return all(
-        len(reads) > 1 and end(reads[-2]) < moment and _balance(reads[-2], name) == _balance(reads[-1], name)
-        for name, reads in finals.items()
-    )
+    for name, reads in finals.items():
+        was_read_before = len(reads) > 1 and end(reads[-2]) < moment
+        if not was_read_before or _balance(reads[-2], name) != _balance(reads[-1], name):
+            return False
+    return True
 
 
 def _sums(facts: Facts, sums: set[int], changes: Iterable[int]) -> set[int]:
@@ -115,22 +137,24 @@ def _sums(facts: Facts, sums: set[int], changes: Iterable[int]) -> set[int]:
 
 
 def _accounts(operation: Operation) -> list[str]:
+    """Return the accounts that a read names. Of an `open-account`, only the first item is an account."""
     accounts: list[str] = shaped(operation, operation.value, list)
-    for name in accounts[:1] if operation.f == "open-account" else accounts:
+    names = accounts[:1] if operation.f == "open-account" else accounts
+    for name in names:
         shaped(operation, name, str)
     return accounts
 
 
-def _ends(transfer: Operation) -> list[str]:
-    """Return the paying and the receiving account of a transfer."""
+def _payer_and_payee(transfer: Operation) -> list[str]:
     move = shaped(transfer, transfer.value, dict)
     return [shaped(transfer, move.get(side), str) for side in ("from", "to")]
 
 
 def _change(transfer: Operation, name: str) -> int:
-    source, target = _ends(transfer)
+    """Return what a transfer adds to an account, which is negative for the one that pays."""
+    payer, payee = _payer_and_payee(transfer)
     amount: int = shaped(transfer, transfer.value.get("amount"), int)
-    return (amount if name == target else 0) - (amount if name == source else 0)
+    return (amount if name == payee else 0) - (amount if name == payer else 0)
 
 
 def _balance(operation: Operation, name: str) -> int:
