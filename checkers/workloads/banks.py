@@ -17,7 +17,7 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from ..values import listed
 from .counters import is_among, sums_with
@@ -64,40 +64,73 @@ class _Account:
         return [read for read in self.reads if read.f == "final-read" and read.invoke > since]
 
 
+class _FinalState(NamedTuple):
+    """An account, and its final reads in the order of their invocations. There is at least one."""
+
+    account: _Account
+    reads: Sequence[Operation]
+
+    @property
+    def last_read(self) -> Operation:
+        return self.reads[-1]
+
+    @property
+    def balance(self) -> int:
+        return self.account.balance_in(self.last_read)
+
+
 def check_plain_bank(subject: Subject) -> Report:
     """Check each balance against the transfers of its account, and the final ones against the total."""
-    accounts = _accounts(subject.operations)
     transfers = [op for op in subject.operations if op.f == "transfer" and op.status != "fail"]
-    # An unknown opening balance keeps the total from being checked only if a transfer names that account.
-    opened = [(account, opening) for account in accounts if (opening := account.opening())]
-    unopened = [account.name for account in accounts if account.transfers and not account.opening()]
     # The position by which each transfer had succeeded, or had at least begun if it timed out. Only final
     # reads after it count.
-    ended = max((end_of(op) if op.status == "ok" else op.invoke for op in transfers), default=-1)
-    unread = [account.name for account, _ in opened if account.transfers and not account.final_reads(ended)]
-    anomalies = [
-        anomaly
-        for account, opening in opened
-        for anomaly in _wrong_balances(account, opening, ended, subject.budget)
-    ]
-    if unopened:
-        return Report(anomalies, untested=f"the opening balance of {listed(unopened)} is not known")
-    if unread:
-        untested = f"no final read of {listed(unread)} succeeded, so lost money would not have been seen"
+    quiet_since = max((end_of(op) if op.status == "ok" else op.invoke for op in transfers), default=-1)
+    anomalies: list[Anomaly] = []
+    without_opening = []
+    without_final_read = []
+    opening_total = 0
+    finals = []
+    for account in _accounts(subject.operations):
+        opening = account.opening()
+        if opening:
+            anomalies += _wrong_balances(account, opening, quiet_since, subject.budget)
+        if not account.transfers:
+            continue  # it has no part in the total
+        if not opening:
+            without_opening.append(account.name)
+        elif final_reads := account.final_reads(quiet_since):
+            opening_total += account.balance_in(opening)
+            finals.append(_FinalState(account, final_reads))
+        else:
+            without_final_read.append(account.name)
+
+    if without_opening:
+        return Report(anomalies, untested=f"the opening balance of {listed(without_opening)} is not known")
+    if without_final_read:
+        unread = listed(without_final_read)
+        untested = f"no final read of {unread} succeeded, so lost money would not have been seen"
         return Report(anomalies, untested=untested)
-    used = [(account, opening) for account, opening in opened if account.transfers]
-    expected = sum(account.balance_in(opening) for account, opening in used)
-    finals = [(account, account.final_reads(ended)) for account, _ in used]
-    if sum(account.balance_in(reads[-1]) for account, reads in finals) != expected:
-        if all(transfer.status == "ok" for transfer in transfers) or _were_held_at_once(finals):
-            return Report([_wrong_total(finals, expected, transfers), *anomalies])
-        return Report(anomalies, untested="the total was wrong, but a late transfer may have been under way")
+    return _check_total(finals, opening_total, transfers, anomalies)
+
+
+def _check_total(
+    finals: Sequence[_FinalState],
+    opening_total: int,
+    transfers: Sequence[Operation],
+    anomalies: list[Anomaly],
+) -> Report:
+    """Compare the final total with the opening one. `anomalies` are those of the single accounts."""
     acknowledged = sum(transfer.status == "ok" for transfer in transfers)
+    if sum(final.balance for final in finals) != opening_total:
+        has_timed_out_transfer = acknowledged < len(transfers)
+        if not has_timed_out_transfer or _were_held_at_once(finals):
+            return Report([_wrong_total(finals, opening_total, transfers), *anomalies])
+        return Report(anomalies, untested="the total was wrong, but a late transfer may have been under way")
     if not acknowledged:
         return Report(anomalies, untested="no transfer succeeded, so nothing was tested", is_optional=True)
     summary = (
-        f"the final balances follow from {counted(acknowledged, 'transfer')}, and add up to {expected} as "
-        "they did at first."
+        f"the final balances follow from {counted(acknowledged, 'transfer')}, and add up to {opening_total} "
+        "as they did at first."
     )
     return Report(anomalies, summary)
 
@@ -120,16 +153,18 @@ def _accounts(operations: Sequence[Operation]) -> list[_Account]:
     return [accounts[name] for name in sorted(accounts)]
 
 
-def _wrong_balances(account: _Account, opening: Operation, ended: int, budget: Budget) -> Iterator[Anomaly]:
-    """Yield what is wrong with the reads of one account. All transfers had `ended` by that position."""
+def _wrong_balances(
+    account: _Account, opening: Operation, quiet_since: int, budget: Budget
+) -> Iterator[Anomaly]:
+    """Yield what is wrong with the reads of one account. Final reads count from position `quiet_since`."""
     start = account.balance_in(opening)
     # The possible balances, as inclusive ranges. `sums_with` adds those in which one more transfer has taken
     # effect: a change of -3 turns [(10, 10)] into [(7, 7), (10, 10)].
     possible = [(start, start)]
-    coming = deque(account.transfers)
+    not_begun = deque(account.transfers)
     for read in sorted(account.reads, key=end_of):
-        while coming and coming[0].invoke < end_of(read):
-            possible = sums_with(possible, account.change_by(coming.popleft()), budget)
+        while not_begun and not_begun[0].invoke < end_of(read):
+            possible = sums_with(possible, account.change_by(not_begun.popleft()), budget)
         if read.invoke > end_of(opening) and not is_among(account.balance_in(read), possible):
             sentence = (
                 f"{named(read)} found {account.balance_in(read)} in {account.name}, which began with "
@@ -137,8 +172,8 @@ def _wrong_balances(account: _Account, opening: Operation, ended: int, budget: B
                 "twice"
             )
             yield Anomaly("unexpected-balance", sentence, read)
-    for last in account.final_reads(ended)[-1:]:
-        yield from _wrong_final_balance(account, start, last, budget)
+    if final_reads := account.final_reads(quiet_since):
+        yield from _wrong_final_balance(account, start, final_reads[-1], budget)
 
 
 def _wrong_final_balance(account: _Account, start: int, last: Operation, budget: Budget) -> Iterator[Anomaly]:
@@ -158,31 +193,33 @@ def _wrong_final_balance(account: _Account, start: int, last: Operation, budget:
         yield Anomaly("wrong-balance", sentence, last)
 
 
-def _were_held_at_once(finals: Sequence[tuple[_Account, Sequence[Operation]]]) -> bool:
+def _were_held_at_once(finals: Sequence[_FinalState]) -> bool:
     """Return whether the last two final reads of each account agree, and lie on both sides of one moment."""
-    if any(len(reads) < 2 for _, reads in finals):
+    if any(len(final.reads) < 2 for final in finals):
         return False
-    agree = all(account.balance_in(reads[-2]) == account.balance_in(reads[-1]) for account, reads in finals)
-    first_ended = max(end_of(reads[-2]) for _, reads in finals)
-    return agree and first_ended < min(reads[-1].invoke for _, reads in finals)
+    agree = all(final.account.balance_in(final.reads[-2]) == final.balance for final in finals)
+    first_reads_ended = max(end_of(final.reads[-2]) for final in finals)
+    second_reads_began = min(final.last_read.invoke for final in finals)
+    return agree and first_reads_ended < second_reads_began
 
 
-def _wrong_total(
-    finals: Sequence[tuple[_Account, Sequence[Operation]]], expected: int, transfers: Sequence[Operation]
-) -> Anomaly:
-    last_reads = [reads[-1] for _, reads in finals]
-    balances = {account.name: account.balance_in(reads[-1]) for account, reads in finals}
-    total = sum(balances.values())
-    named_balances = ", ".join(f"{name}={balance}" for name, balance in balances.items())
-    sentence = f"the final balances add up to {total}, but the bank began with {expected} ({named_balances})"
-    # A transfer is named only if it is the single one whose amount is the difference. Those that timed out
-    # are preferred.
-    of_that_amount = [transfer for transfer in transfers if transfer.value["amount"] == abs(total - expected)]
-    suspects = [transfer for transfer in of_that_amount if transfer.status != "ok"] or of_that_amount
-    if len(suspects) != 1:
-        suspects = []
-    for suspect in suspects:
-        half = "credited but not debited" if total > expected else "debited but not credited"
-        sentence += f". The difference is the amount of {named(suspect)}, which may have been {half}"
+def _wrong_total(finals: Sequence[_FinalState], expected: int, transfers: Sequence[Operation]) -> Anomaly:
+    total = sum(final.balance for final in finals)
+    balances = ", ".join(f"{final.account.name}={final.balance}" for final in finals)
+    sentence = f"the final balances add up to {total}, but the bank began with {expected} ({balances})"
+    last_reads = [final.last_read for final in finals]
     blamed = max(last_reads, key=lambda read: read.invoke)
-    return Anomaly("wrong-total", sentence, blamed, [*suspects, *last_reads])
+    suspect = _find_only_transfer_of(abs(total - expected), transfers)
+    if suspect is None:
+        return Anomaly("wrong-total", sentence, blamed, last_reads)
+    half = "credited but not debited" if total > expected else "debited but not credited"
+    sentence += f". The difference is the amount of {named(suspect)}, which may have been {half}"
+    return Anomaly("wrong-total", sentence, blamed, [suspect, *last_reads])
+
+
+def _find_only_transfer_of(amount: int, transfers: Sequence[Operation]) -> Operation | None:
+    """Return the transfer of an amount, if there is just one. If any timed out, only those are considered."""
+    of_that_amount = [transfer for transfer in transfers if transfer.value["amount"] == amount]
+    timed_out = [transfer for transfer in of_that_amount if transfer.status != "ok"]
+    suspects = timed_out or of_that_amount
+    return suspects[0] if len(suspects) == 1 else None
