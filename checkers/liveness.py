@@ -56,7 +56,7 @@ class HealthySpan:
     nodes: tuple[str, ...]
 
 
-class _Asked(NamedTuple):
+class _TimedCall(NamedTuple):
     """The `number`-th operation of the history, open from `begin` to `end` (None: to the end of the run)."""
 
     number: int
@@ -71,6 +71,14 @@ class _Silence(NamedTuple):
     span: HealthySpan
     start: int
     end: int
+
+
+class _Load(NamedTuple):
+    """From `start` to `end` one of these operations was always waiting, except for short pauses."""
+
+    start: int
+    end: int
+    operations: tuple[int, ...]
 
 
 class _Stall(NamedTuple):
@@ -106,22 +114,20 @@ def check_liveness(
         raise ValueError(f"The liveness bound must be positive, not {bound} ns.")
     spans = [span for span in healthy if span.start < span.end]
     successes = _successes(history)
-    served = [_served(span, successes, history, bound) for span in spans]
-    silences = [
-        silence
-        for span, answers in zip(spans, served, strict=True)
-        for silence in _long_silences(span, answers, history, bound)
-    ]
-    asked = _asked(history) if silences else []  # few runs have one, and the list is large
+    served_by_span = [_served(span, successes, history, bound) for span in spans]
+    silences: list[_Silence] = []
+    for span, served in zip(spans, served_by_span, strict=True):
+        silences += _long_silences(span, served, history, bound)
+    calls = _timed_calls(history) if silences else []  # few runs have a silence, and the list is large
 
-    def stalls_among(calls: Sequence[_Asked]) -> Iterator[_Stall]:
-        return (stall for silence in silences if (stall := _stall_in(silence, calls, bound)))
-
-    suspected = list(stalls_among(asked))
-    proved = stalls_among([call for call in asked if call.number not in lost]) if lost else suspected
-    # A stall that stands is reported with all operations that waited in it.
-    standing = {(stall.span, stall.start) for stall in proved}
-    if stalls := _distinct(stall for stall in suspected if (stall.span, stall.start) in standing):
+    suspected = _find_stalls(silences, calls, bound)
+    proved = suspected
+    if lost:
+        proved = _find_stalls(silences, [call for call in calls if call.number not in lost], bound)
+    # A proved stall is reported with all operations that waited in it, the lost ones too.
+    proved_starts = {(stall.span, stall.start) for stall in proved}
+    stalls = _drop_nested(stall for stall in suspected if (stall.span, stall.start) in proved_starts)
+    if stalls:
         violations = [_violation(stall, history, bound, waits) for stall in stalls]
         return CheckResult(
             CHECKER,
@@ -132,39 +138,48 @@ def check_liveness(
             certificate=violations[0].evidence["certificate"],
             operations=len(history),
         )
-    answered = _count_distinct(served, len(history))
-    if not answered:
-        return CheckResult(CHECKER, "unknown", METHOD, _untested(spans, bound), operations=len(history))
-    counted = "1 operation was" if answered == 1 else f"{answered} operations were"
+
+    served_in_all = _count_distinct(served_by_span, len(history))
+    if not served_in_all:
+        reason = _explain_untested(spans, bound)
+        return CheckResult(CHECKER, "unknown", METHOD, reason, operations=len(history))
+
     certificate: dict[str, Any] = {
         "kind": "progress",
         "bound": bound,
         "spans": [
-            {**_as_json(span), "served": len(answers)} for span, answers in zip(spans, served, strict=True)
+            {**_as_json(span), "served": len(served)}
+            for span, served in zip(spans, served_by_span, strict=True)
         ],
     }
-    reason = f"{counted} served while enough nodes were healthy"
     if suspected:
         certificate["lost"] = sorted(history.invoke[index] for index in lost)
-        longest = max(stall.end - stall.start for stall in suspected)
-        reason += (
-            f". An outage of {_seconds(longest)} proves no stall, since requests that were lost with "
-            f"their node don't count as waiting ({len(lost):,} in this run)."
-        )
-    else:
-        reason += f", and no outage reached the limit of {_seconds(bound)}."
+    reason = _explain_pass(served_in_all, suspected, len(lost), bound)
     return CheckResult(
         CHECKER, valid=True, method=METHOD, reason=reason, certificate=certificate, operations=len(history)
     )
 
 
-def _asked(history: History) -> list[_Asked]:
+def _explain_pass(served: int, unproved: Sequence[_Stall], lost: int, bound: int) -> str:
+    """Return the reason of a valid result. `unproved` are the stalls that rest on lost requests."""
+    operations_were = "1 operation was" if served == 1 else f"{served} operations were"
+    reason = f"{operations_were} served while enough nodes were healthy"
+    if not unproved:
+        return f"{reason}, and no outage reached the limit of {_seconds(bound)}."
+    longest = max(stall.end - stall.start for stall in unproved)
+    return (
+        f"{reason}. An outage of {_seconds(longest)} proves no stall, since requests that were lost with "
+        f"their node don't count as waiting ({lost:,} in this run)."
+    )
+
+
+def _timed_calls(history: History) -> list[_TimedCall]:
     """Return the operations whose times are known, by invocation."""
-    found: list[_Asked] = []
+    found: list[_TimedCall] = []
     rows = zip(history.status, history.complete, history.time, history.end_time, strict=True)
     for index, (status, complete, time, end) in enumerate(rows):
         if time != NO_TIME and (complete == NEVER or end != NO_TIME):
-            found.append(_Asked(index, time, None if complete == NEVER else end, status == OK))
+            found.append(_TimedCall(index, time, None if complete == NEVER else end, status == OK))
     return sorted(found, key=lambda call: call.begin)
 
 
@@ -201,49 +216,55 @@ def _long_silences(
     return (_Silence(span, start, end) for start, end in pairwise(times) if end - start >= bound)
 
 
-def _stall_in(silence: _Silence, asked: Sequence[_Asked], bound: int) -> _Stall | None:
+def _find_stalls(silences: Sequence[_Silence], calls: Sequence[_TimedCall], bound: int) -> list[_Stall]:
+    return [stall for silence in silences if (stall := _stall_in(silence, calls, bound))]
+
+
+def _stall_in(silence: _Silence, calls: Sequence[_TimedCall], bound: int) -> _Stall | None:
     """Return the stall with which a silence begins, if clients waited too long in it."""
-    span, start, end = silence
-
-    def waits(call: _Asked) -> bool:
-        if call.end is None:
-            return call.begin < end
-        was_answered = call.ok and call.end < end
-        return call.begin < end and call.end > start and not was_answered
-
-    for first, last, members in _loads([*filter(waits, asked)], start, end, bound // PAUSE_DIVISOR):
-        # The load lasts from `first` to `last`, and the stall would last from `start` to `last`.
-        is_long_enough = last - start >= bound
-        if is_long_enough and first <= last - bound // 2:  # and clients waited for the last half bound
-            return _Stall(span, start, last, members)
+    waiting = [call for call in calls if _waits_during(silence, call)]
+    for load in _loads(waiting, silence, bound // PAUSE_DIVISOR):
+        # The stall would last from the start of the silence to the end of the load.
+        is_long_enough = load.end - silence.start >= bound
+        has_load_for_last_half = load.start <= load.end - bound // 2
+        if is_long_enough and has_load_for_last_half:
+            return _Stall(silence.span, silence.start, load.end, load.operations)
     return None
 
 
-def _loads(
-    waiting: Sequence[_Asked], start: int, end: int, pause: int
-) -> Iterator[tuple[int, int, tuple[int, ...]]]:
-    """Yield the periods of continuous load in an interval: start, end and operations.
+def _waits_during(silence: _Silence, call: _TimedCall) -> bool:
+    """Return whether an operation is open at some time of a silence, and doesn't succeed before its end."""
+    if call.begin >= silence.end:
+        return False
+    if call.end is None:
+        return True
+    was_answered = call.ok and call.end < silence.end
+    return call.end > silence.start and not was_answered
+
+
+def _loads(waiting: Sequence[_TimedCall], silence: _Silence, pause: int) -> Iterator[_Load]:
+    """Yield the periods of continuous load in a silence.
 
     `waiting` is sorted by begin. With a `pause` of 1, operations that are open during 0-4, 5-7 and 9-12 make
     the periods 0-7 and 9-12.
     """
-    first = start
-    last = start
-    members: list[int] = []
+    load_start = load_end = silence.start
+    operations: list[int] = []
     for call in waiting:
-        begin = max(call.begin, start)
-        if members and begin > last + pause:
-            yield first, last, tuple(members)
-            members = []
-        if not members:
-            first = last = begin
-        members.append(call.number)
-        last = max(last, end if call.end is None else min(call.end, end))
-    if members:
-        yield first, last, tuple(members)
+        begin = max(call.begin, silence.start)
+        end = silence.end if call.end is None else min(call.end, silence.end)
+        if operations and begin > load_end + pause:
+            yield _Load(load_start, load_end, tuple(operations))
+            operations = []
+        if not operations:
+            load_start = load_end = begin
+        operations.append(call.number)
+        load_end = max(load_end, end)
+    if operations:
+        yield _Load(load_start, load_end, tuple(operations))
 
 
-def _distinct(stalls: Iterable[_Stall]) -> list[_Stall]:
+def _drop_nested(stalls: Iterable[_Stall]) -> list[_Stall]:
     """Leave out the stalls that lie within another, as several sets of nodes may be healthy at a time."""
     kept: list[_Stall] = []
     for stall in sorted(stalls, key=lambda stall: (stall.start, -stall.end)):
@@ -275,7 +296,9 @@ def _violation(stall: _Stall, history: History, bound: int, waits: Sequence[str]
         "to": stall.end,
         "bound": bound,
         "waiting": positions,
-        "operations": [_described(history, index) for index in stall.waiting[:MAX_DESCRIBED_OPERATIONS]],
+        "operations": [
+            _operation_as_json(history, index) for index in stall.waiting[:MAX_DESCRIBED_OPERATIONS]
+        ],
         "waits": list(waits),
         "explanation": list(waits),
         "certificate": certificate,
@@ -283,7 +306,7 @@ def _violation(stall: _Stall, history: History, bound: int, waits: Sequence[str]
     return Violation(KIND, summary, evidence)
 
 
-def _described(history: History, index: int) -> dict[str, Any]:
+def _operation_as_json(history: History, index: int) -> dict[str, Any]:
     operation = history[index]
     return {
         "position": operation.invoke,
@@ -299,7 +322,7 @@ def _described(history: History, index: int) -> dict[str, Any]:
     }
 
 
-def _untested(spans: Sequence[HealthySpan], bound: int) -> str:
+def _explain_untested(spans: Sequence[HealthySpan], bound: int) -> str:
     if not spans:
         return "Liveness was not tested: there were never enough healthy nodes at the same time."
     longest = max(span.end - span.start for span in spans)
