@@ -42,15 +42,15 @@ class StuckNodes:
 
     def __init__(self, case: RunSpec, resolved: Resolved, lines: Sequence[Mapping[str, Any]]) -> None:
         self._lines = lines
-        self._homes = list(islice(cycle(resolved.served(case)), case.concurrency))
-        """By client thread, the node that it asks."""
+        self._node_of_thread = list(islice(cycle(resolved.served(case)), case.concurrency))
         self._patience = simulated_patience(resolved.system.recovery)
         self._next_look = 0
         # Right after the faults, a few failures mean nothing.
         self._least_failures = 1 if case.plan.recovery >= resolved.system.recovery else MIN_REFUSALS
         # A script has no more operations to send, and a run with the first mix has to repeat exactly.
-        may_wait = case.operations is None and case.mix and case.mix.is_wide and len(set(self._homes)) > 1
-        self.longest_wait = MAX_PATIENCES * self._patience if may_wait else 0
+        draws_wide_mix = case.operations is None and case.mix and case.mix.is_wide
+        asks_several_nodes = len(set(self._node_of_thread)) > 1
+        self.longest_wait = MAX_PATIENCES * self._patience if draws_wide_mix and asks_several_nodes else 0
 
     def is_undecided(self, now: int, changes: Sequence[tuple[Any, ...]]) -> bool:
         """Return whether the run should go on. After a yes, the next look is half a patience later.
@@ -63,51 +63,71 @@ class StuckNodes:
         if not (self.longest_wait and self._ends_in_failures()):
             return False
         reaches = [Reach(*change) for change in changes]
-        # The periods in which a node was silent or a link was cut.
-        disrupted = [
-            (reach.time, following.time)
-            for reach, following in pairwise([*reaches, Reach(FOREVER, (), ())])
-            if reach.silent or not set(reach.impaired) <= set(reach.strained)
-        ]
-        homes = self._homes
+        disruptions = _find_disruptions(reaches)
         history = build_history(self._lines)
-        attempts = Attempts(
-            attempt_of(operation, homes[operation.process % len(homes)]) for operation in history
-        )
-        for refusals in _last_refusals(attempts):
-            ended = [attempt for attempt in refusals if attempt.ended < FOREVER]
-            unexplained = [
-                refusal
-                for refusal in ended
-                if all(refusal.ended < start or end <= refusal.invoked for start, end in disrupted)
-            ]
-            if (
-                len(ended) >= self._least_failures
-                and unexplained
-                and attempts.all.first_served(unexplained[0].invoked)
-            ):
-                # Only refusals since the last change of reachability count.
-                if has_lasted(ended, self._patience, reaches[-1].time):
-                    return False
-                self._next_look = now + self._patience // 2
+        attempts = Attempts(attempt_of(operation, self._node_of(operation.process)) for operation in history)
+        for trailing in _last_refusals(attempts):
+            refusals = [attempt for attempt in trailing if attempt.ended < FOREVER]  # not those still open
+            if not self._seems_stuck(refusals, disruptions, attempts):
+                continue
+            # Only refusals since the last change of reachability count.
+            if has_lasted(refusals, self._patience, since=reaches[-1].time):
+                return False
+            self._next_look = now + self._patience // 2
         return now < self._next_look
+
+    def _node_of(self, process: int) -> str:
+        """Return the node that a client asks."""
+        return self._node_of_thread[process % len(self._node_of_thread)]
+
+    def _seems_stuck(
+        self, refusals: Sequence[Attempt], disruptions: Sequence[Span], attempts: Attempts
+    ) -> bool:
+        """Return whether one node's refusals meet the three conditions in the module's docstring."""
+        if len(refusals) < self._least_failures:
+            return False
+        for refusal in refusals:
+            is_excused = any(start <= refusal.ended and refusal.invoked < end for start, end in disruptions)
+            if not is_excused:
+                return attempts.all.first_served(since=refusal.invoked) is not None
+        return False
 
     def _ends_in_failures(self) -> bool:
         """Return whether the last operations of some function at some node have failed.
 
         This is a cheap first test, which spares most runs the cost of building their history.
         """
-        in_a_row: Counter[tuple[str, str]] = Counter()
+        failures_in_a_row: Counter[tuple[str, str]] = Counter()
         for line in self._lines:
-            if line["type"] != "invoke" and isinstance(line["process"], int):
-                place = self._homes[line["process"] % len(self._homes)], line["f"]
-                in_a_row[place] = 0 if line["type"] == "ok" else in_a_row[place] + 1
-        return any(failures >= self._least_failures for failures in in_a_row.values())
+            is_completion = line["type"] != "invoke" and isinstance(line["process"], int)
+            if not is_completion:
+                continue
+            node_and_function = (self._node_of(line["process"]), line["f"])
+            if line["type"] == "ok":
+                failures_in_a_row[node_and_function] = 0
+            else:
+                failures_in_a_row[node_and_function] += 1
+        return any(failures >= self._least_failures for failures in failures_in_a_row.values())
+
+
+def _find_disruptions(reaches: Sequence[Reach]) -> list[Span]:
+    """Return the periods in which a node was silent or a link was cut."""
+    disruptions = []
+    for reach, following in pairwise([*reaches, Reach(FOREVER, (), ())]):
+        cut_links = set(reach.impaired) - set(reach.strained)
+        if reach.silent or cut_links:
+            disruptions.append(Span(reach.time, following.time))
+    return disruptions
 
 
 def _last_refusals(attempts: Attempts) -> Iterator[list[Attempt]]:
     """Yield the failures of each node that has stopped serving a kind of operation which all nodes served."""
-    for kind, tracks in sorted(attempts.by_kind.items()):
-        failures = [track.last_refusals(0, FOREVER) for _, track in sorted(tracks.items())]
-        if kind in NEVER_REFUSED and most_at_once(tracks.values(), [Span(0, FOREVER)]) == len(tracks):
-            yield from filter(None, failures)
+    for kind, tracks_by_node in sorted(attempts.by_kind.items()):
+        if kind not in NEVER_REFUSED:  # a healthy system may refuse this kind for ever, as it may a lock
+            continue
+        most_serving = most_at_once(tracks_by_node.values(), [Span(0, FOREVER)])
+        if most_serving != len(tracks_by_node):  # perhaps only a leader serves it
+            continue
+        for _, track in sorted(tracks_by_node.items()):
+            if refusals := track.last_refusals(0, FOREVER):
+                yield refusals
