@@ -126,35 +126,40 @@ class _Transfers(Operations):
     new: _NewBank | None = None
     begun: int = 0
     """How many banks have been begun. The next is named after this number."""
-    number: int = 0
+    drawn: int = 0
     """How many operations have been drawn. With `seed`, it decides the next."""
 
     def next(self, context: Context) -> Answer:
         if self.new is None and self._needs_a_bank():
-            return replace(self, new=_NewBank(f"g{self.begun}", self.accounts), begun=self.begun + 1).next(
-                context
-            )
-        random = Random(self.seed + self.number)
-        following = replace(self, number=self.number + 1)
+            new = _NewBank(f"g{self.begun}", unsent=self.accounts)
+            return replace(self, new=new, begun=self.begun + 1).next(context)
+        random = Random(self.seed + self.drawn)
         # `context.wanted` is a function that the run asks for now, which only a bank in use can supply.
         is_turn_of_new = not self.live or (context.wanted is None and random.random() < OPENING_SHARE)
         if self.new is not None and self.new.unsent and is_turn_of_new:
-            account, *unsent = self.new.unsent
-            f, value = (
-                ("read", [account]) if self.opening is None else (OPEN_ACCOUNT, [account, self.opening])
-            )
-            following = replace(following, new=self.new._replace(unsent=tuple(unsent)))
-            return context.invocation(f, self.new.name, value), following
+            return self._open_next_account(self.new, context)
         if not self.live:
             return PENDING, self
+        return self._use_a_live_bank(context, random)
+
+    def _open_next_account(self, new: _NewBank, context: Context) -> Answer:
+        """Open an account of the new bank, or read its balance if the store can't open accounts."""
+        account = new.unsent[0]
+        if self.opening is None:
+            invocation = context.invocation("read", new.name, [account])
+        else:
+            invocation = context.invocation(OPEN_ACCOUNT, new.name, [account, self.opening])
+        return invocation, replace(self, new=new._replace(unsent=new.unsent[1:]), drawn=self.drawn + 1)
+
+    def _use_a_live_bank(self, context: Context, random: Random) -> Answer:
+        """Draw a read or a transfer on one of the banks in use."""
         bank = random.choice(self.live)
-        live = tuple(other._replace(used=other.used + 1) if other is bank else other for other in self.live)
         f = context.wanted or ("read" if random.random() < READ_SHARE else "transfer")
         source, target = random.sample(self.accounts, 2)
-        move = {"from": source, "to": target, "amount": random.randint(1, bank.largest_amount)}
-        return context.invocation(f, bank.name, [source] if f == "read" else move), replace(
-            following, live=live
-        )
+        transfer = {"from": source, "to": target, "amount": random.randint(1, bank.largest_amount)}
+        invocation = context.invocation(f, bank.name, [source] if f == "read" else transfer)
+        live = tuple(other._replace(used=other.used + 1) if other is bank else other for other in self.live)
+        return invocation, replace(self, live=live, drawn=self.drawn + 1)
 
     def _needs_a_bank(self) -> bool:
         """Return whether there are too few banks, or the oldest has reached its `lifetime`."""
@@ -169,14 +174,22 @@ class _Transfers(Operations):
             # Give this bank up: an opening that timed out may yet take effect, and would undo transfers.
             return replace(self, new=None)
         if done.type != "ok":
-            return replace(self, new=new._replace(unsent=(*new.unsent, done.invocation.value[0])))
-        balances = (*new.balances, _balance_in(done) if self.opening is None else self.opening)
-        if len(balances) < len(self.accounts):
-            return replace(self, new=new._replace(balances=balances))
-        self.totals[new.name] = sum(balances)
-        half_a_balance = sum(balances) // len(balances) // 2
-        bank = _Bank(new.name, half_a_balance if 0 < half_a_balance < LARGEST_AMOUNT else LARGEST_AMOUNT)
-        return replace(self, new=None, live=(*self.live, bank)[-self.banks :])
+            account = done.invocation.value[0]
+            return replace(self, new=new._replace(unsent=(*new.unsent, account)))
+        balance = _balance_in(done) if self.opening is None else self.opening
+        new = new._replace(balances=(*new.balances, balance))
+        if len(new.balances) < len(self.accounts):
+            return replace(self, new=new)
+        return self._put_in_use(new)
+
+    def _put_in_use(self, new: _NewBank) -> Generator:
+        """Add the new bank to those in use. If there are then too many, the oldest is dropped."""
+        total = sum(new.balances)
+        self.totals[new.name] = total
+        half_a_balance = total // len(new.balances) // 2
+        largest_amount = half_a_balance if 0 < half_a_balance < LARGEST_AMOUNT else LARGEST_AMOUNT
+        live = (*self.live, _Bank(new.name, largest_amount))
+        return replace(self, new=None, live=live[-self.banks :])
 
 
 Place = tuple[str, str]
@@ -207,7 +220,8 @@ class _FinalReads(Operations):
 
     def next(self, context: Context) -> Answer:
         if self.began is None:
-            return replace(self._round(list(self.totals), context.time), began=context.time).next(context)
+            first_round = self._begin_round(list(self.totals), context.time)
+            return replace(first_round, began=context.time).next(context)
         has_given_up = context.time > self.last_success + self.recovery + GIVE_UP_SECONDS * SECOND
         if self.unread and not has_given_up:
             return self._read(context)
@@ -217,23 +231,23 @@ class _FinalReads(Operations):
         if not unsettled:
             return EXHAUSTED
         pause = max(round(RETRY_SECONDS * SECOND), self.recovery // ROUNDS)
-        return self._round(unsettled, context.time + pause).next(context)
+        return self._begin_round(unsettled, context.time + pause).next(context)
 
-    def _round(self, banks: list[str], time: int) -> _FinalReads:
+    def _begin_round(self, banks: list[str], time: int) -> _FinalReads:
         unread = tuple((bank, account) for bank in banks for account in self.accounts)
         return replace(
             self, round_began=time, last_success=time, unread=unread, found={}, found_before=self.found
         )
 
     def _read(self, context: Context) -> Answer:
-        thread = min(context.free_threads(), key=self._due)
-        if self._due(thread) > context.time:
-            return Pending(self._due(thread)), self
+        thread = min(context.free_threads(), key=self._next_read_time)
+        if self._next_read_time(thread) > context.time:
+            return Pending(self._next_read_time(thread)), self
         bank, account = self.unread[0]
         read = Invocation("final-read", bank, [account], context.processes[thread], context.time)
         return read, replace(self, unread=self.unread[1:], under_way=self.under_way + 1)
 
-    def _due(self, thread: int) -> int:
+    def _next_read_time(self, thread: int) -> int:
         """Return when a thread may read next: once the round has begun, and the thread has rested."""
         return max(self.round_began, self.resting.get(thread, 0))
 
@@ -244,15 +258,15 @@ class _FinalReads(Operations):
         more while its balances still change.
         """
         unsettled = []
-        for bank, total in self.totals.items():
+        for bank, opening_total in self.totals.items():
             places = [(bank, account) for account in self.accounts]
-            if (
-                all(place in self.found for place in places)
-                and sum(self.found[place] for place in places) != total
-            ):
-                is_changing = any(self.found[place] != self.found_before.get(place) for place in places)
-                if waited < self.recovery + is_changing * GIVE_UP_SECONDS * SECOND:
-                    unsettled.append(bank)
+            was_read_whole = all(place in self.found for place in places)
+            if not was_read_whole or sum(self.found[place] for place in places) == opening_total:
+                continue
+            is_changing = any(self.found[place] != self.found_before.get(place) for place in places)
+            extra_time = GIVE_UP_SECONDS * SECOND if is_changing else 0.0
+            if waited < self.recovery + extra_time:
+                unsettled.append(bank)
         return unsettled
 
     def update(self, context: Context, event: Invocation | Completion) -> Generator:
