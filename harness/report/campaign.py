@@ -45,6 +45,8 @@ MAX_FINDINGS, MAX_BRIEF_FINDINGS = 10, 3
 MAX_BRIEF_LIMITS = 3
 NEAR_A_KNOWN_FINDING = "It resembles a known finding, but differs from it as the end of its ID says."
 MINUTE, HOUR = 60, 3600
+_PASSED = ""
+"""The outcome of a JUnit case that has passed."""
 
 
 class CampaignLine(LiveLine):
@@ -89,48 +91,46 @@ def render_campaign(
     """
     summary = typed(CampaignSummary, summary)
     width = terminal_width() if width is None else width
-    # Earlier findings that did not show in this campaign. They are listed briefly, after the others.
-    not_failing = [finding for finding in summary.findings if not finding.is_failing]
-    findings = [
-        finding for finding in summary.findings if finding.is_failing and (verbose or finding.wanting)
-    ]
-    shown = findings[: MAX_FINDINGS if verbose else MAX_BRIEF_FINDINGS]
+    failing = [finding for finding in summary.findings if finding.is_failing and (verbose or finding.wanting)]
+    shown = failing[: MAX_FINDINGS if verbose else MAX_BRIEF_FINDINGS]
     evidence = [
         _finding(finding, width, with_story=finding is shown[0] and finding.wanting) for finding in shown
     ]
-    if len(findings) > len(shown):
-        evidence.append([f"The report has {plural(len(findings) - len(shown), 'more finding')}."])
-    evidence += [
-        [
-            finding.heading,
-            f"    {finding.id}  {printable(finding.told)}",
-            *wrap(finding.replayed, width, "    "),
-        ]
-        for finding in not_failing
-    ]
-    tested = [
-        line
-        for sentence in _limits(summary, verbose=verbose)
-        for line in wrap(sentence, width - len(GAP), rest=GAP)
-    ]
+    if len(failing) > len(shown):
+        evidence.append([f"The report has {plural(len(failing) - len(shown), 'more finding')}."])
+    evidence += [_earlier_finding(finding, width) for finding in summary.findings if not finding.is_failing]
+
+    tested: list[str] = []
+    for sentence in _limits(summary, verbose=verbose):
+        tested += wrap(sentence, width - len(GAP), rest=GAP)
     head = headline(summary, width, colour=colour)
     sections = [head, *evidence, tested] if evidence else [[*head, *indented(tested)]]
     if verbose:
-        rows = [_test(test) for test in [*summary.tests, *summary.canaries]]
+        rows = [_table_row(test) for test in [*summary.tests, *summary.canaries]]
         sections.append([render_table(rows, list(rows[0]), width=width)])
         sections.append(wrap(f"Runs under each fault: {_by_fault(summary.coverage)}.", width, rest=GAP))
+    return joined([*sections, _next_commands(summary, shown)])
+
+
+def _earlier_finding(finding: SummarisedFinding, width: int) -> list[str]:
+    """Return the few lines of a finding that did not show in this campaign."""
+    state = f"    {finding.id}  {printable(finding.told)}"
+    return [finding.heading, state, *wrap(finding.replayed, width, "    ")]
+
+
+def _next_commands(summary: CampaignSummary, shown: Sequence[SummarisedFinding]) -> list[str]:
+    """Return the last lines: files to open and commands to run. `shown` are the failing findings above."""
     commands = [f"report: {summary.folder}/report.html"]
     commands += [f"settle: {command}" for command in summary.settle]
     commands += [f"outage: {outage.run}" for outage in summary.cleared_outages[:MAX_BRIEF_LIMITS]]
-    commands += [
-        f"changed since the campaign before: {changes_file(Path(summary.folder), system.system)}"
-        for system in summary.systems
-        if system.changed and shown
-    ]
+    for system in summary.systems:
+        if shown and system.changed:
+            changes = changes_file(Path(summary.folder), system.system)
+            commands.append(f"changed since the campaign before: {changes}")
     if summary.findings:
-        first = ["show", shown[0].id] if shown else []
-        commands.append(command_line("next", "findings", *first, "--store", summary.store))
-    return joined([*sections, commands])
+        show_first = ["show", shown[0].id] if shown else []
+        commands.append(command_line("next", "findings", *show_first, "--store", summary.store))
+    return commands
 
 
 def _limits(summary: CampaignSummary, *, verbose: bool) -> Iterator[str]:
@@ -218,15 +218,11 @@ def render_campaign_junit(summary: CampaignSummary | Json) -> str:
     its name and that of its suite, so neither has a time, a count or a seed in it.
     """
     summary = typed(CampaignSummary, summary)
-    coverage = [
-        (
-            f"runs of {coverage.system} on {coverage.on}, {coverage.workload}, under {coverage.fault}",
-            coverage.runs,
-        )
-        for coverage in summary.coverage
-    ]
-    cases = [*map(_finding_case, summary.findings), *(JunitCase(*case) for case in _cases(summary))]
-    properties = [("campaign", summary.campaign), *coverage]
+    cases = [*map(_finding_case, summary.findings), *_test_cases(summary), *_soundness_cases(summary)]
+    properties: list[tuple[str, object]] = [("campaign", summary.campaign)]
+    for counted in summary.coverage:
+        label = f"runs of {counted.system} on {counted.on}, {counted.workload}, under {counted.fault}"
+        properties.append((label, counted.runs))
     properties += [(what(test), _runs_in_words(test)) for test in summary.tests]
     name = Path(summary.plan).stem
     return render_suites(Suite(name, _number_duplicates(cases), summary.seconds, properties))
@@ -250,35 +246,40 @@ def _number_duplicates(cases: Sequence[JunitCase]) -> list[JunitCase]:
 def _finding_case(finding: SummarisedFinding) -> JunitCase:
     """Return a finding of a campaign as a test case, which passes once the finding is gone."""
     message = f"{finding.heading} ({finding.told}): {finding.sentence} Repeat it: {finding.command}"
-    # An empty outcome is a pass.
-    outcome = "failure" if finding.wanting else "" if finding.change == "gone" else "skipped"
+    if finding.wanting:
+        outcome = "failure"
+    elif finding.change == "gone":
+        outcome = _PASSED
+    else:
+        outcome = "skipped"
     details = [*(finding.brief or finding.replayed).splitlines(), "", finding.command]
     # CI follows a case by its name, and a title may change with the next run.
     return JunitCase("findings", finding.id, outcome, message, details)
 
 
-def _cases(summary: CampaignSummary) -> Iterator[tuple[str, str, str, str]]:
-    """Yield group, name, outcome (empty for a pass) and message."""
+def _test_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
+    """Yield a case for each canary, bound and test."""
     for canary in summary.canaries:
-        word = "" if canary.convicted else "failure"
-        yield (
-            "canaries",
-            what(canary),
-            word,
-            "The bug that was planted to test the campaign was not detected.",
-        )
+        outcome = _PASSED if canary.convicted else "failure"
+        message = "The bug that was planted to test the campaign was not detected."
+        yield JunitCase("canaries", what(canary), outcome, message)
     for bound in summary.bounds:
-        word = {"missed": "failure", "undecided": "skipped", "kept": ""}[bound.state]
-        yield "bounds", f"{bound.test}: {bound.bound}", word, bound.told
+        outcome = {"missed": "failure", "undecided": "skipped", "kept": _PASSED}[bound.state]
+        yield JunitCase("bounds", f"{bound.test}: {bound.bound}", outcome, bound.told)
     for test in summary.tests:
-        yield "tests", what(test), "" if test.runs else "skipped", "This test was not run."
-    failed = " ".join(dict.fromkeys(run.reason for run in summary.failed))
-    yield "campaign", "every run was carried out", "error" if summary.failed else "", failed
+        yield JunitCase("tests", what(test), _PASSED if test.runs else "skipped", "This test was not run.")
+
+
+def _soundness_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
+    """Yield the cases about the campaign as a whole."""
+    errors = " ".join(dict.fromkeys(run.reason for run in summary.failed))
+    yield JunitCase("campaign", "every run was carried out", "error" if summary.failed else _PASSED, errors)
     doubts = " ".join(summary.doubts)
-    yield "campaign", "the runs are conclusive", "error" if doubts else "", doubts
+    yield JunitCase("campaign", "the runs are conclusive", "error" if doubts else _PASSED, doubts)
     # A crash that left no run fails the campaign, but has no finding.
     is_unexplained = summary.valid is False and not any(found.wanting for found in summary.findings)
-    yield "campaign", "no failure without a finding", "failure" if is_unexplained else "", summary.reason
+    outcome = "failure" if is_unexplained else _PASSED
+    yield JunitCase("campaign", "no failure without a finding", outcome, summary.reason)
 
 
 def what(test: DescribedTest) -> str:
@@ -294,14 +295,15 @@ def what(test: DescribedTest) -> str:
 
 def _finding(finding: SummarisedFinding, width: int, *, with_story: bool) -> list[str]:
     """Return the lines of a failing finding. `with_story` shows its short story in place of one sentence."""
-    story = [f"    {line}".rstrip() for line in finding.brief.splitlines()] if with_story else []
-    return [
-        finding.heading,
-        f"    {finding.id}  {printable(finding.told)}: {rate_of(finding)}",
-        *(wrap(NEAR_A_KNOWN_FINDING, width, "    ") if WITH in finding.id or WITHOUT in finding.id else ()),
-        *(story or wrap(finding.sentence, width, "    ")),
-        f"    {printable(finding.command)}",
-    ]
+    lines = [finding.heading, f"    {finding.id}  {printable(finding.told)}: {rate_of(finding)}"]
+    resembles_known_finding = WITH in finding.id or WITHOUT in finding.id
+    if resembles_known_finding:
+        lines += wrap(NEAR_A_KNOWN_FINDING, width, "    ")
+    if with_story and finding.brief:
+        lines += [f"    {line}".rstrip() for line in finding.brief.splitlines()]
+    else:
+        lines += wrap(finding.sentence, width, "    ")
+    return [*lines, f"    {printable(finding.command)}"]
 
 
 def render_dry_run(dry_run: Outline | Json) -> str:
@@ -321,17 +323,15 @@ def render_dry_run(dry_run: Outline | Json) -> str:
         f"To show that it can find bugs, it would also test a system with a deliberate bug: {what(canary)}."
         for canary in dry_run.canaries
     ]
-    sentences += (
-        [f"The campaign would first replay the findings {', '.join(dry_run.replays)}."]
-        if dry_run.replays
-        else []
-    )
-    sentences += [f"The campaign would resume {dry_run.resumes}."] if dry_run.resumes else []
+    if dry_run.replays:
+        sentences.append(f"The campaign would first replay the findings {', '.join(dry_run.replays)}.")
+    if dry_run.resumes:
+        sentences.append(f"The campaign would resume {dry_run.resumes}.")
     lines = [line for sentence in (*sentences, *dry_run.warnings) for line in wrap(sentence, width, rest=GAP)]
     return joined([[head], [render_table(rows, list(rows[0]), width=width)], lines])
 
 
-def _test(test: CountedTest) -> dict[str, str]:
+def _table_row(test: CountedTest) -> dict[str, str]:
     """Return the row of a test in the table of `--verbose`."""
     outcomes = {"invalid": test.invalid, "unknown": test.unknown, "could not run": test.failed}
     counts = {head: f"{count:,}" if count else "" for head, count in outcomes.items()}
