@@ -177,46 +177,54 @@ def _fields(log: Log) -> Iterator[str]:
     """Yield the section [fields]: first the settled fields, and then the open ones with sample values."""
     yield from _comment(f"Roles: {', '.join(ROLES)}. A table gives one for each function.")
     yield "[fields]"
-    reading, table = log.reading, log.table
+    reading = log.reading
     # The fields whose role covers all that is nested in them. Their parts need no lines of their own.
-    claimed = [
-        path
+    covering_prefixes = tuple(
+        f"{path}."
         for path in reading.roles
         if reading.role(path) not in ("function", "function-event", "event", "none")
-    ]
+    )
     open_fields = []
-    for path in table.paths:
-        roles = reading.roles.get(path)
-        if not roles and (
-            table.holds_only_objects(path) or any(path.startswith(f"{parent}.") for parent in claimed)
-        ):
+    for path in log.table.paths:
+        has_role = bool(reading.roles.get(path))
+        if not has_role and (log.table.holds_only_objects(path) or path.startswith(covering_prefixes)):
             continue
-        having = log.functions_with(path)
-        role_by_function = {function: reading.role(path, function) or "none" for function in having}
-        # If a question assumes that a function's result is ignored, show that, and not the guessed role.
-        assumed = [name for asked in log.questions if asked.path == path for name in asked.assumed.ignored]
-        for function in having:
-            is_unchecked = f"{function}:{table.short_name(path)}" in assumed
-            if is_unchecked and role_by_function[function] == "result":
-                role_by_function[function] = "none"
-        value = _value(roles if roles and ANY in roles else role_by_function or {ANY: "none"})
-        if _mark(log, path):
-            open_fields += ["", *_describe_open_field(log, path), f"# {_key(path)} = {value}  # open"]
+        line = f"{_key(path)} = {_value(_roles_to_show(log, path))}"
+        if _is_open(log, path):
+            open_fields += ["", *_describe_open_field(log, path), f"# {line}  # open"]
         else:
-            yield f"{_key(path)} = {value}"
+            yield line
     if open_fields:
         yield from ["", *_comment(HOW_TO_CONFIRM), *open_fields]
+
+
+def _roles_to_show(log: Log, path: str) -> Mapping[str, str]:
+    """Return the role of a field in each function that has it, or its roles as they are if one is for all."""
+    roles = log.reading.roles.get(path)
+    if roles and ANY in roles:
+        return roles
+    questions = [question for question in log.questions if question.path == path]
+    assumed_ignored = [name for question in questions for name in question.assumed.ignored]
+    role_by_function: dict[str, str] = {}
+    for function in log.functions_with(path):
+        role = log.reading.role(path, function) or "none"
+        # If a question assumes that a function's result is ignored, show that, and not the guessed role.
+        is_ignored = role == "result" and f"{function}:{log.table.short_name(path)}" in assumed_ignored
+        role_by_function[function] = "none" if is_ignored else role
+    return role_by_function or {ANY: "none"}
 
 
 def _describe_open_field(log: Log, path: str) -> Iterator[str]:
     """Yield comments with some values of a field in each function, and with what else it may mean."""
     yield f"## {printable(path)} holds"
     for function, values in log.samples(path, MAX_SAMPLES + 1).items():
-        shown = [_sample(value) for value in values[:MAX_SAMPLES]] + ["..."] * (len(values) > MAX_SAMPLES)
+        shown = [_sample(value) for value in values[:MAX_SAMPLES]]
+        if len(values) > MAX_SAMPLES:
+            shown.append("...")
         yield printable(f"##   in {function}: {', '.join(shown)}")
     answers = [answer for asked in log.questions if asked.path == path for answer in asked.alternatives]
     for answer in dict.fromkeys(answers):
-        yield printable(f"## If {answer.words}: {_edit(answer.choice)}.")
+        yield printable(f"## If {answer.words}: {_describe_edit(answer.choice)}.")
 
 
 def _sample(value: object) -> str:
@@ -224,7 +232,7 @@ def _sample(value: object) -> str:
     return text if len(text) <= MAX_SAMPLE_CHARS else f"{text[:MAX_SAMPLE_CHARS]}..."
 
 
-def _edit(choice: Choice) -> str:
+def _describe_edit(choice: Choice) -> str:
     """Say which word of this file does what an option would."""
     if choice.fields:
         option = choice.fields[-1][0]
@@ -236,9 +244,9 @@ def _edit(choice: Choice) -> str:
     return 'the role "none"'
 
 
-def _mark(log: Log, path: str) -> str:
-    """Return what makes the lines of an open field comments, so that only an edit answers its question."""
-    return "# " if any(question.path == path for question in log.questions) else ""
+def _is_open(log: Log, path: str) -> bool:
+    """Return whether the log has a question about a field."""
+    return any(question.path == path for question in log.questions)
 
 
 def _functions(log: Log) -> Iterator[str]:
@@ -247,9 +255,10 @@ def _functions(log: Log) -> Iterator[str]:
     unknown = [name for name in log.unknown_functions if name not in renamed.values()]
     if renamed or unknown:
         yield "[functions]"
-        asked = {word for question in log.questions for word, _ in question.assumed.words}
+        assumed = {word for question in log.questions for word, _ in question.assumed.words}
         for word, function in renamed.items():
-            yield f"{'# ' * (word in asked and function != SKIP)}{_key(word)} = {_text(function)}"
+            prefix = "# " if word in assumed and function != SKIP else ""
+            yield f"{prefix}{_key(word)} = {_text(function)}"
         yield from (f'# {_key(name)} = "NAME"  # no built-in model has this function' for name in unknown)
 
 
@@ -259,22 +268,32 @@ def _outcomes(log: Log) -> Iterator[str]:
     if outcomes:
         yield from _comment(f'Meanings: {", ".join(MEANINGS)}. "" is an empty field, and "*" any other word.')
     for path, words in outcomes.items():
-        mark = _mark(log, path)
-        yield f"{mark}[outcomes.{_key(path)}]"
-        rest = {ANY: "error"}
-        shown = (
-            {word: meaning for word, meaning in words.items() if meaning != rest} | {ANY: rest}
-            if len(words) > MAX_WORDS
-            else words
-        )
-        for word, meanings in shown.items():
-            having = log.functions_with(path, word)
-            by_function = meanings if ANY in meanings else {f: meanings.get(f, "ok") for f in having}
-            # If the field is also some function's result, keep the table by function. A single word would
-            # give the meaning to that function too.
-            is_result = any(log.reading.role(path, f) in ("result", "value") for f in having)
-            text = _value(meanings if is_result or not by_function else by_function, may_merge=not is_result)
-            yield f"{mark}{_key(word)} = {text}"
+        # The lines of an open field are comments, so that only an edit answers its question.
+        prefix = "# " if _is_open(log, path) else ""
+        yield f"{prefix}[outcomes.{_key(path)}]"
+        for word, meanings in _merge_error_words(words).items():
+            yield f"{prefix}{_key(word)} = {_format_meanings(log, path, word, meanings)}"
+
+
+def _merge_error_words(meanings_by_word: Mapping[str, Mapping[str, str]]) -> Mapping[str, Mapping[str, str]]:
+    """If a field has more than `MAX_WORDS` words, let `ANY` word stand for those that mean `error`."""
+    if len(meanings_by_word) <= MAX_WORDS:
+        return meanings_by_word
+    always_error = {ANY: "error"}
+    others = {word: meanings for word, meanings in meanings_by_word.items() if meanings != always_error}
+    return {**others, ANY: always_error}
+
+
+def _format_meanings(log: Log, path: str, word: str, meanings: Mapping[str, str]) -> str:
+    """Return as TOML what one word of a field means. `meanings` are by function."""
+    functions = log.functions_with(path, word)
+    # If the field is also some function's result, keep the table by function. A single word would give the
+    # meaning to that function too.
+    if any(log.reading.role(path, function) in ("result", "value") for function in functions):
+        return _value(meanings, may_merge=False)
+    if ANY in meanings or not functions:
+        return _value(meanings)
+    return _value({function: meanings.get(function, "ok") for function in functions})
 
 
 def _units(log: Log) -> Iterator[str]:
@@ -293,7 +312,8 @@ def _value(by_function: Mapping[str, str], *, may_merge: bool = True) -> str:
     words = set(by_function.values())
     if len(words) == 1 and (may_merge or ANY in by_function):
         return _text(words.pop())
-    return f"{{ {', '.join(f'{_key(function)} = {_text(word)}' for function, word in by_function.items())} }}"
+    entries = ", ".join(f"{_key(function)} = {_text(word)}" for function, word in by_function.items())
+    return f"{{ {entries} }}"
 
 
 def _key(name: str) -> str:
