@@ -47,7 +47,7 @@ from .text import GAP, plural, printable, shorten, terminal_width, wrap
 from .verdict import command_line, headline, joined
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterator, Mapping, Sequence
 
     from .documents.verdict import StoredVerdict
 
@@ -77,38 +77,69 @@ def render_search(
     verdict = typed(RealSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
-    undecided, reports = _describe_undecided(verdict.undecided.reasons, width)
-    for sentence in (*_describe_cleared_outages(verdict.suspicions), *verdict.remarks):
-        undecided += wrap(sentence, width, GAP) if sentence not in verdict.reason else ()
-    to_settle = [suspicion.settle for suspicion in verdict.suspicions if suspicion.settle]
-    reports += [f"settle: {command}" for command in to_settle[:MAX_SEEDS_LISTED]]
-    outages = [outage.run for outage in verdict.suspicions if outage.state == "cleared"]
-    reports += [f"outage: {run}" for run in outages[:MAX_SEEDS_LISTED] if run]
+    limits = _describe_limits(verdict, width)
+    places = _places_to_look(verdict)
     if not verdict.violations:
-        sentences = _describe_coverage(verdict)
-        if cut_off := verdict.cut_off:
-            sentences.append(
-                f"Not counted: {plural(cut_off, 'run')} that had not finished when the time was up."
-            )
-        if verdict.valid_run:
-            reports = [*reports, command_line("valid", "report", verdict.valid_run)]
-        if verdict.next_seed and not to_settle:
-            reports.append(f"next:   add --seed {verdict.next_seed} to search on with other plans")
-        limits = [line for sentence in sentences for line in wrap(sentence, width, GAP)]
-        return joined([[*head, *limits, *undecided], reports])
+        tested = _describe_what_passed(verdict, width)
+        return joined([[*head, *tested, *limits], [*places, *_commands_without_findings(verdict)]])
     found, *others = verdict.violations
-    also = []
-    for finding in others:
+    sections = [
+        _finding(found, width, is_foreign=is_foreign),
+        _describe_other_findings(others, width),
+        [*limits, *places],
+    ]
+    return with_found(head, found, first, sections, width)
+
+
+def _describe_limits(verdict: RealSearch, width: int) -> list[str]:
+    """Return the lines on runs without a verdict, on cleared outages, and with the search's remarks."""
+    lines: list[str] = []
+    for group in verdict.undecided.reasons:
+        lines += wrap(_describe_undecided(group), width, GAP)
+    for sentence in (*_describe_cleared_outages(verdict.suspicions), *verdict.remarks):
+        if sentence not in verdict.reason:
+            lines += wrap(sentence, width, GAP)
+    return lines
+
+
+def _places_to_look(verdict: RealSearch) -> list[str]:
+    """Return the commands and folders for the undecided runs, the open suspicions and the cleared ones."""
+    undecided = [group.run for group in verdict.undecided.reasons if group.run]
+    lines = [
+        command_line("report", "report", run) if is_run(Path(run)) else f"logs:   {run}" for run in undecided
+    ]
+    to_settle = [suspicion.settle for suspicion in verdict.suspicions if suspicion.settle]
+    lines += [f"settle: {command}" for command in to_settle[:MAX_SEEDS_LISTED]]
+    cleared_runs = [suspicion.run for suspicion in verdict.suspicions if suspicion.state == "cleared"]
+    lines += [f"outage: {folder}" for folder in cleared_runs[:MAX_SEEDS_LISTED] if folder]
+    return lines
+
+
+def _describe_what_passed(verdict: RealSearch, width: int) -> list[str]:
+    sentences = _describe_coverage(verdict)
+    if cut_off := verdict.cut_off:
+        sentences.append(f"Not counted: {plural(cut_off, 'run')} that had not finished when the time was up.")
+    return [line for sentence in sentences for line in wrap(sentence, width, GAP)]
+
+
+def _commands_without_findings(verdict: RealSearch) -> list[str]:
+    """Return what to do after a search without findings. An open suspicion comes before more searching."""
+    commands = []
+    if verdict.valid_run:
+        commands.append(command_line("valid", "report", verdict.valid_run))
+    has_open_suspicion = any(suspicion.settle for suspicion in verdict.suspicions)
+    if verdict.next_seed and not has_open_suspicion:
+        commands.append(f"next:   add --seed {verdict.next_seed} to search on with other plans")
+    return commands
+
+
+def _describe_other_findings(findings: Sequence[RealFinding], width: int) -> list[str]:
+    lines: list[str] = []
+    for finding in findings:
         label = "Known:" if finding.known else "Also found:"
-        also += wrap(f"{label} {_named(finding)}: {_brief(finding.summary)}", width, rest=GAP)
-        also.append(command_line("report", "report", finding.run))
-    return with_found(
-        head,
-        found,
-        first,
-        [_finding(found, width, is_foreign=is_foreign), also, [*undecided, *reports]],
-        width,
-    )
+        lines += wrap(f"{label} {_named(finding)}: {_brief(finding.summary)}", width, rest=GAP)
+        lines.append(command_line("report", "report", finding.run))
+    return lines
 
 
 def _describe_cleared_outages(suspicions: Sequence[Suspicion]) -> list[str]:
@@ -123,16 +154,11 @@ def _describe_cleared_outages(suspicions: Sequence[Suspicion]) -> list[str]:
     return [sentence]
 
 
-def _describe_undecided(reasons: Sequence[UndecidedGroup], width: int) -> tuple[list[str], list[str]]:
-    """Return a paragraph for each reason why runs decided nothing, and where a run of each is."""
-    lines = []
-    places = []
-    for group in reasons:
-        seeds = f"seed{'s' * (group.runs > 1)} {', '.join(map(str, group.seeds[:MAX_SEEDS_LISTED]))}"
-        lines += wrap(f"Undecided, {plural(group.runs, 'run')} ({seeds}): {_brief(group.reason)}", width, GAP)
-        if run := group.run:
-            places.append(command_line("report", "report", run) if is_run(Path(run)) else f"logs:   {run}")
-    return lines, places
+def _describe_undecided(group: UndecidedGroup) -> str:
+    """Say which runs had no verdict for one reason."""
+    noun = "seeds" if group.runs > 1 else "seed"
+    seeds = ", ".join(map(str, group.seeds[:MAX_SEEDS_LISTED]))
+    return f"Undecided, {plural(group.runs, 'run')} ({noun} {seeds}): {_brief(group.reason)}"
 
 
 def _finding(found: RealFinding, width: int, *, is_foreign: bool) -> list[str]:
@@ -239,42 +265,51 @@ def size_in_words(size: PlanSize, faults: Sequence[FaultOfPlan] = ()) -> str:
 def render_shrunk(shrunk: Shrunk | Json, option: str = "--time-limit") -> str:
     """Describe the result of shrinking a plan. `option` is the flag that gives it more time."""
     shrunk = typed(Shrunk, shrunk)
-    kind = shrunk.kind
-    runs = plural(shrunk.runs, "run")
-    faults = shrunk.faults
     if not shrunk.repeated:
-        return f"{kind} did not recur in {runs}, so the plan is unchanged. Try a longer {option}."
-    further = f"a longer {option} may find a smaller plan"
-    effort = f"({runs}; {'no smaller plan failed reliably' if shrunk.complete else further})"
-    before = size_in_words(shrunk.before)
-    after = size_in_words(shrunk.after, faults)
-    failed, tried = shrunk.original
+        runs = plural(shrunk.runs, "run")
+        return f"{shrunk.kind} did not recur in {runs}, so the plan is unchanged. Try a longer {option}."
+    about_files = which_files(shrunk)
+    has_power_cuts = bool(shrunk.on_ext4)  # only a plan with power cuts is tried on ext4
+    if has_power_cuts and not about_files:
+        about_files = f"No file's lost data was shown to cause the violation. A longer {option} may find one."
     lines = [
-        f"Shrunk from {before} to {after} {effort}." if shrunk.reduced else f"Not reduced: {before} {effort}."
+        _describe_reduction(shrunk, option),
+        *_describe_failure_rates(shrunk),
+        what_is_needed(shrunk),
+        about_files,
+        on_ext4(shrunk),
+        *map(_fault, shrunk.faults[:MAX_FAULTS_LISTED]),
     ]
+    if len(shrunk.faults) > MAX_FAULTS_LISTED:
+        lines.append(f"  and {len(shrunk.faults) - MAX_FAULTS_LISTED} more")
+    return "\n".join(filter(None, lines))
+
+
+def _describe_reduction(shrunk: Shrunk, option: str) -> str:
+    """Say how much smaller the plan became, and whether more time might help."""
+    if shrunk.complete:
+        outlook = "no smaller plan failed reliably"
+    else:
+        outlook = f"a longer {option} may find a smaller plan"
+    effort = f"({plural(shrunk.runs, 'run')}; {outlook})"
+    before = size_in_words(shrunk.before)
+    if not shrunk.reduced:
+        return f"Not reduced: {before} {effort}."
+    return f"Shrunk from {before} to {size_in_words(shrunk.after, shrunk.faults)} {effort}."
+
+
+def _describe_failure_rates(shrunk: Shrunk) -> Iterator[str]:
+    """Say how often the original plan and the shrunk one have failed."""
+    failed, tried = shrunk.original
     if tried and shrunk.reduced:
-        lines.append(
-            f"The original plan of faults caused the violation in {failed} of {plural(tried, 'run')}."
+        yield f"The original plan of faults caused the violation in {failed} of {plural(tried, 'run')}."
+    if shrunk.of:
+        yield f"This plan causes the violation ({shrunk.kind}) in {shrunk.failed} of {shrunk.of} runs."
+    else:
+        yield (
+            f"This plan caused the violation ({shrunk.kind}), but there was no time left to measure how "
+            "often."
         )
-    lines.append(
-        f"This plan causes the violation ({kind}) in {shrunk.failed} of {shrunk.of} runs."
-        if shrunk.of
-        else f"This plan caused the violation ({kind}), but there was no time left to measure how often."
-    )
-    # Only a plan with power cuts is tried on ext4.
-    has_power_cuts = bool(shrunk.on_ext4)
-    no_file = f"No file's lost data was shown to cause the violation. A longer {option} may find one."
-    lines += filter(
-        None,
-        [
-            what_is_needed(shrunk),
-            which_files(shrunk) or (no_file if has_power_cuts else ""),
-            on_ext4(shrunk),
-            *map(_fault, faults[:MAX_FAULTS_LISTED]),
-        ],
-    )
-    more = len(faults) - MAX_FAULTS_LISTED
-    return "\n".join([*lines, f"  and {more} more"] if more > 0 else lines)
 
 
 def what_is_needed(shrunk: Shrunk) -> str:
