@@ -348,12 +348,18 @@ def _find_witnesses(
 
 
 def _decide_again(key: KeyOutcome, examined: _Examined, model: Model, budget: Budget) -> _Examined:
-    """Replace the outcome of one key by that of a general search."""
-    kinds, state = examined.openings.of(key.calls, examined.columns.kinds)
-    again = _decide(key.calls, kinds, state, model, budget, method=WALK)
-    return examined._replace(
-        outcomes=[again if other.calls is key.calls else other for other in examined.outcomes]
-    )
+    """Replace the outcome of one key by that of a general search.
+
+    The check may have ended at that key's wrong refutation, so the keys after it get such a search too.
+    """
+
+    def search(calls: Calls) -> KeyOutcome:
+        kinds, state = examined.openings.of(calls, examined.columns.kinds)
+        return _decide(calls, kinds, state, model, budget, method=WALK)
+
+    outcomes = [search(key.calls) if other.calls is key.calls else other for other in examined.outcomes]
+    never_examined = examined.columns.keys[len(outcomes) :]
+    return examined._replace(outcomes=[*outcomes, *map(search, never_examined)])
 
 
 def _assumptions(question: Question, openings: Openings) -> dict[str, Any]:

@@ -39,6 +39,23 @@ def test_a_fast_algorithm_that_refutes_wrongly_is_overruled(monkeypatch):
     assert "revisions reported a violation that" in result.reason
 
 
+@pytest.mark.parametrize(("last_value", "valid"), [("2", True), ("3", False)])
+def test_the_keys_after_a_wrong_refutation_are_still_checked(last_value, valid, monkeypatch):
+    def calls_on(key, value):
+        puts = [call(10 * key + n, "put", {"key": "a", "value": str(n)}, end="info", key=key) for n in (1, 2)]
+        found = {"revision": 2, "kvs": [{"key": "a", "value": value, "mod_revision": 2}]}
+        return [*puts, call(0, "range", {"key": "a", "revision": 2}, found, key=key)]
+
+    calls = [*calls_on(1, "2"), *calls_on(2, last_value)]
+    history = build_history([line for lines in calls for line in lines])
+    monkeypatch.setattr(revision_answers.Answers, "_see", lambda *_: None)
+    budget = Budget()
+    budget.witnesses = 1  # so the check ends at the first refutation
+    result = check_linearizable(history, Etcd, budget=budget)
+    assert result.valid is valid
+    assert "revisions reported a violation that" in result.reason
+
+
 def bank(timeouts, *, off_by=0, key=None):
     """Transfers that time out, and a read that has seen every third."""
     random = Random(1)
