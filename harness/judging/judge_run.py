@@ -19,7 +19,7 @@ from .remarks.final_reads import unless_one_node_was_read
 from .rules.exits import crashes
 from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
-from .second_runs import without_slow_answers
+from .second_runs import with_other_outage, without_slow_answers
 from .total_stalls import check_total_stalls
 
 if TYPE_CHECKING:
@@ -37,7 +37,7 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     checked += check_nodes(run.resolved, recorded)
     checked += without_slow_answers(check_total_stalls(facts, recorded, run.outcome.waits), only_slow)
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
-    checks = without_slow_answers(judgement.checks, only_slow)
+    checks = with_other_outage(without_slow_answers(judgement.checks, only_slow), run.second_run)
     # Elements that only one node was seen to lack are reported as missing, and not as lost. Runs from before
     # 0.8.0 have no `mix`. They keep the old kind of violation, so that their findings keep their IDs.
     if run.spec.mix is not UNSET:

@@ -12,18 +12,20 @@ from typing import TYPE_CHECKING, Literal
 
 from msgspec import Struct
 
+from splitbrain.checkers.result import CheckResult
+
 from ..compat.verdicts import OLD_CHECKS
 from ..support.typed_json import from_json, to_json
+from ..verdict import Cause
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
-    from splitbrain.checkers.result import CheckResult
-
     from ..store.directory import RunDirectory
 
 FILE = "second-run.json"
-SAME_OUTAGE = {"liveness": "recovery", **OLD_CHECKS}
+RECOVERY = "recovery"
+SAME_OUTAGE = {"liveness": RECOVERY, **OLD_CHECKS}
 """For the name of a check, another check that reports the same outages. If the first passes, so does that."""
 ONLY_SLOW = "Some operations timed out, but clients that waited for longer were served."
 
@@ -36,6 +38,8 @@ class SecondRun(Struct, frozen=True, kw_only=True):
     """Whether a real run without faults served on the same machine meanwhile."""
     only_slow: tuple[str, ...] = ()
     """The checks that passed when a simulated run was repeated with patient clients."""
+    other_outage: str = ""
+    """The summary of an outage that the patient clients met all the same, such as that of one node."""
 
     def keep(self, directory: RunDirectory) -> None:
         """Store it with the run that it is about."""
@@ -57,3 +61,21 @@ def without_slow_answers(checks: Sequence[CheckResult], only_slow: Collection[st
         else check
         for check in checks
     ]
+
+
+def with_other_outage(checks: Sequence[CheckResult], second_run: SecondRun) -> list[CheckResult]:
+    """Leave the check of recovery undecided if patient clients met another outage.
+
+    The rules report only a run's first outage, so a slow one may hide a real one. The repeat has shown that,
+    but in a history that is not stored, so this run can't prove it.
+    """
+    has_violation = any(check.checker == RECOVERY and check.valid is False for check in checks)
+    if has_violation or not second_run.other_outage:
+        return list(checks)
+    reason = (
+        "Some operations only timed out because the system was slow. But when the run was repeated with "
+        f"clients that waited for longer, it had another outage: {second_run.other_outage} To prove that, "
+        "raise --operation-timeout."
+    )
+    undecided = CheckResult(RECOVERY, "unknown", "operations", reason, cause=Cause.DID_NOT_SERVE)
+    return [*(check for check in checks if check.checker != RECOVERY), undecided]

@@ -25,12 +25,11 @@ from splitbrain.histories.gc_pause import collection_rare
 from ..backends.sim.environment import EVEN, USUAL
 from ..judging.judge import judge, keep_verdict
 from ..judging.live_check import LiveChecker
-from ..judging.second_runs import SecondRun
 from ..runner.prepare import Prepared, prepare_again
 from ..runner.run import begin_record, first_crash, interrupts
 from ..simulation.check_case import CHECK_TIMEOUT
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_traces
-from ..simulation.patient_clients import only_slow
+from ..simulation.patient_clients import repeat_patiently
 from ..simulation.programs import check_simulable_programs, with_hash_seed
 from ..simulation.simulate import Lines, SimulatedOutcome, simulate
 from ..spec.reach import Reach
@@ -184,9 +183,9 @@ def _keep(
     )
     finish(directory, record, recorded)
     verdict = judge(directory)
-    # A check may have failed only because clients gave up too soon. If `only_slow` shows that, store it with
+    # A check may have failed only because clients gave up too soon. If a repeat shows that, store it with
     # the run, and judge again.
-    if verdict.valid is False and (slow := only_slow(outcome, resolve(record.spec), verdict.checks)):
-        SecondRun(only_slow=slow).keep(directory)
+    if verdict.valid is False and (repeat := repeat_patiently(outcome, resolve(record.spec), verdict.checks)):
+        repeat.keep(directory)
         verdict = judge(directory)
     return keep_verdict(directory, verdict)

@@ -16,10 +16,9 @@ from splitbrain.checkers.result import CheckResult, Valid, Violation, worst
 from ..findings.fingerprint import NOTHING, Fingerprint, fingerprint
 from ..judging.judge_run import judge_run
 from ..judging.outage_context import has_outage, is_about_service
-from ..judging.second_runs import SecondRun
 from ..store.run_journals import OUTAGE_KINDS
 from ..verdict import GATE_CAUSES, Cause, Gate, conclude, ordered_violations
-from .patient_clients import only_slow
+from .patient_clients import repeat_patiently
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -104,10 +103,8 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
     """Judge a run. If it had an outage that clients with longer timeouts don't see, judge it without that."""
     run = outcome.as_finished(resolved)
     judgement = judge_run(run, timeout=CHECK_TIMEOUT)
-    if only_slow_checks := only_slow(outcome, resolved, judgement.checks):
-        judgement = judge_run(
-            replace(run, second_run=SecondRun(only_slow=only_slow_checks)), timeout=CHECK_TIMEOUT
-        )
+    if second_run := repeat_patiently(outcome, resolved, judgement.checks):
+        judgement = judge_run(replace(run, second_run=second_run), timeout=CHECK_TIMEOUT)
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
     # `GATE_CAUSES` lists the sanity checks that fail for other reasons than an outage.
     failed_gates = [

@@ -13,6 +13,9 @@ For example, a system claims to recover in 2 s, so its *patience* is 6 s. An out
 
 If nothing at all was served in the outage, one success is enough. If only some nodes, kinds of operation or
 keys failed, all such operations that begin from 12.2 s to 14.2 s must succeed.
+
+A slow outage may hide a real one, such as that of a node which hangs later. So the repeat is judged to its
+end, and if it has an outage of its own, the run can't pass (`judging/second_runs.py`).
 """
 
 from __future__ import annotations
@@ -23,9 +26,11 @@ from splitbrain.checkers.liveness import CHECKER as LIVENESS
 from splitbrain.systems.contract import SECOND
 
 from ..judging.gather import facts_of
+from ..judging.judge_run import judge_run
 from ..judging.outage_context import CHECKS_OF_SERVICE
 from ..judging.rules.attempts import FOREVER
 from ..judging.rules.thresholds import PATIENCE_FACTOR, simulated_patience
+from ..judging.second_runs import SecondRun
 from ..runner.loop import PROGRESS_INTERVAL
 from .simulate import simulate
 
@@ -35,11 +40,28 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult, Violation
 
     from ..faults.nemesis import Nemesis
+    from ..judging.finished_run import FinishedRun
     from ..judging.rules.attempts import Attempt
     from ..runner.interpreter import Interpreter
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
     from .simulate import SimulatedOutcome
+
+CHECKS_OF_OUTAGES = (LIVENESS, *CHECKS_OF_SERVICE)
+CHECK_TIMEOUT = 1.0
+"""Seconds for the check of a repeat's history, of which nothing is used."""
+
+
+def repeat_patiently(
+    outcome: SimulatedOutcome, resolved: Resolved, checks: Sequence[CheckResult]
+) -> SecondRun | None:
+    """Return what patient clients show about a run's outages, or None if no check failed only by slowness."""
+    slow_checks = only_slow(outcome, resolved, checks)
+    if not slow_checks:
+        return None
+    stalls = [stall for check in checks if check.checker in slow_checks for stall in check.violations]
+    repeat = _repeat_outage(outcome.case, resolved, began=min(map(_start_of, stalls)))
+    return SecondRun(only_slow=slow_checks, other_outage=_find_outage(repeat))
 
 
 def only_slow(
@@ -51,7 +73,7 @@ def only_slow(
     return tuple(
         check.checker
         for check in checks
-        if check.checker in (LIVENESS, *CHECKS_OF_SERVICE) and check.violations
+        if check.checker in CHECKS_OF_OUTAGES and check.violations
         if all(_is_answered_late(outcome.case, resolved, stall) for stall in check.violations)
     )
 
@@ -67,6 +89,26 @@ def with_patient_clients(case: RunSpec, resolved: Resolved, *, timeout: int, sin
     return simulate(case, resolved, watch=watch)
 
 
+def _start_of(stall: Violation) -> int:
+    """Return when an outage began. A total stall calls that `from`, and any other outage `time`."""
+    began: int = stall.evidence.get("from", stall.evidence.get("time"))
+    return began
+
+
+def _repeat_outage(case: RunSpec, resolved: Resolved, began: int) -> FinishedRun:
+    """Repeat a case with clients that become patient once an outage has lasted as long as a recovery may."""
+    patience = simulated_patience(resolved.system.recovery)
+    patient_from = began + patience // PATIENCE_FACTOR
+    return with_patient_clients(case, resolved, timeout=patience, since=patient_from).as_finished(resolved)
+
+
+def _find_outage(run: FinishedRun) -> str:
+    """Return the summary of the first outage that a run proves, or "" if there is none."""
+    checks = judge_run(run, timeout=CHECK_TIMEOUT).checks
+    failed = (check for check in checks if check.checker in CHECKS_OF_OUTAGES and check.violations)
+    return next((check.violations[0].summary for check in failed), "")
+
+
 def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bool:
     """Return whether patient clients get the answers whose lack is the violation."""
     evidence = stall.evidence
@@ -74,16 +116,14 @@ def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bo
     # A longer timeout can't help clients that were patient already, or a worker that ends no jobs (IDLE).
     if case.operation_timeout * SECOND >= patience or stall.kind == "IDLE":
         return False
-    # The start of a total stall is `from`, and that of any other outage is `time`.
-    began: int = evidence.get("from", evidence.get("time"))
+    began = _start_of(stall)
     recovery = patience // PATIENCE_FACTOR
     patient_from = began + recovery
 
     def is_answered(attempt: Attempt) -> bool:
         return attempt.status == "ok" and attempt.ended <= began + patience
 
-    again = with_patient_clients(case, resolved, timeout=patience, since=patient_from)
-    attempts = facts_of(again.as_finished(resolved)).attempts.all
+    attempts = facts_of(_repeat_outage(case, resolved, began)).attempts.all
     if "from" in evidence:  # nothing at all was served, so one answer refutes that
         return any(map(is_answered, attempts.invoked_during(patient_from, FOREVER)))
     # The watcher is called a few times a second, so the first of these clients may not be patient yet.

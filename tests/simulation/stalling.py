@@ -2,6 +2,7 @@
 
 from splitbrain.systems import KeyValueMachine, Node, Role, System
 from splitbrain.systems.contract import SECOND
+from splitbrain.systems.errors import CRASH
 from splitbrain.systems.quorum_kv import QuorumKv
 from splitbrain.systems.quorum_kv.replica import Replica
 
@@ -79,6 +80,44 @@ class OneStuck(QuorumKv):
     bugs = ()
     variations = {}
     roles = {"replica": Role(Sulking, 3)}
+
+
+class SlowOrBroken(Replica):
+    def started(self):
+        self.started_at = self.clock.wall
+
+    @property
+    def age(self):
+        return (self.clock.wall - self.started_at) / SECOND
+
+    def ask_all(self, question, request, *arguments, **fields):
+        if self.name != "n3" or self.age < self.settings["broken_from"]:
+            super().ask_all(question, request, *arguments, **fields)
+        elif self.settings["refuses"]:
+            self.refuse(request, CRASH, "n3 is broken")
+
+    def answer(self, request, value):
+        is_slow = 2 < self.age < self.settings["slow_until"]
+        self.timer("due", request, value, delay=1.3 if is_slow else 0.001)
+
+    def when_due(self, request, value):
+        super().answer(request, value=value)
+
+
+class SlowAndBroken(QuorumKv):
+    """All replicas answer late for a while. Apart from that, n3 may hang or refuse for good."""
+
+    name = "slow-and-broken"
+    bugs = ()
+    variations = {}
+    recovery = 1.0
+    settings = {
+        **QuorumKv.settings,
+        "slow_until": 1000.0,
+        "broken_from": 1000.0,
+        "refuses": False,
+    }
+    roles = {"replica": Role(SlowOrBroken, 3)}
 
 
 class Unanimous(Replica):

@@ -7,6 +7,7 @@ import pytest
 
 from splitbrain.judging import judge
 from splitbrain.judging.remarks import ranking
+from splitbrain.judging.second_runs import second_run_of
 from splitbrain.replay.simulated_run import keep_case
 from splitbrain.report.verdict import render_verdict
 from splitbrain.runner.prepare import RunOptions, prepare
@@ -17,9 +18,11 @@ from splitbrain.simulation.simulate import simulate
 STALLING = Path(__file__).with_name("stalling.py")
 
 
-def prepared(system, **options):
+def prepared(system, time_limit=6, **options):
     return prepare(
-        RunOptions(f"{STALLING}:{system}", "sim", faults=(), time_limit=6, rate=30, seed=1, **options)
+        RunOptions(
+            f"{STALLING}:{system}", "sim", faults=(), time_limit=time_limit, rate=30, seed=1, **options
+        )
     )
 
 
@@ -29,6 +32,30 @@ def test_a_stall_counts_only_if_patient_clients_have_it_too(lag, kinds, tmp_path
     assert assess(run.resolved, simulate(run.spec, run.resolved)).kinds == kinds
     _, directory = keep_case(run.spec, tmp_path, datetime.now(UTC))
     assert tuple(violation.kind for violation in judge.judge(directory).violations) == kinds
+
+
+def judged_with(settings, store):
+    """Return what a search makes of `SlowAndBroken`, and the verdict on its stored run."""
+    run = prepared("SlowAndBroken", settings=tuple(settings.split()), operation_timeout=1, time_limit=14)
+    in_search = assess(run.resolved, simulate(run.spec, run.resolved))
+    _, directory = keep_case(run.spec, store, datetime.now(UTC))
+    assert second_run_of(directory).only_slow
+    return in_search, judge.judge(directory)
+
+
+def test_a_slow_period_passes(tmp_path):
+    in_search, verdict = judged_with("slow_until=7", tmp_path)
+    assert in_search.valid is True
+    assert verdict.valid is True
+
+
+@pytest.mark.parametrize("how", ["refuses=false", "refuses=true"])
+@pytest.mark.parametrize("when", ["broken_from=2", "broken_from=9", "slow_until=7 broken_from=9"])
+def test_slow_replicas_do_not_hide_a_broken_one(when, how, tmp_path):
+    in_search, verdict = judged_with(f"{when} {how}", tmp_path)
+    assert in_search.valid == verdict.valid == "unknown"
+    assert "it had another outage: n3 did not recover" in verdict.reason
+    assert in_search.outage == verdict.reason
 
 
 def test_a_run_waits_for_a_single_stuck_node_and_names_it():
