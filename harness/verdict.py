@@ -444,7 +444,7 @@ def _reason(
         missed = ", ".join(requirement.requirement for requirement in requirements if not requirement.held)
         return f"The run did not meet {missed}. Otherwise it is valid: {kept}" if missed else kept
     for check in _put_leading_check_first(checks):
-        if check.valid is valid:
+        if check.valid == valid:
             return check.reason
     failed = [gate.gate for gate in gates if not gate.held]
     unproved = GATES.get(failed[0], "the test was sound")

@@ -1,5 +1,7 @@
 """The rules together: workers, faults that hit nothing, what is said, and the causes of UNKNOWN."""
 
+import pickle
+
 import pytest
 
 from splitbrain.backends.lives import KILL
@@ -319,3 +321,8 @@ def test_a_node_is_missing_from_the_start_of_an_injection_that_takes_long():
         return next(gate.held for gate in gates if gate.gate == "served-during-faults")
 
     assert (holds(injected=6), holds(injected=15)) == (True, False)
+
+
+def test_an_undecided_check_from_another_process_gives_its_reason():
+    undecided = CheckResult("linearizable", "unknown", "none", "The time ran out.")
+    assert conclude([pickle.loads(pickle.dumps(undecided))]).reason == "The time ran out."
