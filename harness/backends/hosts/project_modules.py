@@ -101,7 +101,12 @@ def _find_in_project(name: str, script: Path | None, bundle: Bundle) -> Path | N
 def _is_found_beside(script: Path, name: str) -> bool:
     """Return whether Python finds a module in a script's folder, where it looks first outside a package."""
     is_in_package = script.with_name("__init__.py").exists()
-    return not is_in_package and PathFinder.find_spec(name, [str(script.parent)]) is not None
+    spec = None if is_in_package else PathFinder.find_spec(name, [str(script.parent)])
+    if spec is None:
+        return False
+    # Any folder can be a namespace package, even one of settings, but a real package elsewhere comes first.
+    is_plain_folder = spec.origin is None
+    return not is_plain_folder or any((script.parent / name).rglob("*.py"))
 
 
 def _usual_places(name: str, script: Path | None, bundle: Bundle) -> Iterator[Path]:

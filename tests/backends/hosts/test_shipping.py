@@ -270,3 +270,14 @@ def test_the_projects_packages_that_a_script_imports_are_found(tmp_path, script,
     bundle = Bundle([tmp_path], [tmp_path / "redis.py"])
     bundle.add(tmp_path / script)
     assert project_modules(bundle) == {"engine": tmp_path / "src/engine", "wire": tmp_path / "wire.py"}
+
+
+@pytest.mark.parametrize(("file", "is_uploaded"), [("settings.toml", True), ("table.py", False)])
+def test_a_folder_beside_a_script_stands_for_a_package_only_if_it_has_code(tmp_path, file, is_uploaded):
+    for name in ("src/engine/__init__.py", f"deploy/engine/{file}", "deploy/serve.py"):
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).touch()
+    (tmp_path / "deploy/serve.py").write_text("import engine")
+    bundle = Bundle([tmp_path], [])
+    bundle.add(tmp_path / "deploy/serve.py")
+    assert ("engine" in project_modules(bundle)) is is_uploaded
