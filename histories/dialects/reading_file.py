@@ -277,9 +277,11 @@ def _outcomes(log: Log) -> Iterator[str]:
 
 def _merge_error_words(meanings_by_word: Mapping[str, Mapping[str, str]]) -> Mapping[str, Mapping[str, str]]:
     """If a field has more than `MAX_WORDS` words, let `ANY` word stand for those that mean `error`."""
-    if len(meanings_by_word) <= MAX_WORDS:
-        return meanings_by_word
     always_error = {ANY: "error"}
+    has_errors = always_error in meanings_by_word.values()
+    is_any_taken = meanings_by_word.get(ANY, always_error) != always_error
+    if len(meanings_by_word) <= MAX_WORDS or not has_errors or is_any_taken:
+        return meanings_by_word
     others = {word: meanings for word, meanings in meanings_by_word.items() if meanings != always_error}
     return {**others, ANY: always_error}
 

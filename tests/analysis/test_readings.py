@@ -146,6 +146,16 @@ def test_a_reading_that_nobody_edited_answers_no_question(lines, tmp_path, capsy
         assert splitbrain.check(log, reading=tmp_path / "mine.toml").valid == "unknown"
 
 
+def test_a_long_reading_is_shown_with_its_own_meaning_for_any_other_word(tmp_path, capsys):
+    known = "".join(f'busy{number} = "error"\n' for number in range(13))
+    (tmp_path / "mine.toml").write_text(f'[outcomes.err]\n"" = "ok"\n{known}"*" = "fail"')
+    log = saved(tmp_path, REFUSED_AND_SEEN)
+    assert main(["check", log, "--reading", str(tmp_path / "mine.toml"), "--show-reading"]) == 0
+    (tmp_path / "shown.toml").write_text(capsys.readouterr().out)
+    for reading in ("mine.toml", "shown.toml"):
+        assert splitbrain.check(log, reading=tmp_path / reading).valid is False
+
+
 def test_a_misspelt_field_of_outcomes_is_named_and_settles_nothing(tmp_path):
     (tmp_path / "mine.toml").write_text('[outcomes.eror]\nquota = "fail"')
     verdict = splitbrain.check(REFUSED_AND_SEEN, reading=tmp_path / "mine.toml")
