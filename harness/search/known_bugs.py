@@ -83,17 +83,19 @@ def marks_for_search(
         UsageError: the known findings can't be understood, or the store can't be written.
     """
     marks = Marks.of_store(store).with_known(also_known or {})
-    if not store.is_dir() or not any(map(marks.is_known, marks.remarks)):
+    has_known_findings = any(map(marks.is_known, marks.remarks))  # `remarks` has an entry for each noted ID
+    if not (store.is_dir() and has_known_findings):
         return marks
     with closing(Index(store)) as index:
         index.refresh(time.time_ns())
         found = findings(index, marks.today)
         grouping = Grouping(index, marks.today, before)
     for finding in found:
+        # A finding that the user has merged into this one keeps its own ID and scope.
         for name in (finding.id, *finding.also):
-            stored_scope = marks.scope_of(name)
-            is_complete = stored_scope is not None and stored_scope.consequences is not None
-            is_due = marks.is_known(name, finding.former_ids) and not is_complete
+            # The user may have made it known under the ID that an earlier release gave it.
+            is_known = marks.is_known(name, finding.former_ids)
+            is_due = is_known and not _is_complete(marks.scope_of(name))
             if is_due and (scope := completed_scope(name, grouping, store, is_marked=True)):
                 change_remark(store, name, **scope._asdict())
     return Marks.of_store(store).with_known(also_known or {})
@@ -107,11 +109,19 @@ def completed_scope(
     If it `is_marked` already, the finding goes on excusing all that it did in the runs of earlier releases.
     """
     scope = grouping.marks.scope_of(finding)
-    if (scope and scope.consequences is not None) or not (failures := _failures_of(finding, grouping)):
+    if _is_complete(scope):
+        return scope
+    failures = _failures_of(finding, grouping)
+    if not failures:
         return scope
     excused_whole = [path for path in failures if is_marked and _was_excused_whole(store / path)]
     consequences = _consequences(finding, grouping, failures, excused_whole)
     return (scope or _symptoms_and_needs(finding, failures, store))._replace(consequences=consequences)
+
+
+def _is_complete(scope: Scope | None) -> bool:
+    """Return whether a scope has all three parts. Earlier releases stored none, or no consequences."""
+    return scope is not None and scope.consequences is not None
 
 
 def _was_excused_whole(run: Path) -> bool:
@@ -123,11 +133,14 @@ def _was_excused_whole(run: Path) -> bool:
 def _failures_of(finding: str, grouping: Grouping) -> dict[str, Failure]:
     """Return the violation by which each stored run shows a finding."""
     failures: dict[str, Failure] = {}
-    for path, of_run in grouping.failures.items():
-        if grouping.of_id(finding) in grouping.of_runs[path]:
-            for failure, name in zip(of_run, grouping.marks.findings_of(of_run), strict=True):
-                if name == finding:
-                    failures.setdefault(path, failure)
+    listed_under = grouping.of_id(finding)  # another ID, if it was merged or its runs were shrunk
+    for path, failures_of_run in grouping.failures.items():
+        if listed_under not in grouping.of_runs[path]:
+            continue
+        ids_before_merging = grouping.marks.findings_of(failures_of_run)
+        for failure, name in zip(failures_of_run, ids_before_merging, strict=True):
+            if name == finding:
+                failures.setdefault(path, failure)
     return failures
 
 
@@ -139,8 +152,10 @@ def _consequences(
     for path in paths:
         leading, *others = grouping.failures[path]
         if grouping.marks.finding_of(leading) == finding:
-            takes_all = path in excused_whole and not broader_ids(leading.finding)
-            names |= {other.as_consequence for other in others if other.may_follow or takes_all}
+            # Only a real server's finding has a long ID. It never excused other violations, in any release.
+            is_of_server = bool(broader_ids(leading.finding))
+            were_all_excused = path in excused_whole and not is_of_server
+            names |= {other.as_consequence for other in others if other.may_follow or were_all_excused}
     return tuple(sorted(names))
 
 
