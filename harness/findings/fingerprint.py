@@ -1,17 +1,9 @@
 """Fingerprints of failures: the evidence of a violation without its names and values.
 
-Failures with the same fingerprint are one finding. What a fingerprint keeps depends on the violation:
-
-    in a history    whether a value written once appears twice. Which anomaly refutes LIN depends on the
-                    workload, so only a weaker level of isolation keeps that
-    in notes        the kinds of the notes, in the order in which the violation cites them. Of a lost entry or
-                    diverging logs (LC, LM) it keeps nothing, since it is chance which note shows them
-    a crash         the exception, and the innermost functions of the system's own code
-    an outage       nothing, not even whether the reads, the writes or all operations stopped
-
-That is its *shape*. The system, the kind of violation and the shape make the ID of a simulated failure. Real
-servers have many more ways to fail, so their violations carry a *signature* (`judging/signatures.py`): a
-finer shape and the faults before it, which extend the ID:
+Failures with the same fingerprint are one finding. What is left of a violation is its *shape* (`shapes.py`).
+The system, the kind of violation and the shape make the ID of a simulated failure. Real servers have many
+more ways to fail, so their violations carry a *signature* (`judging/signatures.py`): a finer shape and the
+faults before it, which extend the ID:
 
     minio-lin-3f9a2c                    the system, the kind and the shape
     minio-lin-3f9a2c-81be               the operations of the witness, or the cause of a crash
@@ -36,13 +28,13 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field, replace
-from itertools import groupby, islice
 from typing import TYPE_CHECKING, Any
 
-from ..compat.findings import SHAPES_OF_ANOMALIES, SHAPES_OF_LOGS, current_id, keeps_its_edges
+from ..compat.findings import current_id
 from ..support.finding_ids import signature_digest, slug, symptom_digest
 from .crashes import cause_of
 from .scope import UNWRITTEN_VALUE, WRONG_ORDER, Failure
+from .shapes import SIGNATURE, blamed_in, grouped_shape, shape_of
 from .titles import (
     CLIENTS_SAW,
     INTERNAL,
@@ -52,7 +44,6 @@ from .titles import (
     Title,
     best_title,
     capitalized,
-    has_repeated_value,
     is_alone,
     ranked_title,
 )
@@ -60,20 +51,13 @@ from .titles import (
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-FRAME = re.compile(r'File "(?P<file>[^"]+)", line \d+, in (?P<function>\S+)')
-NOT_OWN = re.compile(r"/lib/python3[^/]*/|/splitbrain/(?!systems/\w+/)|/systems/runtime/|^<frozen ")
-"""Files in a traceback that are not the system's own."""
-SIGNATURE, UNDER = "signature", "-under-"
+UNDER = "-under-"
 _EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}(?!.*-with(?:out)?-).+)?")
-"""An ID with a signature. The groups are the short ID and the signature's digest."""
-REPEATED = "repeated"
-OUTAGES = ("LIVE", "UNREADABLE", "UNWRITABLE")
-MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
-"""Signatures that are one finding: which operation meets a lost write, and what it finds, is chance.
+"""An ID with a signature. The groups are the short ID and the signature's digest.
 
-One power cut leaves a young key empty and an older key with an old value. So two bugs that differ only in
-that share a finding, until shrinking shows that they need different faults.
+It leaves out the IDs with `-with-` or `-without-`, which `scope.py` gives to failures outside a scope.
 """
+OUTAGES = ("LIVE", "UNREADABLE", "UNWRITABLE")
 UNWRITTEN_ANOMALIES = ("garbage-read",)
 FIRST = ("BALLOT", "ES", "LM", "LC")
 """Kinds of violation that cause others, the earliest first.
@@ -82,8 +66,6 @@ They are two values in one ballot, two leaders in one term, logs that differ, an
 """
 CRASH, IN_NOTES, IN_HISTORY, OUTAGE = range(4)
 """Where a violation shows, by distance from its cause."""
-CRASH_FRAMES = 3
-"""Number of innermost functions that identify a crash. Callers further out differ by chance."""
 
 
 @dataclass(frozen=True)
@@ -181,18 +163,6 @@ def _former_ids(short_id: str, violation: Mapping[str, Any]) -> tuple[str, ...]:
     return current_id(f"{short_id}-{signature_digest(shape, without_faults=False)}"), short_id
 
 
-def grouped_shape(violation: Mapping[str, Any]) -> str:
-    """Return the shape by which a violation with a signature is grouped.
-
-    A read of a value that nobody wrote is another bug than a missed write. Its witness is that read alone.
-    """
-    evidence = violation["evidence"]
-    shape: str = evidence[SIGNATURE]["shape"]
-    if violation["kind"] != "LIN" or shape not in MISSED_A_WRITE:
-        return shape
-    return "read unwritten" if is_alone(evidence) and shape in ("read", "get", "cas applied") else "read"
-
-
 def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
     """Return the findings of a run as they are if none is known, that of `fingerprint` first."""
     return [found for found in all_fingerprints(system, violations) if not found.may_follow]
@@ -269,13 +239,6 @@ def _choose_title(violation: Mapping[str, Any], violations: Sequence[Mapping[str
     return best._replace(text=best.text + UNNOTICED) if violation["kind"] in INTERNAL else best
 
 
-def blamed_in(shape: str) -> str:
-    """Return what the operation did that a witness of this shape blames: `get nothing`, or `read`."""
-    words = shape.split()
-    names_an_outcome = len(words) > 1 and words[1] in ("nothing", "unwritten", "applied", "refused")
-    return " ".join(words[:2] if names_an_outcome else words[:1])
-
-
 def broader_ids(finding: str) -> list[str]:
     """Return the shorter IDs that a finding's extends, the nearest first.
 
@@ -314,44 +277,3 @@ def _where_it_shows(violation: Mapping[str, Any]) -> int:
     if violation["kind"] in OUTAGES:
         return OUTAGE
     return IN_NOTES if violation.get("evidence", {}).get("notes") else IN_HISTORY
-
-
-def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
-    """Return what is left of a violation without names and values."""
-    evidence = violation.get("evidence", {})
-    if violation["kind"] == "CRASH":
-        return _shape_of_crash(evidence)
-    if shape := SHAPES_OF_LOGS.get(violation["kind"]):
-        return shape
-    if notes := evidence.get("notes"):
-        return _shape_of_notes(notes)
-    # Which cycle proves a LIN is chance. It counts only for a system whose older IDs can't be translated.
-    keeps_cycle = violation["kind"] != "LIN" or keeps_its_edges(system)
-    if anomaly := str(evidence.get("anomaly") or ""):
-        return anomaly if keeps_cycle else SHAPES_OF_ANOMALIES.get(anomaly, anomaly)
-    # A `circle` is a cycle of operations, each of which must precede the next for the reason `why`.
-    if cycle := evidence.get("circle"):
-        return " ".join(sorted({edge["why"] for edge in cycle})) if keeps_cycle else ""
-    return REPEATED if has_repeated_value(evidence) else ""
-
-
-def _shape_of_notes(notes: Iterable[Mapping[str, Any]]) -> str:
-    """Return the kinds of the notes in order, with at most two of a kind in a row."""
-    kinds: list[str] = []
-    for _, same_in_a_row in groupby(note["kind"] for note in notes):
-        # Two of a kind contradict each other; how many more there are is chance.
-        kinds += islice(same_in_a_row, 2)
-    return " ".join(kinds)
-
-
-def _shape_of_crash(evidence: Mapping[str, Any]) -> str:
-    """Return the error's type and the innermost frames, as in `KeyError < log.py:get < node.py:step`."""
-    status = str(evidence.get("status", ""))
-    error = re.match(r"raised (\w+)", status)
-    frames = [
-        f"{found['file'].rpartition('/')[2]}:{found['function']}"
-        for found in FRAME.finditer(str(evidence.get("log", "")))
-        if not NOT_OWN.search(found["file"])
-    ]
-    innermost_first = reversed(frames[-CRASH_FRAMES:])
-    return " < ".join([error[1] if error else status, *innermost_first])

@@ -24,7 +24,8 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.isolation import levels
 
-from .fingerprint import SIGNATURE, nearest, shape_of
+from .fingerprint import nearest
+from .shapes import SIGNATURE, shape_of
 from .titles import SYMPTOM, agreeing_with_title
 
 if TYPE_CHECKING:

@@ -27,7 +27,8 @@ from typing import TYPE_CHECKING, Any, Literal, NamedTuple
 from splitbrain.checkers.values import listed
 
 from ..errors import UsageError
-from ..findings.fingerprint import SIGNATURE, blamed_in, grouped_shape, nearest, title_of_run
+from ..findings.fingerprint import nearest, title_of_run
+from ..findings.shapes import SIGNATURE, blamed_in, grouped_shape
 from ..judging.signatures import read_shrunk
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory

@@ -192,7 +192,8 @@ def _other_findings(verdict: Conclusion) -> str:
         return ""
     if all(violation.kind != "CRASH" for violation in verdict.violations):
         return ""
-    from ..findings.fingerprint import OUTAGES, SIGNATURE
+    from ..findings.fingerprint import OUTAGES
+    from ..findings.shapes import SIGNATURE
 
     # Only the violations of a real server have a signature, and there nobody knows which follows from which.
     # An outage doesn't count as a further finding beside a crash.

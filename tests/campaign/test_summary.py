@@ -16,9 +16,10 @@ from splitbrain.campaign.results import finish
 from splitbrain.campaign.schedule import Schedule
 from splitbrain.campaign.summary import summarise
 from splitbrain.findings.catalog import findings_of_store
-from splitbrain.findings.fingerprint import SIGNATURE, fingerprint, fingerprints
+from splitbrain.findings.fingerprint import fingerprint, fingerprints
 from splitbrain.findings.marks import change_remark
 from splitbrain.findings.nights import NIGHTS, Night, read_nights, record_nights
+from splitbrain.findings.shapes import SIGNATURE
 from splitbrain.main import main
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.report.campaign_page import render_campaign_page

@@ -31,7 +31,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.systems.contract import SECOND
 
 from ...backends.events import DiskPoint, NodeGaveUp
-from ...findings.fingerprint import SIGNATURE
+from ...findings.shapes import SIGNATURE
 from ...verdict import Aside
 from ..context import injection_times
 from ..rules.thresholds import SETTLE

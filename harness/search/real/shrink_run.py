@@ -22,9 +22,10 @@ from ...backends.netns.network import become_root
 from ...errors import UndecidedError, UsageError
 from ...faults.crash_points import at_one_point
 from ...faults.kinds.process import PowerCut
-from ...findings.fingerprint import SIGNATURE, UNDER, blamed_in, fingerprint
+from ...findings.fingerprint import UNDER, fingerprint
 from ...findings.index import INDEX, Index
 from ...findings.known import Marks
+from ...findings.shapes import SIGNATURE, blamed_in
 from ...judging.judge import keep_shrunk
 from ...judging.remarks.disk_faults import point_of, suspects
 from ...judging.remarks.lost_files import by_pattern, lost_files
