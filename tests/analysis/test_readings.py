@@ -152,8 +152,9 @@ def test_a_long_reading_is_shown_with_its_own_meaning_for_any_other_word(tmp_pat
     log = saved(tmp_path, REFUSED_AND_SEEN)
     assert main(["check", log, "--reading", str(tmp_path / "mine.toml"), "--show-reading"]) == 0
     (tmp_path / "shown.toml").write_text(capsys.readouterr().out)
+    with_a_new_word = rows(("put", 1), ("put", 2, {"err": "full"}), ("get", 2), err=None)
     for reading in ("mine.toml", "shown.toml"):
-        assert splitbrain.check(log, reading=tmp_path / reading).valid is False
+        assert splitbrain.check(with_a_new_word, reading=tmp_path / reading).valid is False
 
 
 def test_a_misspelt_field_of_outcomes_is_named_and_settles_nothing(tmp_path):
