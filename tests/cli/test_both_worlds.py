@@ -48,6 +48,7 @@ def plan(ended):
 
 
 @pytest.mark.slow
+@pytest.mark.every_night
 @pytest.mark.parametrize("system", [*BY_DAY, *AT_NIGHT])
 def test_a_correct_system_keeps_the_same_promises_in_both(system, both):
     real, simulated = both(system, "--time-limit", 5)

@@ -31,6 +31,7 @@ def others():
 
 
 @pytest.mark.slow
+@pytest.mark.every_night
 @pytest.mark.parametrize(
     ("system", "bug"),
     [*BY_DAY, *others()],

@@ -114,6 +114,7 @@ def test_each_test_is_in_one_shard(run, tmp_path):
     ids=["over SSH", "on processes"],
 )
 def test_the_named_systems_never_wait_for_their_turn(table):
+    of_a_night = re.search(r"tests\(\) \{\s+pytest -m '(.*?)'", (TOP / ".ci/night").read_text())[1]
     command = [
         sys.executable,
         "-m",
@@ -122,7 +123,7 @@ def test_the_named_systems_never_wait_for_their_turn(table):
         "-q",
         table,
         "-m",
-        "not nightly(in_turn=True)",
+        f"({of_a_night}) and not nightly(in_turn=True)",
     ]
     listed = subprocess.run(command, cwd=TOP, capture_output=True, text=True, check=True).stdout
     systems = set(re.findall(r"\[([\w-]+?)(?:-openssh|-paramiko)?\]", listed))

@@ -138,6 +138,7 @@ def test_a_server_imports_the_projects_package_and_not_the_hosts_installed_one(m
 # Logins
 
 
+@pytest.mark.every_night
 @pytest.mark.parametrize(
     ("system", "via"),
     [
