@@ -9,7 +9,7 @@ project = html_title = "splitbrain"
 extensions = ["myst_parser"]
 root_doc = "README"
 source_suffix = {".md": "markdown"}
-include_patterns = ["*.md", "docs/**", "tests/README.md"]
+include_patterns = ["*.md", "docs/**", "tests/README.md", "histories/recorded/README.md"]
 exclude_patterns = [".*", "build", "store", "docs/examples"]
 html_theme = "furo"
 html_static_path = ["site"]
@@ -48,7 +48,7 @@ def adapt(app: Any, page: str, source: list[str]) -> None:
         source[0] += "".join(toctree(pages.split(), f":caption: {name}") for name, pages in SIDEBAR.items())
     elif page.startswith("docs/") and page.endswith("/README"):
         source[0] += toctree(["*"], ":glob:")
-    elif page.startswith(("docs/bugs/", "tests/")):
+    elif page.startswith(("docs/bugs/", "tests/", "histories/")):
         source[0] = f"---\norphan: true\n---\n{source[0]}"
 
 

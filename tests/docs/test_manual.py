@@ -2,6 +2,8 @@
 
 import ast
 import re
+import runpy
+from fnmatch import fnmatch
 from pathlib import Path
 
 import click
@@ -113,3 +115,16 @@ def test_the_figures_of_the_readme_are_those_of_their_pages():
 def test_the_run_in_the_picture_of_a_bug_is_one_that_is_tested_on_the_real_server():
     shown = re.search(r"picture of \S+ after (splitbrain run [^;]*);", PAGES["docs/bugs-found.md"])[1]
     assert shown in PAGES["docs/bugs/valkey.md"]  # its plans run in test_databases.py
+
+
+def test_the_site_has_every_page_that_the_manual_links_to():
+    """Only the night builds the site, and there such a link is an error."""
+    patterns = runpy.run_path(ROOT / "docs/conf.py")["include_patterns"]
+    linked = {
+        str(((ROOT / page).parent / target).resolve().relative_to(ROOT))
+        for page, text in PAGES.items()
+        for target in re.findall(r"\]\((?!https?:)([^)#]+\.md)[)#]", text)
+    }
+    # For Sphinx, a single * stays within one folder.
+    nested = [pattern for pattern in patterns if "/" in pattern]
+    assert [page for page in linked if "/" in page and not any(fnmatch(page, some) for some in nested)] == []
