@@ -22,8 +22,10 @@ from docs.generate.outputs import PART, ROOT, is_real, prepare, save, steps, typ
 PAGES = [page for page in update.pages_with_output() if any(map(is_real, PART.finditer(page.read_text())))]
 CODES = {"VALID": 0, "HOLDS": 0, "INVALID": 1, "UNKNOWN": 2}
 WHEEL = os.environ.get("SPLITBRAIN_WHEEL")
+WITHOUT_SERVERS = ("1-first-run", "4-a-night", "maelstrom")
+"""These pages are tried every night. The others need other people's servers, so they take turns."""
 
-pytestmark = [pytest.mark.nightly(in_turn=True), pytest.mark.cluster, pytest.mark.timeout(900)]
+pytestmark = [pytest.mark.cluster, pytest.mark.timeout(900)]
 
 
 def words(text):
@@ -51,6 +53,7 @@ def install_what_it_names(page, folder):
     assert done.returncode == 0, done.stderr
 
 
+@pytest.mark.nightly(in_turn=True)
 def test_the_servers_of_the_readme_get_a_verdict(tmp_path):
     readme = ROOT / "README.md"
     install_what_it_names(readme, tmp_path)
@@ -61,7 +64,12 @@ def test_the_servers_of_the_readme_get_a_verdict(tmp_path):
         assert done.returncode in CODES.values(), f"{command}\n{done.stderr}"
 
 
-@pytest.mark.parametrize("page", PAGES, ids=lambda path: path.stem)
+def at_night(page):
+    mark = pytest.mark.nightly(in_turn=page.stem not in WITHOUT_SERVERS)
+    return pytest.param(page, marks=mark, id=page.stem)
+
+
+@pytest.mark.parametrize("page", [at_night(page) for page in PAGES])
 def test_a_page_says_what_happens(page, tmp_path, conclusive):
     install_what_it_names(page, tmp_path)
     prepare(tmp_path)
