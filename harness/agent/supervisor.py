@@ -129,7 +129,7 @@ class Supervisor:
             self.links.answer_tap(message["tap"])
         elif "open" in message:
             self._open(message["open"])
-        elif "start" in message and not self._closing:
+        elif "start" in message:
             self.start(self.nodes[message["start"]])
         elif "close" in message:
             self._close()
@@ -152,7 +152,7 @@ class Supervisor:
         for node in self.nodes.values():
             if node.devices.disk is not None:
                 node.devices.disk.listen(self.loop.selector, partial(self._handle_disk_event, node))
-            if not self._closing and not node.launch.get("after"):
+            if not node.launch.get("after"):
                 self.start(node)
 
     def _refuse(self, message: dict[str, Any]) -> None:
@@ -162,6 +162,11 @@ class Supervisor:
 
     def start(self, node: NodeProcess) -> None:
         """Start a node. `up` follows, or else `ended`; either completes the tickets that wait for it."""
+        if self._closing:
+            self._actions.started(
+                node.name, {}, f"{node.name} was not started, since its cluster is closing."
+            )
+            return
         node.is_due = False
         node.first_started = node.first_started or self.loop.clock()
         try:
@@ -305,9 +310,7 @@ class Supervisor:
             return False
         # A fault that ends the node keeps it down. One that comes during the pause clears `is_due` too.
         node.is_due = incarnation.ending is None
-        self.loop.after(
-            RESTART_SECONDS, lambda: self.start(node) if node.is_due and not self._closing else None
-        )
+        self.loop.after(RESTART_SECONDS, lambda: self.start(node) if node.is_due else None)
         return True
 
     def _report_exit(self, node: NodeProcess, status: str, log: str, error: str, **how: bool) -> None:

@@ -281,7 +281,12 @@ class ProcessCluster:
         """Tear everything down: no process and no port outlives it. Idempotent."""
         if self._closed:
             return
-        self.clients.close()
+        try:
+            self.clients.close()
+        finally:  # a full disk or an interrupt must not leave a fault on
+            self._close_nodes()
+
+    def _close_nodes(self) -> None:
         self.placement.close()
         if self.skipper is not None:
             self.skipper.close()

@@ -253,8 +253,10 @@ class _Session:
 
     def stop_nodes(self) -> None:
         """Tear the cluster down, and close the run's files."""
-        self._helpers.close()
-        self.backend.close()
+        try:
+            self._helpers.close()
+        finally:  # a fault may still be on
+            self.backend.close()
         self._history.close()
         self._faults.close()
 

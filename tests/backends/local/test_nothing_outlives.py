@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.backends.base import Pause
+from splitbrain.backends.base import Kill, Pause, Restart
 from splitbrain.backends.events import NodeUp
 from splitbrain.backends.local.placement import Local
 from splitbrain.backends.process_cluster import ProcessCluster, stepped
@@ -211,4 +211,32 @@ def test_the_supervisor_itself_kills_everything_when_it_is_told_to_terminate(dep
     pids = [event.pid for event in harness.events if isinstance(event, NodeUp)]
     ports = ports_of(harness.cluster)
     harness.cluster.placement.supervisor.terminate()
+    wait_until_gone(pids, ports)
+
+
+def test_a_supervisor_that_is_told_to_terminate_does_not_carry_out_a_waiting_restart(deploy):
+    cluster = deploy(1).cluster
+    supervisor = cluster.placement.supervisor
+    supervisor.send_signal(signal.SIGSTOP)  # so that it gets both orders and the signal at once
+    os.waitpid(supervisor.pid, os.WUNTRACED)
+    cluster.perform(Kill("n1"))
+    cluster.perform(Restart("n1"))
+    supervisor.terminate()
+    supervisor.send_signal(signal.SIGCONT)
+    assert supervisor.wait(timeout=20) == 0
+
+
+@pytest.mark.parametrize("error", [OSError("No space left on device"), KeyboardInterrupt()])
+def test_nothing_is_left_when_closing_the_clients_fails(error, deploy, monkeypatch):
+    cluster = deploy(2).cluster
+    pids = [event.pid for event in cluster.poll(0) if isinstance(event, NodeUp)]
+    ports = ports_of(cluster)
+
+    def fail():
+        raise error
+
+    with monkeypatch.context() as patch, pytest.raises(type(error)):
+        patch.setattr(cluster.clients, "close", fail)
+        cluster.close()
+    assert cluster.placement.supervisor.poll() == 0
     wait_until_gone(pids, ports)
