@@ -39,7 +39,7 @@ class SecondRun(Struct, frozen=True, kw_only=True):
     only_slow: tuple[str, ...] = ()
     """The checks that passed when a simulated run was repeated with patient clients."""
     other_outage: str = ""
-    """The summary of an outage that the patient clients met all the same, such as that of one node."""
+    """A sentence on an outage that the patient clients met all the same, whether or not they proved it."""
 
     def keep(self, directory: RunDirectory) -> None:
         """Store it with the run that it is about."""
@@ -74,8 +74,8 @@ def with_other_outage(checks: Sequence[CheckResult], second_run: SecondRun) -> l
         return list(checks)
     reason = (
         "Some operations only timed out because the system was slow. But when the run was repeated with "
-        f"clients that waited for longer, it had another outage: {second_run.other_outage} To prove that, "
-        "raise --operation-timeout."
+        f"clients that waited for longer, it had another outage: {second_run.other_outage} To prove it, "
+        "set --operation-timeout just above the time that the slow answers take."
     )
     undecided = CheckResult(RECOVERY, "unknown", "operations", reason, cause=Cause.DID_NOT_SERVE)
     return [*(check for check in checks if check.checker != RECOVERY), undecided]

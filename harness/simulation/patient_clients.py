@@ -15,7 +15,7 @@ If nothing at all was served in the outage, one success is enough. If only some 
 keys failed, all such operations that begin from 12.2 s to 14.2 s must succeed.
 
 A slow outage may hide a real one, such as that of a node which hangs later. So the repeat is judged to its
-end, and if it has an outage of its own, the run can't pass (`judging/second_runs.py`).
+end, and if it has an outage of its own, proved or not, the run can't pass (`judging/second_runs.py`).
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from splitbrain.systems.contract import SECOND
 
 from ..judging.gather import facts_of
 from ..judging.judge_run import judge_run
-from ..judging.outage_context import CHECKS_OF_SERVICE
+from ..judging.outage_context import CHECKS_OF_SERVICE, is_about_service
 from ..judging.rules.attempts import FOREVER
 from ..judging.rules.thresholds import PATIENCE_FACTOR, simulated_patience
 from ..judging.second_runs import SecondRun
@@ -103,10 +103,12 @@ def _repeat_outage(case: RunSpec, resolved: Resolved, began: int) -> FinishedRun
 
 
 def _find_outage(run: FinishedRun) -> str:
-    """Return the summary of the first outage that a run proves, or "" if there is none."""
+    """Return a sentence on a run's first outage, a proved one if there is any, or "" if there is none."""
     checks = judge_run(run, timeout=CHECK_TIMEOUT).checks
-    failed = (check for check in checks if check.checker in CHECKS_OF_OUTAGES and check.violations)
-    return next((check.violations[0].summary for check in failed), "")
+    failed = [check for check in checks if check.checker in CHECKS_OF_OUTAGES and check.violations]
+    if failed:
+        return failed[0].violations[0].summary
+    return next((check.reason for check in checks if is_about_service(check)), "")
 
 
 def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bool:

@@ -18,10 +18,10 @@ from splitbrain.simulation.simulate import simulate
 STALLING = Path(__file__).with_name("stalling.py")
 
 
-def prepared(system, time_limit=6, **options):
+def prepared(system, time_limit=6, seed=1, **options):
     return prepare(
         RunOptions(
-            f"{STALLING}:{system}", "sim", faults=(), time_limit=time_limit, rate=30, seed=1, **options
+            f"{STALLING}:{system}", "sim", faults=(), time_limit=time_limit, rate=30, seed=seed, **options
         )
     )
 
@@ -34,9 +34,9 @@ def test_a_stall_counts_only_if_patient_clients_have_it_too(lag, kinds, tmp_path
     assert tuple(violation.kind for violation in judge.judge(directory).violations) == kinds
 
 
-def judged_with(settings, store):
+def judged_with(settings, store, seed=1):
     """Return what a search makes of `SlowAndBroken`, and the verdict on its stored run."""
-    run = prepared("SlowAndBroken", settings=tuple(settings.split()), operation_timeout=1, time_limit=14)
+    run = prepared("SlowAndBroken", 14, seed, settings=tuple(settings.split()), operation_timeout=1)
     in_search = assess(run.resolved, simulate(run.spec, run.resolved))
     _, directory = keep_case(run.spec, store, datetime.now(UTC))
     assert second_run_of(directory).only_slow
@@ -56,6 +56,21 @@ def test_slow_replicas_do_not_hide_a_broken_one(when, how, tmp_path):
     assert in_search.valid == verdict.valid == "unknown"
     assert "it had another outage: n3 did not recover" in verdict.reason
     assert in_search.outage == verdict.reason
+
+
+@pytest.mark.parametrize(("broken_from", "seed"), [(12, 1), (13, 4)])
+def test_a_slow_period_does_not_pass_if_patient_clients_meet_an_outage_that_they_cannot_prove(
+    broken_from, seed, tmp_path
+):
+    in_search, verdict = judged_with(f"slow_until=7 broken_from={broken_from} refuses=true", tmp_path, seed)
+    assert in_search.valid == verdict.valid == "unknown"
+    assert "it had another outage: n3 did not recover" in verdict.reason
+
+
+def test_a_timeout_just_above_the_slow_answers_proves_the_outage_that_a_slow_period_hid():
+    run = prepared("SlowAndBroken", 14, settings=("slow_until=7", "broken_from=9"), operation_timeout=2)
+    (violation,) = assess(run.resolved, simulate(run.spec, run.resolved)).violations
+    assert violation.summary.startswith("n3 did not recover")
 
 
 def test_a_run_waits_for_a_single_stuck_node_and_names_it():
