@@ -9,6 +9,7 @@ In reading order:
 
     outcome.py                     what an algorithm returns: an order, a refutation, or undecided
     calls.py                       a history as the calls and kinds of each key
+    normalising.py, kinds.py       how a history is brought into that form
     search/configuration_graph.py  the search that decides any model, as Knossos does. It is the heart
     search/crashed_calls.py        how that search copes with crashed calls
     check.py                       the entry point: from a history to its verdict and certificate

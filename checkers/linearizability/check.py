@@ -6,7 +6,7 @@ that takes long is put off until the others are decided, as they may be cheap to
 
 A check has three steps:
 
-1. `normalise` turns the history into the calls of each key (`calls.py`).
+1. `normalise` turns the history into the calls of each key (`normalising.py`).
 2. `_KeyScheduler` has each key decided. Its outcome is a linearization, a refutation, or undecided.
 3. `_conclude` makes the verdict. A refuted key gets a *witness*: a few of its calls that no order explains.
    What a fast algorithm has refuted is confirmed by a general search (`explain/second_opinion.py`).
@@ -36,7 +36,7 @@ from ..models.variants import history_for, original, to_decide
 from ..result import CheckResult, Violation
 from ..values import freeze, with_text_keys
 from . import dispatch
-from .calls import Calls, Kinds, Normalised, normalise
+from .normalising import normalise
 from .openings import Openings
 from .outcome import KeyOutcome, Linearization, Refutation, Undecided
 
@@ -45,6 +45,7 @@ if TYPE_CHECKING:
 
     from splitbrain.histories.history import History
 
+    from .calls import Calls, Kinds, Normalised
     from .explain.witness import Witness
 
 

@@ -12,10 +12,11 @@ from typing import TYPE_CHECKING
 from splitbrain.histories.columns import zeros
 from splitbrain.kernels.runtime import kernel
 
-from .calls import FOREVER, NONE, normalise
+from .calls import FOREVER, NONE
 from .dispatch import decide
 from .explain.minimize import SMALL_WITNESS_MAX_CALLS, Reduction
 from .fast.registers import accesses_of, observed_values
+from .normalising import normalise
 from .outcome import Refutation
 
 if TYPE_CHECKING:

@@ -32,7 +32,8 @@ from splitbrain.histories.history import INFO, NEVER, History
 
 from ..budget import Budget, BudgetExceeded
 from ..linearizability import dispatch
-from ..linearizability.calls import FOREVER, Calls, KindTable, normalise
+from ..linearizability.calls import FOREVER, Calls, KindTable
+from ..linearizability.normalising import normalise
 from ..linearizability.outcome import Outcome, Refutation, Undecided
 from ..models.base import Possibilities, States
 from ..models.variants import to_decide

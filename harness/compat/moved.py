@@ -103,6 +103,17 @@ MOVED = {
     "checkers.isolation.predicates.rules:Order": "checkers.isolation.predicates.rules:SnapshotOrder",
     "checkers.isolation.predicates.rules:Outcome": "checkers.isolation.predicates.rules:TransactionOutcome",
     "checkers.isolation.sources:Sessions": "checkers.isolation.sources:SessionChains",
+    "checkers.linearizability.calls:APPLIED": "checkers.linearizability.kinds:APPLIED",
+    "checkers.linearizability.calls:COLUMNS_MIN_CALLS": (
+        "checkers.linearizability.normalising:COLUMNS_MIN_CALLS"
+    ),
+    "checkers.linearizability.calls:Fields": "checkers.linearizability.kinds:Fields",
+    "checkers.linearizability.calls:KNOWN": "checkers.linearizability.kinds:KNOWN",
+    "checkers.linearizability.calls:MANY_KINDS": "checkers.linearizability.kinds:MANY_KINDS",
+    "checkers.linearizability.calls:SHAPES": "checkers.linearizability.kinds:SHAPES",
+    "checkers.linearizability.calls:arguments_of": "checkers.linearizability.kinds:arguments_of",
+    "checkers.linearizability.calls:normalise": "checkers.linearizability.normalising:normalise",
+    "checkers.linearizability.calls:numbered": "checkers.linearizability.kinds:numbered",
     "checkers.linearizability.explain.evidence:Evidence": (
         "checkers.linearizability.explain.evidence:WitnessEvidence"
     ),

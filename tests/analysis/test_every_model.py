@@ -8,8 +8,8 @@ import splitbrain
 from benchmarks.made_up_stores import history_of
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.decide import check_history
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.search.near_dead_end import refute
 from splitbrain.checkers.models import BUILT_IN, WORKLOADS
 from splitbrain.histories.builder import build_history

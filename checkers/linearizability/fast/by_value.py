@@ -16,7 +16,8 @@ from splitbrain.histories.columns import (
 from splitbrain.kernels.runtime import kernel, part
 
 from ...values import ANYTHING
-from ..calls import APPLIED, FOREVER, KNOWN, SHAPES, numbered
+from ..calls import FOREVER
+from ..kinds import APPLIED, KNOWN, SHAPES, numbered
 from ..outcome import Refutation, Undecided
 from .containers import NEVER, NONE, Contents
 
@@ -24,7 +25,8 @@ if TYPE_CHECKING:
     from splitbrain.histories.columns import Column
 
     from ...budget import Watch
-    from ..calls import Calls, Fields, Kinds
+    from ..calls import Calls, Kinds
+    from ..kinds import Fields
     from .containers import Words
 
 _INSERTS, _REMOVES, _PEEKS, _FINDS_NOTHING, _CRASHED = range(5)

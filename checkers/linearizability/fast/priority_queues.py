@@ -45,7 +45,7 @@ from typing import TYPE_CHECKING
 from splitbrain.histories.columns import Column, column, picked, places_in_order, zeros
 
 from ...models.queues import PriorityQueue, priority
-from ..calls import Calls, Kinds, numbered
+from ..kinds import numbered
 from ..outcome import Outcome, Refutation, Undecided
 from .by_value import gather
 from .containers import NONE, Contents, Words, certain, core, covering
@@ -54,6 +54,7 @@ from .priority_gaps import CONFLICT, FINE, close_holes, place_all
 
 if TYPE_CHECKING:
     from ...budget import Watch
+    from ..calls import Calls, Kinds
 
 
 def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:

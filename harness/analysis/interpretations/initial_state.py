@@ -14,7 +14,8 @@ from __future__ import annotations
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from splitbrain.checkers.linearizability.calls import FOREVER, NONE, Calls, Kinds, Normalised, normalise
+from splitbrain.checkers.linearizability.calls import FOREVER, NONE, Calls, Kinds, Normalised
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.models import Model
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.conventions import is_transaction

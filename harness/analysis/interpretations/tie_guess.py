@@ -5,7 +5,8 @@ from __future__ import annotations
 from itertools import pairwise
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.checkers.linearizability.calls import FOREVER, Calls, Kinds, normalise
+from splitbrain.checkers.linearizability.calls import FOREVER, Calls, Kinds
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.models import ILLEGAL
 from splitbrain.checkers.values import freeze
 

@@ -11,8 +11,8 @@ from unittest.mock import patch
 
 from splitbrain.checkers.budget import Budget, Watch
 from splitbrain.checkers.linearizability import dispatch
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.fast import registers, transactions_by_key
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation, Undecided
 from splitbrain.checkers.linearizability.search import configuration_graph, depth_first
 from splitbrain.checkers.linearizability.search.compiled import run

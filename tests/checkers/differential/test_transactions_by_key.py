@@ -6,9 +6,9 @@ import random
 import pytest
 
 from splitbrain.checkers.budget import Budget
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.fast import transactions_by_key
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Refutation
 from splitbrain.checkers.models import CasRegister, ListAppend, MultiRegister, RwRegister
 from splitbrain.checkers.verifier.verify import verify

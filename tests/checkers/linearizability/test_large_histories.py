@@ -6,9 +6,9 @@ import random
 
 import pytest
 
-from splitbrain.checkers.linearizability import calls as described
-from splitbrain.checkers.linearizability.calls import normalise
+from splitbrain.checkers.linearizability import kinds as described
 from splitbrain.checkers.linearizability.check import check_linearizable
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.models import BUILT_IN, ILLEGAL, CasRegister, ModelMismatch, Register
 from splitbrain.checkers.verifier.verify import verify
 from splitbrain.histories import build_history
@@ -280,7 +280,7 @@ def test_a_long_chain_of_cas_is_refuted_with_few_of_its_calls(small):
 @pytest.mark.parametrize("method", ["auto", "depth-first", "configurations"])
 @pytest.mark.parametrize("seed", range(6))
 def test_calls_in_arrays_get_the_verdict_of_calls_in_lists(seed, method, monkeypatch):
-    from splitbrain.checkers.linearizability import calls
+    from splitbrain.checkers.linearizability import normalising
     from splitbrain.checkers.models import CasRegister
 
     lines = []
@@ -295,7 +295,7 @@ def test_calls_in_arrays_get_the_verdict_of_calls_in_lists(seed, method, monkeyp
         state[key] = value
     history = build_history(lines)
     in_lists = check_linearizable(history, CasRegister(), method=method)
-    monkeypatch.setattr(calls, "COLUMNS_MIN_CALLS", 0)
+    monkeypatch.setattr(normalising, "COLUMNS_MIN_CALLS", 0)
     in_arrays = check_linearizable(history, CasRegister(), method=method)
     assert in_arrays.valid is (seed not in (2, 3, 5))
     assert (in_arrays.reason, in_arrays.certificate) == (in_lists.reason, in_lists.certificate)

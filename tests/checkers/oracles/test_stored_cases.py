@@ -11,8 +11,8 @@ import pytest
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.linearizability import dispatch
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.fast import banks
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation
 from splitbrain.histories import build_history
 from tests.checkers.differential.sequential_types import TYPES

@@ -6,8 +6,9 @@ import random
 import pytest
 
 from splitbrain.checkers.budget import Budget
-from splitbrain.checkers.linearizability.calls import FOREVER, KindTable, normalise
+from splitbrain.checkers.linearizability.calls import FOREVER, KindTable
 from splitbrain.checkers.linearizability.check import check_linearizable
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation
 from splitbrain.checkers.models import ILLEGAL, CasRegister, Kv, Log, Model
 from splitbrain.checkers.models.consensus import Consensus

@@ -6,9 +6,9 @@ import pytest
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.decide import check_history
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.explain.minimize import Reduction
 from splitbrain.checkers.linearizability.fast.locks import HELD_BY_TWO
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Refutation
 from splitbrain.checkers.models import Mutex, OwnedMutex
 from splitbrain.checkers.verifier import verify

@@ -15,7 +15,8 @@ from splitbrain.histories.columns import column
 
 from ....models.kv import Kv
 from ....models.register import CasRegister, Register
-from ...calls import FOREVER, NONE, arguments_of
+from ...calls import FOREVER, NONE
+from ...kinds import arguments_of
 from ..transitions import IMPOSSIBLE, Transitions
 from .memory import BLIND, BY_EDGES, BY_ROW, CLASS, DIFFERS, NIL, OBSERVER, OTHER, READS, RULE, RULES, WRITES
 

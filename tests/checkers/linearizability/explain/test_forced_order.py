@@ -4,9 +4,9 @@ import random
 
 import pytest
 
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.explain.forced_order import forced_order
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.models import CasRegister
 from splitbrain.histories import build_history
 

@@ -5,9 +5,9 @@ import random
 
 import pytest
 
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.explain import minimize, window
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.search import configuration_graph
 from splitbrain.checkers.models import Call, CasRegister, Kv, MultiRegister
 from splitbrain.checkers.models.kv import PrefixLens

@@ -7,9 +7,9 @@ import pytest
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.linearizability import check
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.fast import short_keys
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.models.register import CasRegister
 from splitbrain.checkers.verifier import verify
 from splitbrain.histories import build_history

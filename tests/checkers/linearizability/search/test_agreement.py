@@ -7,9 +7,9 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from splitbrain.checkers.budget import Budget, Watch
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.fast import registers
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation
 from splitbrain.checkers.linearizability.search import configuration_graph
 from splitbrain.checkers.models import BUILT_IN, CasRegister

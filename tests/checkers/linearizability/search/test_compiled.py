@@ -8,8 +8,8 @@ from array import array
 import pytest
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation, Undecided
 from splitbrain.checkers.linearizability.search import choose, configuration_graph, depth_first
 from splitbrain.checkers.linearizability.search.compiled import greedy, run

@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from splitbrain.checkers.budget import Budget, Watch
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.fast import registers
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation
 from splitbrain.checkers.linearizability.search import configuration_graph, depth_first
 from splitbrain.checkers.linearizability.search.compiled import run

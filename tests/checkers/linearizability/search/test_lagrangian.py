@@ -7,9 +7,9 @@ import pytest
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.linearizability import certificates, dispatch
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.explain.minimize import Reduction
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Linearization, Refutation, Undecided
 from splitbrain.checkers.linearizability.search import configuration_graph
 from splitbrain.checkers.linearizability.search.lagrangian import pricing

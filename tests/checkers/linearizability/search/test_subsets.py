@@ -6,10 +6,10 @@ from collections import Counter
 import pytest
 
 from splitbrain.checkers.budget import Budget
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.explain import minimize
 from splitbrain.checkers.linearizability.explain.window import windows
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.outcome import Refutation
 from splitbrain.checkers.linearizability.search import configuration_graph
 from splitbrain.checkers.linearizability.search.compiled import run

@@ -7,9 +7,9 @@ import pytest
 
 from benchmarks.made_up_stores import history_of
 from splitbrain.checkers.budget import Budget
-from splitbrain.checkers.linearizability.calls import normalise
 from splitbrain.checkers.linearizability.check import check_linearizable
 from splitbrain.checkers.linearizability.fast import banks
+from splitbrain.checkers.linearizability.normalising import normalise
 from splitbrain.checkers.linearizability.search import optimistic
 from splitbrain.checkers.models import BUILT_IN
 from splitbrain.checkers.verifier import verify
