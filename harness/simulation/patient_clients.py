@@ -15,11 +15,13 @@ If nothing at all was served in the outage, one success is enough. If only some 
 keys failed, all such operations that begin from 12.2 s to 14.2 s must succeed.
 
 A slow outage may hide a real one, such as that of a node which hangs later. So the repeat is judged to its
-end, and if it has an outage of its own, proved or not, the run can't pass (`judging/second_runs.py`).
+end. If it proves a crash or an outage, or ends with a node or a key that does not serve, the run can't pass
+(`judging/second_runs.py`).
 """
 
 from __future__ import annotations
 
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.liveness import CHECKER as LIVENESS
@@ -27,8 +29,12 @@ from splitbrain.systems.contract import SECOND
 
 from ..judging.gather import facts_of
 from ..judging.judge_run import judge_run
-from ..judging.outage_context import CHECKS_OF_SERVICE, is_about_service
+from ..judging.outage_context import CHECKS_OF_SERVICE
 from ..judging.rules.attempts import FOREVER
+from ..judging.rules.judgement import CRASH_CHECK
+from ..judging.rules.keys import judge_keys
+from ..judging.rules.objections import Doubt
+from ..judging.rules.service import judge_service
 from ..judging.rules.thresholds import PATIENCE_FACTOR, simulated_patience
 from ..judging.second_runs import SecondRun
 from ..runner.loop import PROGRESS_INTERVAL
@@ -103,12 +109,14 @@ def _repeat_outage(case: RunSpec, resolved: Resolved, began: int) -> FinishedRun
 
 
 def _find_outage(run: FinishedRun) -> str:
-    """Return a sentence on a run's first outage, a proved one if there is any, or "" if there is none."""
-    checks = judge_run(run, timeout=CHECK_TIMEOUT).checks
-    failed = [check for check in checks if check.checker in CHECKS_OF_OUTAGES and check.violations]
-    if failed:
-        return failed[0].violations[0].summary
-    return next((check.reason for check in checks if is_about_service(check)), "")
+    """Return a sentence on a crash or an outage that a repeat proves or ends in, or "" if there is none."""
+    judgement = judge_run(run, timeout=CHECK_TIMEOUT)
+    for check in judgement.checks:
+        if check.checker in (CRASH_CHECK, *CHECKS_OF_OUTAGES) and check.violations:
+            return check.violations[0].summary
+    # The rules on stalls and rates are left out. They would doubt the time before the clients became patient.
+    objections = chain(judge_service(judgement.facts), judge_keys(judgement.facts))
+    return next((objection.sentence for objection in objections if isinstance(objection, Doubt)), "")
 
 
 def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bool:

@@ -35,6 +35,11 @@ class Lagging(System):
     roles = {"store": Role(Tiring, 1, fixed=True)}
 
 
+class LaggingWithUsualClaim(Lagging):
+    name = "lagging-with-usual-claim"
+    recovery = 3.0
+
+
 class Shaken(Tiring):
     first_boot = None
 
@@ -118,6 +123,29 @@ class SlowAndBroken(QuorumKv):
         "refuses": False,
     }
     roles = {"replica": Role(SlowOrBroken, 3)}
+
+
+class UpsetByPatience(SlowOrBroken):
+    """n3 crashes if a client that has had a slow answer asks again, which only a patient one can."""
+
+    def started(self):
+        super().started()
+        self.have_waited = set()
+
+    def ask_all(self, question, request, *arguments, **fields):
+        if self.name == "n3" and self.age > 7 and request.client in self.have_waited:
+            raise RuntimeError("the session has expired")
+        super().ask_all(question, request, *arguments, **fields)
+
+    def answer(self, request, value):
+        if 2 < self.age < self.settings["slow_until"]:
+            self.have_waited.add(request.client)
+        super().answer(request, value)
+
+
+class SlowAndUpset(SlowAndBroken):
+    name = "slow-and-upset"
+    roles = {"replica": Role(UpsetByPatience, 3)}
 
 
 class Unanimous(Replica):

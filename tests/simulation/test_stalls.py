@@ -34,9 +34,9 @@ def test_a_stall_counts_only_if_patient_clients_have_it_too(lag, kinds, tmp_path
     assert tuple(violation.kind for violation in judge.judge(directory).violations) == kinds
 
 
-def judged_with(settings, store, seed=1):
+def judged_with(settings, store, seed=1, system="SlowAndBroken"):
     """Return what a search makes of `SlowAndBroken`, and the verdict on its stored run."""
-    run = prepared("SlowAndBroken", 14, seed, settings=tuple(settings.split()), operation_timeout=1)
+    run = prepared(system, 14, seed, settings=tuple(settings.split()), operation_timeout=1)
     in_search = assess(run.resolved, simulate(run.spec, run.resolved))
     _, directory = keep_case(run.spec, store, datetime.now(UTC))
     assert second_run_of(directory).only_slow
@@ -47,6 +47,19 @@ def test_a_slow_period_passes(tmp_path):
     in_search, verdict = judged_with("slow_until=7", tmp_path)
     assert in_search.valid is True
     assert verdict.valid is True
+
+
+def test_a_slow_system_with_the_usual_time_to_recover_passes(tmp_path):
+    run = prepared("LaggingWithUsualClaim", 14, settings=("lag=4",), operation_timeout=2)
+    verdict, directory = keep_case(run.spec, tmp_path, datetime.now(UTC))
+    assert second_run_of(directory).only_slow
+    assert verdict.valid is True
+
+
+def test_a_slow_period_does_not_pass_if_a_node_crashes_under_patient_clients(tmp_path):
+    in_search, verdict = judged_with("slow_until=7", tmp_path, system="SlowAndUpset")
+    assert in_search.valid == verdict.valid == "unknown"
+    assert "the session has expired" in verdict.reason
 
 
 @pytest.mark.parametrize("how", ["refuses=false", "refuses=true"])
