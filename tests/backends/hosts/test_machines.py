@@ -224,6 +224,7 @@ def test_each_host_measures_its_own_load(machines, deploy, wait_until):
 
 
 @pytest.mark.nightly
+@pytest.mark.alone
 def test_netem_delays_links_and_two_runs_keep_their_own_delays(emulated_machines, deploy, runs, monkeypatch):
     machines = emulated_machines
     monkeypatch.setenv("SPLITBRAIN_SETUP_FACTOR", "10")
@@ -246,6 +247,7 @@ def test_netem_delays_links_and_two_runs_keep_their_own_delays(emulated_machines
 
 
 @pytest.mark.nightly
+@pytest.mark.alone
 def test_a_login_that_may_only_use_tc_gets_slow_links_and_a_slow_disk(emulated_machines, runs, monkeypatch):
     monkeypatch.setenv("SPLITBRAIN_SETUP_FACTOR", "10")
     slow = {"fault": "slow", "target": "all", "parameters": {"delay": 0.2}}
