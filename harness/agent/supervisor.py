@@ -161,7 +161,10 @@ class Supervisor:
         self._kill_all_and_close()
 
     def start(self, node: NodeProcess) -> None:
-        """Start a node. `up` follows, or else `ended`; either completes the tickets that wait for it."""
+        """Start a node. `up` follows, or else `ended`; either completes the tickets that wait for it.
+
+        Once the cluster is closing, nothing is started, and those tickets fail.
+        """
         if self._closing:
             self._actions.started(
                 node.name, {}, f"{node.name} was not started, since its cluster is closing."

@@ -171,6 +171,15 @@ class Hosts(Placement):
         return self._hosts[host].address
 
     def close(self) -> None:
+        """End the agents and log out, also if their files can't be stored."""
+        try:
+            self._end_agents()
+        finally:
+            self.agents.clear()
+            if self._logins is not None:
+                self._logins.close()
+
+    def _end_agents(self) -> None:
         """Tell the agents to end, and collect the nodes' files for as long as chunks keep arriving."""
         clock = self.cluster.clock
         self._renew(clock())  # one more reading of each clock
@@ -188,8 +197,6 @@ class Hosts(Placement):
             f"splitbrain's helper process on {host} stopped answering before it had sent all logs and notes."
             for host in hanging
         )
-        if self._logins is not None:
-            self._logins.close()
 
     def _describe_crash(self, host: str) -> str:
         why = self._remotes[host].last_words().rpartition("\n")[2] or "it gave no reason"

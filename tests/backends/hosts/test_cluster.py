@@ -70,6 +70,18 @@ def test_a_host_that_is_lost_is_named_and_answers_for_what_was_asked_of_it(deplo
     wait_until_clean(folder / "h2")
 
 
+def test_the_connections_end_even_if_the_files_of_a_node_cannot_be_stored(deploy, here, folder, tmp_path):
+    hosts = here(2)
+    cluster = deploy(hosts).cluster
+    in_the_way = tmp_path / "nodes/n1"
+    in_the_way.touch()
+    with pytest.raises(FileExistsError):
+        cluster.close()
+    assert all(host.transport._process.returncode is not None for host in hosts)
+    wait_until_clean(folder / "h1")
+    wait_until_clean(folder / "h2")
+
+
 def test_a_cause_outside_the_run_is_told_with_its_host(deploy, here):
     cluster = deploy(here(2))
     os.kill(cluster.once(NodeUp, node="n2").pid, signal.SIGKILL)

@@ -235,8 +235,8 @@ def test_nothing_is_left_when_closing_the_clients_fails(error, deploy, monkeypat
     def fail():
         raise error
 
-    with monkeypatch.context() as patch, pytest.raises(type(error)):
-        patch.setattr(cluster.clients, "close", fail)
+    monkeypatch.setattr(cluster.clients, "close", fail)
+    with pytest.raises(type(error)):
         cluster.close()
     assert cluster.placement.supervisor.poll() == 0
     wait_until_gone(pids, ports)
