@@ -152,7 +152,7 @@ def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[Guesse
     """Return the field that only a cas uses, and that holds what other calls wrote."""
     others = guess.of_kind("write", "read", "delete")
     exclusive = [path for path in paths if all(map(is_empty, guess.asked(path, others)))]
-    written = {token(each) for path in guess.free() for each in guess.asked(path, guess.of_kind("write"))}
+    written = _may_have_been_written(guess)
     counts = {path: len(tokens(guess.asked(path, calls)) & written) for path in exclusive}
     ranked = sorted(counts.values(), reverse=True)
     if not ranked or ranked[0] == [*ranked, 0][1]:
@@ -161,6 +161,15 @@ def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[Guesse
     unnamed = [path for path in exclusive if not NEW.fits(path) and not VALUE.exactly(path)]
     _note_rivals(guess, "expected", calls, chosen, unnamed)
     return [chosen]
+
+
+def _may_have_been_written(guess: Guess) -> set[Any]:
+    """Return what writes were given, in the fields that the user has named as their value or left open."""
+    writes = guess.of_kind("write")
+    paths = {*guess.free(), *guess.mapped.get("value", ())}
+    for function in {call.function for call in writes}:
+        paths.update(guess.stated_reading.fields("argument", function))
+    return {token(value) for path in paths for value in guess.asked(path, writes)}
 
 
 def _note_rivals(

@@ -124,6 +124,13 @@ def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
         check_shown_reading(seed, tmp_path)
 
 
+def test_stating_the_value_does_not_hide_what_a_cas_expects(tmp_path):
+    seed = 125089993  # the expected value has a made-up name, so only the values of the writes reveal it
+    check_shown_reading(seed, tmp_path)
+    log = write_twin(seed, tmp_path).log
+    assert list(splitbrain.load_history(log, map={"value": "input"})) == list(splitbrain.load_history(log))
+
+
 @pytest.mark.seeds(seconds=30)
 def test_so_does_that_of_a_new_dialect(seeds, tmp_path):
     for seed in seeds:
