@@ -67,6 +67,7 @@ import json
 import re
 import textwrap
 import tomllib
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from ..errors import printable
@@ -177,25 +178,33 @@ def _fields(log: Log) -> Iterator[str]:
     """Yield the section [fields]: first the settled fields, and then the open ones with sample values."""
     yield from _comment(f"Roles: {', '.join(ROLES)}. A table gives one for each function.")
     yield "[fields]"
-    reading = log.reading
-    # The fields whose role covers all that is nested in them. Their parts need no lines of their own.
-    covering_prefixes = tuple(
-        f"{path}."
-        for path in reading.roles
-        if reading.role(path) not in ("function", "function-event", "event", "none")
-    )
     open_fields = []
-    for path in log.table.paths:
-        has_role = bool(reading.roles.get(path))
-        if not has_role and (log.table.holds_only_objects(path) or path.startswith(covering_prefixes)):
-            continue
-        line = f"{_key(path)} = {_value(_roles_to_show(log, path))}"
+    for path in filter(partial(_needs_line, log), log.table.paths):
+        roles = _roles_to_show(log, path)
+        covers_every_function = roles.keys() >= set(log.functions_with(path))
+        line = f"{_key(path)} = {_value(roles, may_merge=covers_every_function)}"
         if _is_open(log, path):
             open_fields += ["", *_describe_open_field(log, path), f"# {line}  # open"]
         else:
             yield line
     if open_fields:
         yield from ["", *_comment(HOW_TO_CONFIRM), *open_fields]
+
+
+def _needs_line(log: Log, path: str) -> bool:
+    """Return False for a field without a role that only holds other fields, or is only a part of a value."""
+    if log.reading.roles.get(path):
+        return True
+    functions = log.functions_with(path) or [ANY]
+    is_only_a_part = all(_is_part_of_value(log, path, function) for function in functions)
+    return not log.table.holds_only_objects(path) and not is_only_a_part
+
+
+def _is_part_of_value(log: Log, path: str, function: str) -> bool:
+    """Return whether an object around a field has a role in a function that covers all that is in it."""
+    around = (outer for outer in log.reading.roles if path.startswith(f"{outer}."))
+    roles = {log.reading.role(outer, function) for outer in around}
+    return not roles <= {None, "function", "function-event", "event", "none"}
 
 
 def _roles_to_show(log: Log, path: str) -> Mapping[str, str]:
@@ -207,6 +216,10 @@ def _roles_to_show(log: Log, path: str) -> Mapping[str, str]:
     assumed_ignored = [name for question in questions for name in question.assumed.ignored]
     role_by_function: dict[str, str] = {}
     for function in log.functions_with(path):
+        # "none" would ignore all parts of an object, and would take a part out of the value around it.
+        is_nested = log.table.holds_only_objects(path) or _is_part_of_value(log, path, function)
+        if is_nested and log.reading.role(path, function) is None:
+            continue
         role = log.reading.role(path, function) or "none"
         # If a question assumes that a function's result is ignored, show that, and not the guessed role.
         is_ignored = role == "result" and f"{function}:{log.table.short_name(path)}" in assumed_ignored
@@ -245,8 +258,11 @@ def _describe_edit(choice: Choice) -> str:
 
 
 def _is_open(log: Log, path: str) -> bool:
-    """Return whether the log has a question about a field."""
-    return any(question.path == path for question in log.questions)
+    """Return whether the log has a question about a field, or about an object that it is a part of.
+
+    A stated role of a part would answer that question: an object with such a part is never a value.
+    """
+    return any(f"{path}.".startswith(f"{question.path}.") for question in log.questions)
 
 
 def _functions(log: Log) -> Iterator[str]:

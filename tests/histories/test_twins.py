@@ -124,6 +124,16 @@ def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
         check_shown_reading(seed, tmp_path)
 
 
+@pytest.mark.parametrize("seed", [900000010, 900000657], ids=["an outcome", "an error"])
+def test_the_shown_role_of_a_part_does_not_answer_the_question_about_the_whole_answer(seed, tmp_path):
+    check_shown_reading(seed, tmp_path)
+
+
+@pytest.mark.parametrize("seed", [910000372, 910000586], ids=["a question", "a read"])
+def test_the_shown_role_of_a_whole_answer_hides_no_part_from_other_functions(seed, tmp_path):
+    check_shown_reading(seed, tmp_path)
+
+
 def test_stating_the_value_does_not_hide_what_a_cas_expects(tmp_path):
     seed = 125089993  # the expected value has a made-up name, so only the values of the writes reveal it
     check_shown_reading(seed, tmp_path)
