@@ -28,7 +28,6 @@ from splitbrain.histories.columns import (
 
 from ..models import NOTHING, Access, Call, Model
 from ..values import freeze
-from .patterns import NONE
 
 if TYPE_CHECKING:
     from collections.abc import Container, Hashable, MutableSequence, Sequence
@@ -37,6 +36,8 @@ if TYPE_CHECKING:
 __all__ = ["FOREVER", "NONE", "Calls", "KindTable", "Kinds", "Normalised"]
 FOREVER = 1 << 62
 """The return position of a call that never returned."""
+NONE = -1
+"""Placeholder for a value number: the call has no such operand or access."""
 _NO_ACCESS = Access()
 
 

@@ -39,8 +39,8 @@ from splitbrain.histories.errors import printable
 from ..budget import Budget, BudgetExceeded, Watch
 from ..models import Call, Model, ModelMismatch
 from ..values import freeze, show_name
+from .calls import NONE
 from .numbering import Numbering
-from .patterns import NONE, find_patterns
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -227,6 +227,8 @@ def _ask_by_pattern(
 
     The object is not split into parts here: all kinds belong to part 0.
     """
+    from .patterns import find_patterns  # a short history doesn't need it
+
     calls = found.calls
     numbering = found.numbering
     patterns = find_patterns(*found.fields, numbering)

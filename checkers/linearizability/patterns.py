@@ -16,6 +16,8 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from splitbrain.histories.columns import column, filled, number_rows, shorter, zeros
 from splitbrain.kernels.runtime import kernel, part
 
+from .calls import NONE
+
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
@@ -23,8 +25,6 @@ if TYPE_CHECKING:
 
     from .numbering import Numbering
 
-NONE = -1
-"""Placeholder for a value number: the call has no such operand or access."""
 _OPERANDS = 5
 
 
