@@ -36,3 +36,7 @@ def __getattr__(name: str) -> Any:
     if name in ("Journal", "JournalError"):
         return getattr(import_module(".journal", __name__), name)
     raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+
+
+def __dir__() -> list[str]:
+    return sorted({*globals(), *__all__})
