@@ -39,4 +39,5 @@ def __getattr__(name: str) -> Any:
 
 
 def __dir__() -> list[str]:
+    """Include the public names that are not loaded yet."""
     return sorted({*globals(), *__all__})
