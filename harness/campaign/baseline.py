@@ -1,8 +1,10 @@
 """Checks a plan's performance bounds against its real runs, and stores the baseline for later campaigns.
 
-A baseline is a file that is kept beside the plan: `night.baseline.json` for `night.toml`. It holds the
-measurements of each test, keyed by the command that runs it. The first campaign with a relative bound writes
-it, and `--new-baseline` rewrites it.
+The baseline is the store's file `baseline.json`. It holds the measurements of each test, keyed by the command
+that runs it. The first campaign with a relative bound writes those, and `--new-baseline` rewrites them.
+
+Releases up to 0.11.0 kept it beside the plan, as `night.baseline.json` for `night.toml`. Such a file still
+counts for the tests that the store has no measurements of.
 """
 
 from __future__ import annotations
@@ -17,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 from msgspec import Struct
 
 from ..spec.options import run_words
+from ..support.checkouts import checkout_of
 from ..support.typed_json import from_json, load_json, replace_file
 from .bounds import ALLOWED_MISS_SHARE, Bound, evidence_of_change, evidence_of_misses, misses, read_bound
 from .journal import read_runs
@@ -53,19 +56,25 @@ def judge_bounds(campaign: Campaign, runs: Iterable[RunResult] | None = None) ->
     ]
     if not pairs:
         return []
-    baseline = read_baseline(campaign.baseline)
+    baseline = _baseline_of(campaign)
     measured = _measured(campaign, runs)
     enough = len(pairs) / campaign.plan.false_alarms
     return [
-        _judge(campaign.tests[place], bound, measured[place, bound.measurement], baseline, enough)
+        _judge(
+            _key(name_of(campaign.tests[place]), campaign),
+            bound,
+            measured[place, bound.measurement],
+            baseline,
+            enough,
+        )
         for place, bound in pairs
     ]
 
 
 def _judge(
-    test: Test, bound: Bound, measured: Sequence[float | None], baseline: Baseline, enough: float
+    test: str, bound: Bound, measured: Sequence[float | None], baseline: Baseline, enough: float
 ) -> dict[str, Any]:
-    before = baseline.get(name_of(test), {}).get(bound.measurement, [])
+    before = baseline.get(test, {}).get(bound.measurement, [])
     known = [value for value in measured if value is not None]
     middle = median(known) if known else None
     if not bound.relative:
@@ -76,6 +85,8 @@ def _judge(
     elif len(before) < MIN_BASELINE_RUNS:
         evidence = 0.0
         told = "has no earlier campaign to be compared with yet"
+        if len(known) < MIN_BASELINE_RUNS:
+            told += f", and a baseline takes {MIN_BASELINE_RUNS} runs where this test had {len(known)}"
         seems_kept = False
     else:
         evidence = evidence_of_change(bound, before, measured, Random(0))
@@ -84,7 +95,7 @@ def _judge(
         seems_kept = not misses(bound._replace(limit=bound.limit * median(before)), [middle])[0]
     state = "missed" if evidence >= enough else "kept" if seems_kept else "undecided"
     return {
-        "test": name_of(test),
+        "test": test,
         "bound": bound.text,
         "runs": len(measured),
         "median": middle,
@@ -102,6 +113,12 @@ def name_of(test: Test) -> str:
     """
     _, system, *rest = run_words(test.options(seed=None))
     return " ".join([Path(system).name, *rest])
+
+
+def _key(command: str, campaign: Campaign) -> str:
+    """Return a command without the project's own path, which may differ in each checkout of a job."""
+    folder = Path(campaign.record.source).resolve().parent
+    return command.replace(f"{checkout_of(folder) or folder}/", "")
 
 
 def _measured(
@@ -122,15 +139,25 @@ def read_baseline(path: Path) -> Baseline:
     return from_json(_File, load_json(path, "The baseline"), f"The baseline {path}").tests
 
 
+def _baseline_of(campaign: Campaign) -> Baseline:
+    beside_plan = read_baseline(Path(campaign.record.source).with_suffix(".baseline.json"))
+    released = {_key(name, campaign): measured for name, measured in beside_plan.items()}
+    return _merged(released, read_baseline(campaign.baseline))
+
+
+def _merged(older: Baseline, newer: Baseline) -> Baseline:
+    return {name: older.get(name, {}) | newer.get(name, {}) for name in older | newer}
+
+
 def keep_baseline(campaign: Campaign, runs: Iterable[RunResult] | None = None, *, renew: bool) -> bool:
     """Write baselines for tests that have none, or with `renew` for all. Return whether any were."""
     measured = _measured(campaign, runs)
-    before = {} if renew else read_baseline(campaign.baseline)
+    before = {} if renew else _baseline_of(campaign)
     new: Baseline = {}
     for place, test in enumerate(campaign.tests):
         for bound in map(read_bound, test.bounds):
             values = [value for value in measured[place, bound.measurement] if value is not None]
-            name = name_of(test)
+            name = _key(name_of(test), campaign)
             if (
                 bound.relative
                 and len(values) >= MIN_BASELINE_RUNS
@@ -139,7 +166,7 @@ def keep_baseline(campaign: Campaign, runs: Iterable[RunResult] | None = None, *
                 new.setdefault(name, {})[bound.measurement] = values
     if not new:
         return False
-    merged = {name: {**before.get(name, {}), **new.get(name, {})} for name in {**before, **new}}
+    merged = _merged(read_baseline(campaign.baseline), new)  # other plans may share the store
     document = {"campaign": campaign.folder.name, "tests": merged}
     replace_file(campaign.baseline, json.dumps(document, indent=1) + "\n", "The baseline")
     return True

@@ -22,6 +22,7 @@ from ..runner.run import FAILED_START
 from ..search.known_bugs import marks_for_search
 from ..search.real.records import keep_failed_start, moved
 from ..store.directory import RunDirectory
+from ..store.ignoring import ignore_in_git
 from ..support.typed_json import load_text
 from .absent_hosts import HOST_WAIT_SECONDS, Absences, HostLostError
 from .changes import commits_since_campaign, keep_changes
@@ -68,8 +69,8 @@ class Campaign(NamedTuple):
 
     @property
     def baseline(self) -> Path:
-        """The path of the baseline file, beside the plan."""
-        return Path(self.record.source).with_suffix(".baseline.json")
+        """The path of the baseline file."""
+        return self.store / "baseline.json"
 
     @property
     def known_until(self) -> dict[str, dt.date]:
@@ -160,6 +161,7 @@ def conduct(
     record = campaign.record
     folder = campaign.folder
     totals = totals or Totals(campaign)
+    ignore_in_git(campaign.store)
     with CampaignJournal(folder) as journal:
         if not campaign.goes_on:
             _begin(campaign)

@@ -63,10 +63,6 @@ def finish(
     with interrupts() as interrupted:
         summary = summarise(campaign, today, totals, interrupted=schedule.stopped, why=schedule.why_stopped)
         if not schedule.stopped:
-            if keep_baseline(campaign, totals.real_runs, renew=new_baseline):
-                tell(
-                    f"Later campaigns are compared with {campaign.baseline}; keep it with the campaign file."
-                )
             record_nights(
                 campaign.store, (from_json(Night, each["nights"][-1], "") for each in summary["findings"])
             )
@@ -83,6 +79,9 @@ def finish(
             _write_summary(campaign, summary, junit)
         write_pages(campaign.store, summary)
         if not schedule.stopped:
+            # After the last summary, or the campaign would be compared with itself.
+            if keep_baseline(campaign, totals.real_runs, renew=new_baseline):
+                tell(f"Later campaigns are compared with this one's measurements, in {campaign.baseline}.")
             ended = datetime.now(UTC).isoformat(timespec="seconds")
             write_record(campaign.folder, replace(campaign.record, ended=ended))
     return summary

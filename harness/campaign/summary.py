@@ -99,6 +99,7 @@ def summarise(
         reason += "".join(
             f" {test.title}:{told}" for test in tests if (told := about_cleared_outages(test.search))
         )
+        reason += _undecided(bounds)
         reason += _barely_searched([each for each in tests if each.too_few])
     absences = read_absences(campaign.folder)
     about_hosts = [f"{each}." for each in absences if str(each) not in reason]
@@ -220,6 +221,11 @@ def _systems(campaign: Campaign) -> list[dict[str, Any]]:
         }
         for name, revision in sorted(revisions.items())
     ]
+
+
+def _undecided(bounds: Sequence[Mapping[str, Any]]) -> str:
+    """Return the sentence that qualifies a pass, about the first bound that is neither kept nor missed."""
+    return next((f" The bound {bound['told']}" for bound in bounds if bound["state"] == "undecided"), "")
 
 
 def _barely_searched(tallies: Sequence[TestCounts]) -> str:

@@ -60,7 +60,25 @@ AT_NIGHT = "github.event_name == 'schedule'"
 ARCHIVE = "splitbrain-results.tar.gz"
 """GitHub rejects a whole artifact if one name in it has a colon or the like, as a server's files may."""
 GITHUB_MINUTES = 360
-"""GitHub ends a job on its own runners after this long, whatever its timeout."""
+TIME_LIMITS = {
+    "github": (
+        GITHUB_MINUTES,
+        "GitHub's runners end it after {}; shorten it, or change `runs-on` to a runner of your own.",
+    ),
+    "gitlab": (
+        180,
+        "the runners of GitLab.com end it after {} and keep nothing; shorten it, or use your own runner.",
+    ),
+}
+"""After how many minutes a service ends a job on its own runners, whatever its timeout, and what to do."""
+NO_STORE = (
+    "This job has no store of an earlier night, so it knows none of their findings and no baseline. "
+    "That is as it should be only on the first night."
+)
+LOST_STORE = (
+    "The store of the earlier nights is in the cache, but could not be downloaded. It is kept for the next "
+    "night. If this happens again, delete that entry of the cache."
+)
 
 
 class Tested(NamedTuple):
@@ -204,11 +222,9 @@ class Job:
 
     def warnings(self, service: str) -> Iterator[str]:
         """Yield a sentence for each thing that the user has to do before the job can work."""
-        if service == "github" and self.minutes > GITHUB_MINUTES:
-            yield (
-                f"The job may take {self.minutes} minutes, and GitHub's runners end it after "
-                f"{GITHUB_MINUTES}; shorten it, or change `runs-on` to a runner of your own."
-            )
+        limit, advice = TIME_LIMITS.get(service, (math.inf, ""))
+        if self.minutes > limit:
+            yield f"The job may take {self.minutes} minutes, and {advice.format(limit)}"
         if self.from_index:
             yield f"splitbrain is not on PyPI, so the job fails unless {INDEX} names an index of your own."
         tags = WHEEL_TAGS.search(self.install)
@@ -290,8 +306,7 @@ def github(job: Job, _file: str) -> str:
         night = f"format('{{0}}{SEEDS_A_NIGHT}', github.run_number)"
         variables.append(f"  SEED: ${{{{ {AT_NIGHT} && {night} || '0' }}}}")
     machine += ["env:", *variables] if variables else []
-    # Before any step that may fail, or the job would save an empty store in place of this one.
-    steps = [*_github_cache(job, "restore"), *steps, "- name: Install"]
+    steps = [*_github_restore(job), *steps, "- name: Install"]
     if job.from_index:
         steps += ["  env:", f"    {INDEX}: ${{{{ secrets.{INDEX} }}}}"]
     # In a container the steps run as root, and Git refuses the checkout, which belongs to the runner's user.
@@ -300,7 +315,7 @@ def github(job: Job, _file: str) -> str:
     if login := job.login():
         secrets = [f"    {name}: ${{{{ secrets.{name} }}}}" for name in (SSH_KEY, KNOWN_HOSTS)]
         steps += ["- name: Prepare the login to the hosts", "  env:", *secrets, *_script(*login)]
-    steps += _github_tests(job)
+    steps += [*_github_check_of_store(job), *_github_tests(job)]
     # A campaign lists the commits since its last night.
     history = [] if job.on_push else ["  with:", "    fetch-depth: 0"]
     when, event = ("on every push", "push") if job.on_push else ("by hand", "workflow_dispatch")
@@ -313,7 +328,7 @@ def github(job: Job, _file: str) -> str:
         *_indent(4, "runs-on: ubuntu-latest", f"timeout-minutes: {job.minutes}", *machine, "steps:"),
         *_indent(6, "- uses: actions/checkout@v7", *history, *steps, "- name: Report", f"  {ALWAYS}"),
         *_indent(6, *_script(*job.reports("github"))),
-        *_indent(6, *_github_cache(job, "save")),
+        *_indent(6, *_github_save(job)),
         *_indent(6, "- name: Pack the results", "  if: ${{ always() }}"),
         *_indent(6, *_script(f"tar -czSf {ARCHIVE} --ignore-failed-read {STORE} {PAGES} {JUNIT}")),
         *_indent(6, "- uses: actions/upload-artifact@v7", "  if: ${{ always() }}", "  with:"),
@@ -328,27 +343,60 @@ def _github_tests(job: Job) -> list[str]:
         steps += ["- name: Replay the open findings", f"  if: {AT_NIGHT}", *_script(began, job.replays())]
     for name, (command, only_at_night) in job.tests().items():
         condition = f"if: ${{{{ !cancelled() && {AT_NIGHT} }}}}" if only_at_night else ALWAYS
-        steps += [f"- name: {name}", *[f"  {condition}"] * job.on_push, f"  run: {_yaml(command)}"]
+        steps += [f"- name: {name}", f"  {condition}", f"  run: {_yaml(command)}"]
     return steps
 
 
-def _github_cache(job: Job, action: str) -> list[str]:
-    """Return the step that restores or saves the store.
+def _github_restore(job: Job) -> list[str]:
+    """Return the steps that look for the store of the night before, and download it.
 
-    `actions/cache` itself would save nothing after a failure or a timeout. An entry can't be changed, so
-    each job saves one of its own, and restores the newest whose key begins alike.
+    An entry of the cache can't be changed, so each job saves one of its own, and restores the newest whose
+    key begins alike. The action takes a failed download for a missing entry, which a look tells apart.
     """
-    conditions = [*["always()"] * (action == "save"), *[AT_NIGHT] * job.on_push]
-    prefix = f"{job.cache_key}-"
-    return [
-        f"- name: {action.capitalize()} the findings of the nights",
-        *([f"  if: ${{{{ {' && '.join(conditions)} }}}}"] if conditions else []),
-        f"  uses: actions/cache/{action}@v6",
-        "  with:",
-        f"    path: {STORE}",
-        f"    key: {prefix}${{{{ github.run_id }}}}-${{{{ github.run_attempt }}}}",
-        *[f"    restore-keys: {prefix}"] * (action == "restore"),
+    action = [
+        *[f"  if: {AT_NIGHT}"] * job.on_push,
+        *("  uses: actions/cache/restore@v6", "  with:", f"    path: {STORE}"),
+        f"    key: {_github_key(job)}",
+        *("    restore-keys: |", f"      {job.cache_key}-", f"      first-{job.cache_key}"),
     ]
+    return [
+        *("- name: Look for the findings of the nights", "  id: cached", *action, "    lookup-only: true"),
+        *("- name: Restore the findings of the nights", *action),
+    ]
+
+
+def _github_check_of_store(job: Job) -> list[str]:
+    """Return the step that objects if there is no store, and otherwise chooses the key to save it under."""
+    return [
+        "- name: Check that the findings were restored",
+        *[f"  if: {AT_NIGHT}"] * job.on_push,
+        "  env:",
+        "    CACHED: ${{ steps.cached.outputs.cache-matched-key }}",
+        f"    KEY: {_github_key(job)}",
+        *_script(
+            f'if test -d {STORE}; then echo "STORE_KEY=$KEY" >> "$GITHUB_ENV"',
+            'elif test -n "$CACHED"',
+            f'then echo "::error title=The findings are missing::{LOST_STORE}"; exit 1',
+            f'else echo "::warning title=No findings of earlier nights::{NO_STORE}"; fi',
+        ),
+    ]
+
+
+def _github_save(job: Job) -> list[str]:
+    """Return the step that saves the store. `actions/cache` itself would not after a failure or a timeout.
+
+    A store that began empty gets a fixed key, which is restored last. So it never takes an older one's place.
+    """
+    return [
+        "- name: Save the findings of the nights",
+        f"  if: ${{{{ always(){f' && {AT_NIGHT}' * job.on_push} }}}}",
+        *("  uses: actions/cache/save@v6", "  with:", f"    path: {STORE}"),
+        f"    key: ${{{{ env.STORE_KEY || 'first-{job.cache_key}' }}}}",
+    ]
+
+
+def _github_key(job: Job) -> str:
+    return f"{job.cache_key}-${{{{ github.run_id }}}}-${{{{ github.run_attempt }}}}"
 
 
 def gitlab(job: Job, _file: str) -> str:
@@ -359,7 +407,8 @@ def gitlab(job: Job, _file: str) -> str:
         for command, only_at_night in job.tests().values()
     ]
     first = f"code=0; {job.replays()} || code=1" if job.on_push else "code=0"
-    script = [*job.preparation(), *job.login(), first, *tests, *job.reports("gitlab"), "exit $code"]
+    check = f"{unless_night * job.on_push}test -d {STORE} || echo {shlex.quote(f'WARNING: {NO_STORE}')}"
+    script = [*job.preparation(), *job.login(), check, first, *tests, *job.reports("gitlab"), "exit $code"]
     return _text(
         f"# Runs {'on every push' if job.on_push else 'by hand'}, and on a schedule if the project has one.",
         *["# The runner must be privileged: the job makes namespaces."] * job.needs.privileged,
@@ -374,9 +423,8 @@ def gitlab(job: Job, _file: str) -> str:
 
 
 def _gitlab_nights(job: Job) -> list[str]:
-    """Return when a job runs, and how it keeps its store. By default a failed job would save no cache."""
+    """Return when a job runs, and how it keeps its store."""
     scheduled = '  - if: $CI_PIPELINE_SOURCE == "schedule"'
-    cache = ["  paths:", f"    - {STORE}", "  when: always"]
     if not job.on_push:
         by_hand = '  - if: $CI_PIPELINE_SOURCE == "web"'
         return [
@@ -385,17 +433,25 @@ def _gitlab_nights(job: Job) -> list[str]:
             "rules:",
             scheduled,
             by_hand,
-            "cache:",
-            f"  key: {job.cache_key}",
-            *cache,
+            *_gitlab_cache(job.cache_key, "pull-push"),
         ]
     return [
         *("variables:", '  SEED: "0"', f"  {BEGAN}: $CI_JOB_STARTED_AT", "  POLICY: pull"),
         *("rules:", scheduled, "    variables:"),
         *_indent(6, f"SEED: ${{CI_PIPELINE_IID}}{SEEDS_A_NIGHT}", "POLICY: pull-push"),
         '  - if: $CI_PIPELINE_SOURCE != "merge_request_event"',
-        *("cache:", f"  key: {job.cache_key}-$CI_PIPELINE_SOURCE", "  policy: $POLICY", *cache),
+        *_gitlab_cache(f"{job.cache_key}-$CI_PIPELINE_SOURCE", "$POLICY"),
     ]
+
+
+def _gitlab_cache(key: str, policy: str) -> list[str]:
+    """Return the cache, which has the store twice, so that one failed download loses nothing.
+
+    GitLab goes on after such a failure, and no command of a job can keep it from replacing the entry.
+    By default a failed job would save no cache.
+    """
+    entry = [f"policy: {policy}", "paths:", f"  - {STORE}", "when: always"]
+    return ["cache:", f"  - key: spare-{key}", *_indent(4, *entry), f"  - key: {key}", *_indent(4, *entry)]
 
 
 def container(job: Job, file: str) -> str:

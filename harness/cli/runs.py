@@ -135,13 +135,20 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | N
 
 
 def _with_stories(index: Index, runs: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Give each failing run the brief story of its finding, if that was shrunk."""
+    """Give each failing run the brief story of its finding if that was shrunk, and say if it is excused."""
     stories: dict[str, str] = {}
+    states: dict[str, set[str]] = {}
     for finding in findings(index, datetime.now(UTC).date()):
+        paths = [run["path"] for run in runs_of(index, finding)]
+        for path in paths:
+            states.setdefault(path, set()).add(finding.state)
         if (story := read_story(finding.replay)) and story.brief:
             text = f"The smallest run of its finding, {finding.id}:\n\n{story.brief}\n\n{finding.command}"
-            stories |= {run["path"]: text for run in runs_of(index, finding)}
-    return [{**run, "story": stories.get(run["path"], "")} for run in runs]
+            stories |= dict.fromkeys(paths, text)
+    return [
+        {**run, "story": stories.get(run["path"], ""), "is_known": states.get(run["path"]) == {"known"}}
+        for run in runs
+    ]
 
 
 @runs.command()

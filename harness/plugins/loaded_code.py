@@ -180,7 +180,7 @@ def _has_other_bytecode(module: ModuleType, source: bytes) -> bool:
 
     An import leaves the bytecode that it has run. If it may not write that, the cache proves nothing.
     """
-    bytecode = Path(vars(module).get("__cached__") or "")
+    bytecode = Path(getattr(module.__spec__, "cached", None) or "")
     file = Path(module.__file__ or "")
     with suppress(OSError, ValueError, EOFError):
         may_write = not sys.dont_write_bytecode and os.access(bytecode.parent, os.W_OK)

@@ -122,10 +122,11 @@ def render_junit(runs: Sequence[Mapping[str, Any]]) -> str:
 
 
 def _test_case(run: Mapping[str, Any]) -> JunitCase:
+    not_passed = "skipped" if run.get("is_known") else "failure"
     return JunitCase(
         group=f"splitbrain.{run['system']}",
         name=f"{what(run) or 'run'}, seed {run['seed']}",
-        outcome="failure" if run["verdict"] in NOT_PASSED else "",
+        outcome=not_passed if run["verdict"] in NOT_PASSED else "",
         message=_titled_reason(run),
         details=[f"Run {run['path']}.", *run.get("story", "").splitlines()],
         seconds=run["seconds"] or 0,
@@ -140,7 +141,11 @@ def render_annotations(runs: Sequence[Mapping[str, Any]]) -> str:
 
 def _annotation(run: Mapping[str, Any]) -> str:
     level = "error" if run["verdict"] == "invalid" else "warning"
-    title = _escaped(f"{run['system']}: {run.get('heading') or verdict_of(run)}", ",:")
+    heading = run.get("heading") or verdict_of(run)
+    if run.get("is_known"):
+        level = "notice"
+        heading += " (a known finding)"
+    title = _escaped(f"{run['system']}: {heading}", ",:")
     message = "%0A".join(
         map(_escaped, [f"{run['path']}: {run['reason']}", *run.get("story", "").splitlines()])
     )

@@ -25,6 +25,7 @@ from ..compat.runs import is_old_run, record_of
 from ..compat.verdicts import current_verdict
 from ..compat.versions import version_of
 from ..errors import NO_ROOM, UndecidedError, UsageError, writing
+from .ignoring import ignore_in_git
 from .recognise import is_run as is_run  # noqa: PLC0414  exported
 
 if TYPE_CHECKING:
@@ -125,6 +126,7 @@ def create_run(store: Path, system: str, seed: int, when: datetime) -> RunDirect
         UndecidedError: its disk is full, or nearly so.
     """
     base = store / system
+    ignore_in_git(store)
     stamp = f"{when:%Y-%m-%dT%H-%M-%S}-{seed}"
     try:
         path = _fresh_directory(base, stamp)
@@ -151,6 +153,7 @@ def move_run(directory: RunDirectory, store: Path, name: str) -> RunDirectory:
     Raises:
         UsageError: the store can't be written.
     """
+    ignore_in_git(store)
     base = store / directory.path.parent.name
     moved = place_run(directory, base / name)
     _point_latest(base, moved.path)

@@ -26,6 +26,7 @@ from msgspec.structs import replace
 
 from ..compat.findings import current_id
 from ..errors import writing
+from .ignoring import ignore_in_git
 
 if TYPE_CHECKING:
     import sqlite3
@@ -222,6 +223,7 @@ def record_runs(store: Path, runs: Iterable[RunResult]) -> None:
     Raises:
         UsageError: the store can't be written.
     """
+    ignore_in_git(store)
     with writing(f"The store {store}"):
         store.mkdir(parents=True, exist_ok=True)
         with (store / EXPLORED).open("ab", buffering=0) as file:

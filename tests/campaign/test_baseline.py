@@ -2,12 +2,14 @@
 
 import datetime as dt
 from random import Random
+from types import SimpleNamespace
 
 import pytest
 
-from splitbrain.campaign.baseline import keep_baseline
+from splitbrain.campaign.baseline import judge_bounds, keep_baseline
 from splitbrain.campaign.execute import open_campaign
 from splitbrain.campaign.journal import CampaignJournal
+from splitbrain.campaign.results import finish
 from splitbrain.campaign.summary import summarise
 from splitbrain.report.campaign import render_campaign, render_campaign_junit
 from splitbrain.store.run_journals import RunResult
@@ -73,3 +75,33 @@ def test_a_limit_that_every_run_misses_is_missed(night):
     _, summary = night(0, 500, latency=70.0)
     assert summary["exit_code"] == 3
     assert "p99<=50ms: was missed in 40 of 40 runs" in summary["reason"]
+
+
+def test_the_night_that_writes_a_baseline_is_not_compared_with_itself(night, tmp_path):
+    first, _ = night(0, 500)
+    summary = finish(
+        first, SimpleNamespace(stopped=False, why_stopped=""), new_baseline=False, shrink=print, tell=print
+    )
+    assert summary["bounds"][0]["state"] == "undecided"
+    assert "The bound throughput>=90%: has no earlier campaign" in summary["reason"]
+    assert (tmp_path / "store/baseline.json").is_file()
+
+
+def test_a_baseline_that_a_release_left_beside_the_plan_counts_until_it_is_renewed(night, tmp_path):
+    keep_baseline(night(0, 500)[0], renew=False)
+    (tmp_path / "store/baseline.json").rename(tmp_path / "night.baseline.json")
+    slower, summary = night(1, 300)
+    assert (summary["exit_code"], keep_baseline(slower, renew=False)) == (3, False)
+    keep_baseline(slower, renew=True)
+    assert night(2, 300)[1]["exit_code"] == 0
+
+
+def test_a_test_has_one_baseline_in_every_checkout(tmp_path):
+    names = []
+    for checkout in (tmp_path / "one", tmp_path / "other"):
+        checkout.mkdir()
+        (checkout / "night.toml").write_text(f'{PLAN}plan = "calm.json"')
+        (checkout / "calm.json").write_text('{"seed": 0, "duration": 9, "faults": []}')
+        names.append(judge_bounds(open_campaign(checkout / "night.toml", checkout / "store", NOW))[0]["test"])
+    assert names[0] == names[1]
+    assert "--plan calm.json" in names[0]

@@ -97,7 +97,7 @@ def commands_of(service, text):
     if service == "gitlab":
         return job["splitbrain"]["script"]
     lines = (line for step in job["jobs"]["splitbrain"]["steps"] for line in step.get("run", "").splitlines())
-    return [line for line in lines if not line.startswith("git config ")]
+    return [line for line in lines if not line.startswith(("git config ", "if ", "elif ", "then ", "else "))]
 
 
 def calls_of(commands):
@@ -165,7 +165,7 @@ def test_a_program_gets_its_interpreter_or_is_built(written):
     text, warnings = written("gitlab", "./binary", "--setup", "make: #1", "--", "--workload", "broadcast")
     commands = commands_of("gitlab", text)
     assert (commands[1], warnings) == ("make: #1", "")
-    assert " --workload broadcast || " in commands[3]
+    assert " --workload broadcast || " in commands[4]
 
 
 def test_a_run_that_would_be_refused_is_told_now(written):
@@ -185,7 +185,8 @@ def test_a_path_reaches_the_command_as_it_is_and_is_no_expression(written, tmp_p
     (tmp_path / name).mkdir()
     shutil.copy(tmp_path / "binary", tmp_path / name)
     text = written(service, f"{tmp_path}/{name}/binary", "--install", f"./{name}").out
-    assert not re.search(r"\$\{\{|\$\[\[", re.sub(r"\$\{\{ (!cancelled|always|github\.).*? \}\}", "", text))
+    ours = r"\$\{\{ (!cancelled|always|github\.|steps\.cached\.|env\.STORE_KEY).*? \}\}"
+    assert not re.search(r"\$\{\{|\$\[\[", re.sub(ours, "", text))
     pip, run, *_ = calls_of(commands_of(service, text))
     assert (pip[-1], run[:3]) == (f"./{name}", ["splitbrain", "run", f"./{name}/binary"])
 
@@ -254,6 +255,7 @@ def test_a_campaign_runs_each_night_with_all_that_its_tests_need(written, tmp_pa
     assert "add a pipeline schedule" in warnings
     (tmp_path / "night.toml").write_text(f"hours = 8\n{tests}")
     assert "GitHub's runners end it after 360" in written("github", "night.toml", "--allow", ".").err
+    assert "GitLab.com end it after 180" in written("gitlab", "night.toml", "--allow", ".").err
 
 
 def test_a_job_for_a_plan_allows_no_program_that_only_the_plan_names(written, tmp_path, capsys):

@@ -4,7 +4,9 @@ Each job gets a fresh checkout in a new place, and an empty home. All that it ha
 cache.
 """
 
+import re
 import shutil
+import subprocess
 from dataclasses import dataclass, field
 from pathlib import Path
 from string import Template
@@ -40,9 +42,12 @@ class Service:
         assert done.returncode == 0, done.stdout
         return self.repository.shell("git rev-parse --short=12 HEAD").stdout.strip()
 
-    def run(self, event):
-        """Run the repository's one job, for a `push` or on its `schedule`."""
+    def run(self, event, *, failed_downloads=0, is_cache_down=False):
+        """Run the repository's one job, for a `push` or on its `schedule`. The cache may fail at first."""
         self.jobs += 1
+        self.failed_downloads = failed_downloads
+        self.is_cache_down = is_cache_down
+        self.context = {}
         place = self.folder / f"job-{self.jobs}"
         desk = Desk(place / "checkout", place / "home")
         assert desk.shell(f"git clone -q --depth 1 file://{self.repository.folder} .").returncode == 0
@@ -75,19 +80,25 @@ class Service:
                 continue
             action = step.get("uses", "").partition("@")[0]
             if action == "actions/cache/restore":
-                self._restore(given["restore-keys"], desk.folder / given["path"])
+                key = self._newest(given["restore-keys"].split())
+                if given.get("lookup-only"):
+                    self.context[f"steps.{step['id']}.outputs.cache-matched-key"] = key
+                else:
+                    self._restore(key, desk.folder / given["path"])
             elif action == "actions/cache/save":
                 key = self._evaluate(given["key"], event)
-                assert key not in self.caches, "GitHub replaces no entry"
-                self._save(key, desk.folder / given["path"])
+                if key not in self.caches:  # GitHub replaces no entry
+                    self._save(key, desk.folder / given["path"])
             elif action == "actions/upload-artifact":
                 kept = given["path"].split()
                 assert all((desk.folder / name).is_file() for name in kept), (
                     "GitHub rejects some names in folders"
                 )
             elif "run" in step and step["name"] != "Install":
+                own = {name: self._evaluate(value, event) for name, value in step.get("env", {}).items()}
+                done = desk.shell(step["run"], GITHUB_ENV=str(added), **variables, **own)
                 variables |= dict(line.split("=", 1) for line in added.read_text().splitlines())
-                done = desk.shell(step["run"], GITHUB_ENV=str(added), **variables)
+                self.context |= {f"env.{name}": value for name, value in variables.items()}
                 is_green = is_green and not done.returncode
                 log = log + done.stdout
         return is_green, log, kept
@@ -98,6 +109,9 @@ class Service:
         return before + "".join(f"{self._value(expression, event)}{after}" for expression, after in parts)
 
     def _value(self, expression, event):
+        expression = re.sub(
+            r"\b(env|steps)\.[\w.-]+", lambda name: repr(self.context.get(name[0], "")), expression
+        )
         for theirs, ours in IN_PYTHON.items():
             expression = expression.replace(theirs, ours)
         names = {"event_name": event, "run_id": 9000 + self.jobs, "run_number": self.jobs, "run_attempt": 1}
@@ -110,24 +124,30 @@ class Service:
         rule = next(rule for rule in job["rules"] if eval(rule["if"].replace("$", ""), dict(given)))
         own = job.get("variables", {}) | rule.get("variables", {})
         variables = {name: Template(value).substitute(given) for name, value in own.items()}
-        cache = job["cache"]
-        key, policy = (
-            Template(cache.get(name, "")).substitute(given | variables) for name in ("key", "policy")
-        )
-        (path,) = cache["paths"]
-        self._restore(key, desk.folder / path)
+
+        def fill(text):
+            return Template(text).substitute(given | variables)
+
+        for cache in job["cache"]:
+            self._restore(self._newest([fill(cache["key"])]), desk.folder / cache["paths"][0])
         done = desk.shell("\n".join(job["script"][1:]), CI_PIPELINE_SOURCE=event, **variables)
-        if policy != "pull" and (cache["when"] == "always" or not done.returncode):
-            self._save(key, desk.folder / path)
+        for cache in job["cache"]:
+            if fill(cache["policy"]) != "pull" and (cache["when"] == "always" or not done.returncode):
+                self._save(fill(cache["key"]), desk.folder / cache["paths"][0])
         artifacts = job["artifacts"]
         return not done.returncode, done.stdout, [*artifacts["paths"], artifacts["reports"]["junit"]]
 
-    def _restore(self, prefix, path):
-        if found := [folder for key, folder in self.caches.items() if key.startswith(prefix)]:
-            shutil.copytree(found[-1], path, symlinks=True)
+    def _newest(self, prefixes):
+        keys = (key for prefix in prefixes for key in reversed(self.caches) if key.startswith(prefix))
+        return "" if self.is_cache_down else next(keys, "")
+
+    def _restore(self, key, path):
+        self.failed_downloads -= 1
+        if key and self.failed_downloads < 0:
+            subprocess.run(["cp", "-aT", "--remove-destination", self.caches[key], path], check=True)
 
     def _save(self, key, path):
-        self.caches[key] = shutil.copytree(path, self.folder / f"cache-{self.jobs}", symlinks=True)
+        self.caches[key] = shutil.copytree(path, self.folder / f"cache-{self.jobs}-{key}", symlinks=True)
 
 
 def _copy(source, target):

@@ -124,6 +124,33 @@ def test_a_finding_is_new_still_failing_gone_and_returned(nights):
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("provider", "trouble", "told", "is_green"),
+    [
+        ("github", {"failed_downloads": 1}, "::error title=The findings are missing", False),
+        ("github", {"is_cache_down": True}, "::warning title=No findings of earlier nights", True),
+        ("gitlab", {"failed_downloads": 1}, "still failing", False),
+    ],
+)
+def test_a_night_without_its_cache_says_so_and_the_next_still_has_the_findings(
+    tmp_path, provider, trouble, told, is_green
+):
+    service = Service(tmp_path)
+    system = write_system(service.repository.folder, "package", NODE)
+    plan = service.repository.folder / "night.toml"
+    plan.write_text(f'runs = 1\nseed = 0\nshrink = 0\n[[tests]]\nsystem = "{system}"\n')
+    service.repository.type("ci", provider, "night.toml", *INSTALL, "--allow", ".", "--", "--jobs", 1)
+    service.commit()
+    assert "only on the first night" in service.run("schedule").log
+    plan.write_text(plan.read_text() + 'faults = "none"\n')  # now only the replay shows the bug
+    service.commit()
+    troubled = service.run("schedule", **trouble)
+    assert (told in troubled.log, troubled.is_green) == (True, is_green), troubled.log
+    after = service.run("schedule")
+    assert (after.is_green, "still failing" in after.log, "first night" in after.log) == (False, True, False)
+
+
+@pytest.mark.slow
 def test_the_log_and_junit_of_a_red_night_tell_the_story_and_the_handlers(nights):
     job, _ = nights[2]
     (failure,) = ET.parse(job.artifact / "splitbrain.xml").iter("failure")

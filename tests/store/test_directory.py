@@ -41,3 +41,12 @@ def test_a_path_through_latest_is_told_by_the_name_of_its_run(tmp_path):
     (tmp_path / "latest").symlink_to("run-1")
     assert without_latest(tmp_path / "latest" / "replay.json") == tmp_path / "run-1" / "replay.json"
     assert without_latest(tmp_path / "latest") == tmp_path / "run-1"
+
+
+@pytest.mark.parametrize(("other", "is_ignored"), [(None, True), ("main.py", False), ("src/main.py", False)])
+def test_a_store_ignores_itself_in_git_unless_it_shares_its_folder(tmp_path, other, is_ignored):
+    if other:
+        (tmp_path / other).parent.mkdir(exist_ok=True)
+        (tmp_path / other).touch()
+    create_run(tmp_path, "kv", 1, datetime.now(UTC)).release()
+    assert (tmp_path / ".gitignore").exists() is is_ignored

@@ -13,6 +13,7 @@ from splitbrain.findings.fingerprint import fingerprint
 from splitbrain.findings.index import Index
 from splitbrain.findings.known import known_findings
 from splitbrain.findings.marks import REMARKS, change_remark
+from splitbrain.main import main
 from splitbrain.plugins import registry
 from splitbrain.plugins.revisions import commit_of, revision_of
 from splitbrain.store.run_journals import RunResult, record_runs
@@ -299,3 +300,13 @@ def test_a_mark_from_0_8_0_holds_for_a_crash_that_is_no_longer_named_after_its_h
     (found,) = store.findings()
     assert (cause.frames, found.state, find([found], released_id)) == (("appendEntry",), "known", found)
     assert known_findings(store.path, lambda _: found.former_ids)(found.id)
+
+
+def test_a_run_with_only_known_findings_is_no_error_of_a_job(store, capsys):
+    store.run("raft/run-01", STALE)
+    store.run("raft/run-02", STALE, TWO_LEADERS, on="local")
+    change_remark(store.path, find(store.findings(), "lin").id, known_until=dt.date.max)
+    assert main(["runs", "--store", str(store.path), "--format", "github"]) == 0
+    assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == ["::error", "::notice"]
+    assert main(["runs", "--store", str(store.path), "--format", "junit"]) == 0
+    assert 'failures="1"' in capsys.readouterr().out

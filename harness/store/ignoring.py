@@ -1,0 +1,43 @@
+"""Keeps a store out of the repository that it lies in, by a `.gitignore` of its own."""
+
+from __future__ import annotations
+
+from contextlib import suppress
+from typing import TYPE_CHECKING
+
+from .recognise import is_run
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+IGNORE_ALL = "# Written by splitbrain, so that Git ignores this store.\n*\n"
+OWN_ENTRIES = (
+    "campaigns",
+    "findings",
+    "findings.toml",
+    "baseline.json",
+    "index.sqlite*",
+    "explored.jsonl",
+    "conclusions.jsonl",
+)
+
+
+def ignore_in_git(store: Path) -> None:
+    """Make a store if there is none, and have Git ignore it. Whoever writes there next reports any error.
+
+    A folder that holds anything else, as after `--store .`, is left alone: Git would miss the user's files.
+    """
+    file = store / ".gitignore"
+    with suppress(OSError):
+        store.mkdir(parents=True, exist_ok=True)
+        if not file.exists() and all(map(_belongs_to_store, store.iterdir())):
+            file.write_text(IGNORE_ALL, encoding="utf-8")
+
+
+def _belongs_to_store(entry: Path) -> bool:
+    if any(map(entry.match, OWN_ENTRIES)):
+        return True
+    if not entry.is_dir():
+        return False
+    is_scratch = entry.match(".*-*")
+    return is_scratch or not any(entry.iterdir()) or any(map(is_run, entry.iterdir()))
