@@ -35,6 +35,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import HarnessError, UsageError
 from ..plugins.loaded_code import keep_one_version
+from ..support.python import python_command
 from ..support.subcommand import SHUTDOWN_SECONDS
 from ..support.workers import TASK_TIMEOUT_SECONDS
 from .code import code_of
@@ -67,7 +68,7 @@ class FreshProcess:
         self._pipe, there = multiprocessing.Pipe()
         with there:
             self._process = subprocess.Popen(  # noqa: S603  this very module
-                [sys.executable, "-c", f"from {__name__} import serve; serve({there.fileno()})"],
+                python_command("-c", f"from {__name__} import serve; serve({there.fileno()})"),
                 stdin=subprocess.DEVNULL,
                 pass_fds=[there.fileno()],
                 start_new_session=True,  # so that it can tear its clusters down after a Ctrl-C

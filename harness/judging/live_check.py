@@ -39,6 +39,7 @@ from ..plugins import registry
 from ..spec.record import read_record
 from ..spec.resolve import CONSISTENCY, LINEARIZABLE, Resolved, resolve
 from ..store.directory import RunDirectory
+from ..support.python import python_command
 from .checks import check_consistency
 from .gather import history_of_workload
 
@@ -81,7 +82,7 @@ class LiveCheckProcess:
         # A process of `multiprocessing` would import the user's script, and so start their test again.
         with child_end:
             self._process = subprocess.Popen(  # noqa: S603  this module
-                [sys.executable, "-P", "-m", __name__, str(child_end.fileno())],
+                python_command("-m", __name__, str(child_end.fileno())),
                 stdin=subprocess.DEVNULL,
                 pass_fds=[child_end.fileno()],
                 env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)},

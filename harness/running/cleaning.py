@@ -23,6 +23,7 @@ from ..servers.guest.confinement import confine_to_endpoints
 from ..servers.guest.heartbeat import has_heartbeat
 from ..servers.launch import Deployment, error_text
 from ..servers.sessions import Caller, Session
+from ..support.python import python_command
 from .leftovers import by_data_name, some_of, triage
 from .settings import endpoints_of
 from .system import ROLE, as_running_system
@@ -74,7 +75,7 @@ def _ask(system: str, settings: Mapping[str, Any], order: Mapping[str, Any]) -> 
     deployment = Deployment(system, "", settings, CALL_SECONDS, nodes)
     try:
         done = subprocess.run(  # noqa: S603  this Python, and this module
-            [sys.executable, "-P", "-m", f"{__package__}.cleaning"],
+            python_command("-m", f"{__package__}.cleaning"),
             input=json.dumps({**order, "deployment": asdict(deployment), "path": sys.path}),
             env=without_proxies(),
             capture_output=True,

@@ -21,6 +21,7 @@ from ..backends.base import CLIENTS, ChangeMembers
 from ..backends.events import ActionDone, ClientMessage, HostLost, NodeExited, NodeNoted
 from ..backends.parts import Clients
 from ..errors import UndecidedError, UsageError
+from ..support.python import python_command
 from .adapter import LEADS
 from .operator_calls import NodeState
 from .roles import clients_roles, method_of
@@ -106,7 +107,7 @@ class AdapterClients(Clients):
         self._opener.setblocking(False)
         with listener, self._log.open("ab") as log:
             self._process = subprocess.Popen(  # noqa: S603  this Python, and a module of ours
-                [sys.executable, "-P", "-u", "-m", f"{__package__}.client_process"],
+                python_command("-u", "-m", f"{__package__}.client_process"),
                 stdin=its_input,
                 stdout=its_output,
                 stderr=log,

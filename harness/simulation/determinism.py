@@ -48,6 +48,7 @@ from ..errors import HarnessError, UsageError
 from ..spec.resolve import Resolved, resolve
 from ..spec.run_spec import RunSpec
 from ..support.hash_seed import hash_seed_of
+from ..support.python import python_command
 from ..support.terminal import PlainStream
 from ..support.typed_json import from_json, to_json
 from .global_state import Place, changed_by, changing_lines
@@ -313,8 +314,8 @@ def _environment(hash_seed: str) -> dict[str, str]:
 
 
 def _start_process(environment: dict[str, str]) -> subprocess.Popen[str]:
-    return subprocess.Popen(
-        [sys.executable, "-m", "splitbrain.simulation.determinism"],
+    return subprocess.Popen(  # noqa: S603  this module
+        python_command("-m", "splitbrain.simulation.determinism", is_sent_path=False),
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
         text=True,

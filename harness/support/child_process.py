@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from ..errors import HarnessError
 from .hash_seed import VARIABLE
+from .python import python_command
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -40,7 +41,7 @@ def call_in_child(
     with tempfile.TemporaryDirectory(prefix="splitbrain-") as folder:
         file = Path(folder, "call")
         file.write_bytes(pickle.dumps((sys.path, pickle.dumps(function))))
-        command = [*prefix, sys.executable, "-P", "-m", __name__, str(file)]
+        command = [*prefix, *python_command("-m", __name__, str(file))]
         status = _run_to_end(command, {**os.environ, **(environment or {})})
         if status:
             raise HarnessError(f"The child process that carried out the test ended with status {status}.")

@@ -20,6 +20,8 @@ from pathlib import Path
 from time import monotonic, sleep
 from typing import IO, TYPE_CHECKING, Any
 
+from .python import python_command
+
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
@@ -63,7 +65,7 @@ class Subcommand:
                 self._process = _Fork(partial(main, words), self._output, self._log)
                 return
             self._process = subprocess.Popen(  # noqa: S603  this very program
-                [sys.executable, "-m", "splitbrain", *words],
+                python_command("-m", "splitbrain", *words, is_sent_path=False),
                 stdin=subprocess.DEVNULL,
                 stdout=self._output,
                 stderr=self._log,

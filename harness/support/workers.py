@@ -20,6 +20,7 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, Literal, Protocol, Self
 
 from ..errors import HarnessError
+from .python import end_safe_spawning, safe_spawning
 from .terminal import filter_output
 
 if TYPE_CHECKING:
@@ -226,7 +227,8 @@ class _Worker:
         self.pipe, there = context.Pipe()
         inherited = [*others, self.pipe] if start == "fork" else []
         self.process: BaseProcess = context.Process(target=_work, args=(there, job, inherited), daemon=True)
-        self.process.start()
+        with safe_spawning():
+            self.process.start()
         there.close()
         self.open: deque[Any] = deque()
         self.since = monotonic()
@@ -277,6 +279,7 @@ def _work(pipe: Connection, job: Job, inherited: list[Connection]) -> None:
     """Serve the parent until it closes the pipe."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
+    end_safe_spawning()
     filter_output()
     for each in inherited:
         each.close()  # the parent's ends: while they are open here, no worker notices that it is gone

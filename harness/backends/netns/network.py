@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, Self
 from ...agent.namespaces import NETWORK, enter, leave
 from ...errors import UsageError
 from ...support.platforms import is_linux, needs_linux
+from ...support.python import python_command
 from ...support.subordinate_ids import with_subordinate_ids
 from ..capabilities import NAMESPACES, NETNS, has
 
@@ -131,7 +132,8 @@ def become_root(on: str = NETNS, *, all_users: bool = False) -> None:
         UsageError: the machine doesn't allow that. The message has advice.
     """
     if prefix := as_root(on, all_users=all_users):
-        os.execvp(prefix[0], [*prefix, sys.executable, "-m", "splitbrain", *sys.argv[1:]])  # noqa: S606  no shell is wanted
+        command = python_command("-m", "splitbrain", *sys.argv[1:], is_sent_path=False)
+        os.execvp(prefix[0], [*prefix, *command])  # noqa: S606  no shell is wanted
 
 
 def as_root(on: str = NETNS, *, all_users: bool = False) -> list[str]:

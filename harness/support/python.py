@@ -1,0 +1,48 @@
+"""Starts child Pythons so that no file in the current folder can shadow a module.
+
+`python -m` and `python -c` look there first, so an adapter named `redis.py` would stand in for the library.
+The agent can't import this module. It starts its Pythons with `-I`, which has the same effect.
+"""
+
+from __future__ import annotations
+
+import os
+import sys
+from contextlib import contextmanager
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+SAFE_PATH, SET_BY_US = "PYTHONSAFEPATH", "splitbrain"
+
+
+def python_command(*words: str, is_sent_path: bool = True) -> list[str]:
+    """Return the command that starts this Python with some options and arguments.
+
+    Most children are sent our `sys.path` before they load the user's code. Any other keeps the current folder
+    if this process imports from there too, as after `python -m`.
+    """
+    keeps_folder = not is_sent_path and os.path.realpath(os.curdir) in map(os.path.realpath, sys.path)
+    return [sys.executable, *([] if keeps_folder else ["-P"]), *words]
+
+
+@contextmanager
+def safe_spawning() -> Iterator[None]:
+    """Do the same for the command's workers, for which `multiprocessing` takes no options.
+
+    A user's script keeps Python's default, by which `plugins/siblings.py` tells the script's own folder.
+    """
+    if Path(sys.argv[0]).name == "splitbrain":
+        os.environ.setdefault(SAFE_PATH, SET_BY_US)
+    try:
+        yield
+    finally:
+        end_safe_spawning()
+
+
+def end_safe_spawning() -> None:
+    """Keep the variable from the programs under test. A worker calls this when it has started."""
+    if os.environ.get(SAFE_PATH) == SET_BY_US:
+        del os.environ[SAFE_PATH]
