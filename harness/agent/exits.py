@@ -31,7 +31,8 @@ _CAUSE = re.compile(
     r"|\bPANIC: |terminated by signal \d|got signal \d+ ;|=== \w+ BUG REPORT START"
     rf"|\"level\":\"fatal\"|^[\d:. -]+ C \| |^{BACKTRACE}"
 )
-_COLOUR = re.compile(r"\x1b(\[[0-9;:?]*[A-Za-z]|\(B)")
+_COLOUR = re.compile(r"\x1b(\[[0-9;:?]*[A-Za-z]|\(B|\][^\a\x1b\n]*(\a|\x1b\\))")
+"""Colours and movements of the cursor, and then titles and links."""
 _OF_A_STACK = re.compile(
     r"\s*(\d+: |#\d+ |at |\S*\(.*\) ?\[0x|\S+\[0x|0x[0-9a-f]+\b"
     r"|(stack )?(back)?trace:?$|note: run with)|\W*$",

@@ -97,7 +97,7 @@ class Container:
         pid_file = self._bundle / "pid"
         source = subprocess.DEVNULL
         if self._spec["tty"]:
-            source = output  # the launcher has made that a terminal
+            source = output  # `output.py` has made that a terminal
         elif self._spec["stdin_open"]:
             source, _never_closed = os.pipe()
         self._run(

@@ -26,7 +26,6 @@ import subprocess
 import sys
 import tempfile
 import time
-import tty
 from contextlib import suppress
 from functools import partial
 from pathlib import Path
@@ -42,7 +41,7 @@ from .backtrace import allow_core_dumps, forbid_core_dumps
 from .container import Container, Created
 from .events import variables
 from .listening import is_listening
-from .output import PLAIN_TERMINAL
+from .output import for_terminal
 from .prepared import PreparedFolder
 from .sandbox import in_sandbox
 
@@ -80,8 +79,6 @@ class Launcher:
         self._commands: list[list[str]] = []
         self._child: subprocess.Popen[bytes] | Created | None = None
         self._container: Container | None = None
-        self._log: int | None = None
-        """The pipe from which a container's output is copied."""
         self._tracer: Tracer | None = None
         self._is_terminating = self._is_up = False
         self._termination = ""
@@ -204,8 +201,9 @@ class Launcher:
             self._pipe.write({"version": self._version()})
         self._pipe.write({"running": shlex.join(command)})
         # Python buffers what it prints to anything but a terminal, and a kill would lose that.
-        usual = {"PYTHONUNBUFFERED": "1", **(PLAIN_TERMINAL if is_server and config.get("terminal") else {})}
-        environment = usual | config["environment"]
+        environment = {"PYTHONUNBUFFERED": "1"} | config["environment"]
+        if nohup := config.get("nohup"):
+            command, environment = for_terminal(command, environment, Path(nohup))
         if is_server and config["clock"]:
             environment = self._with_clock(environment)
             if "SPLITBRAIN_CLOCK_VDSO" in environment:
@@ -216,11 +214,14 @@ class Launcher:
             self._fail(f"{command[0]} can't be started: {getattr(error, 'strerror', None) or error}")
         if is_server:
             self._pipe.write({"server": self._child.pid})
-        if is_server and config["up_when"] == "listening":
+            self._await_up(config["up_when"])
+
+    def _await_up(self, up_when: str) -> None:
+        if up_when == "listening":
             self._await_port(time.monotonic())
-        elif is_server and config["up_when"] == "running":
+        elif up_when == "running":
             self._loop.after(RUNNING_SECONDS, self._up)
-        elif is_server and config["up_when"] == "healthy":
+        elif up_when == "healthy":
             self._await_health(time.monotonic())
 
     def _with_clock(self, environment: dict[str, str]) -> dict[str, str]:
@@ -243,13 +244,12 @@ class Launcher:
         if "container" in self._config:
             self._container = self._container or Container(self._config)
             created = self._tracer.attach if self._tracer else lambda _pid: None
-            descriptor = self._log_pipe() if output is sys.stderr else output.fileno()
-            return self._container.start(command, environment, descriptor, created)
+            return self._container.start(command, environment, output.fileno(), created)
         sandbox = self._config["sandbox"]
         return subprocess.Popen(  # noqa: S603  the adapter's own command
             in_sandbox(sandbox, command, environment, folder) if sandbox else command,
             stdin=subprocess.DEVNULL,
-            stdout=self._terminal() if is_server else output,
+            stdout=output,
             stderr=output,
             cwd=folder,
             env={name: os.environ[name] for name in ("PATH", MARK) if name in os.environ}
@@ -257,31 +257,6 @@ class Launcher:
             else environment,
             preexec_fn=lambda: self._enter(is_server=is_server),  # noqa: PLW1509  this process has one thread
         )
-
-    def _terminal(self) -> int:
-        """Return the server's standard output (`output.py`). It stays open until this process ends."""
-        if path := self._config.get("terminal"):
-            with suppress(OSError):
-                self._account.give(Path(path))  # so that it can open /dev/stdout
-                return os.open(path, os.O_WRONLY | os.O_NOCTTY)
-        return sys.stderr.fileno()
-
-    def _log_pipe(self) -> int:
-        """Return a pipe to the log. Programs in images open /dev/stderr anew, which would truncate a file."""
-        if self._log is None:
-            if self._config["container"]["tty"]:
-                self._log, self._log_input = os.openpty()
-                tty.setraw(self._log_input)  # or each line of the log would end with a carriage return
-            else:
-                self._log, self._log_input = os.pipe()
-            os.set_blocking(self._log, False)
-            self._loop.selector.register(self._log, selectors.EVENT_READ, self._copy_log)
-        return self._log_input
-
-    def _copy_log(self, _mask: int = 0) -> None:
-        with suppress(BlockingIOError):
-            if self._log is not None:
-                os.write(2, os.read(self._log, 1 << 20))
 
     def _enter(self, *, is_server: bool) -> None:
         if self._tracer is not None:
@@ -371,12 +346,8 @@ class Launcher:
         if not self._termination:
             late = f"not within {self._config['stop_grace']:g} s"
             self._termination = late if code is None else _status(code)
-            self._report_end(code)
+            self._pipe.write({"ended": code})
         self._pipe.write({"terminated": self._termination})
-
-    def _report_end(self, code: int | None) -> None:
-        self._copy_log()
-        self._pipe.write({"ended": code})
 
     def _port_is_open(self) -> bool:
         try:
@@ -398,7 +369,7 @@ class Launcher:
         elif code == 0 and self._commands:
             self._next()
         elif code == 0 and self._config["may_finish"]:
-            self._report_end(code)
+            self._pipe.write({"ended": code})
             self._up()  # and this process stays, to answer probes
         else:
             self._exit(code)
@@ -414,7 +385,6 @@ class Launcher:
         process_tree.kill(os.getpid())
         for _ in changed_children():
             pass
-        self._copy_log()
         if code < 0:
             resource.setrlimit(resource.RLIMIT_CORE, (0, 0))
             with suppress(OSError):  # SIGKILL has no handler

@@ -1,14 +1,13 @@
-"""Carries what a server prints into its log, whole and line by line.
+"""Carries what a server prints into its log: whole, plain, and in the order of writing.
 
-A file would not do as the server's output. C, Perl, Ruby and others hold back what they print to one, and a
-kill loses that. A script that writes to /dev/stderr opens the file anew, and so empties it. Therefore:
+A file would not do as the server's output. C, Perl, Ruby and others hold back what they print to a file or a
+pipe, and a kill loses that. A script that writes to /dev/stderr opens a file anew, and so empties it.
+Therefore the output is a terminal. Standard output and error share it, since two channels have no order.
+A container gets a pipe instead, as under Docker, unless its compose file asks for a terminal.
 
-- Standard output is a terminal, to which such programs print each line at once. Colours are taken out.
-- Standard error is a pipe. Programs don't buffer it, and loggers change their format if it is a terminal.
-
-A process of its own copies both into the log, and does nothing else. So the server waits neither for the
-agent (the harness's process on this host) nor for its launcher, and no fault hits the copying process while
-it has a line in hand.
+A process of its own copies from the terminal into the log, and does nothing else. So the server waits neither
+for the agent (the harness's process on this host) nor for its launcher, and no fault hits the copying process
+while it has a line in hand.
 
 The agent talks to the copying process over a *control* socket. A byte on it asks for a flush, and is sent
 back when that is done. Closing the socket asks for a last flush and the end of the process.
@@ -16,10 +15,11 @@ back when that is done. Closing the socket asks for a last flush and the end of 
 
 from __future__ import annotations
 
-import fcntl
 import os
+import re
 import select
 import socket
+import termios
 import tty
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -33,13 +33,15 @@ if TYPE_CHECKING:
 
 PLAIN_TERMINAL = {"TERM": "dumb", "NO_COLOR": "1", "PAGER": "cat"}
 """The variables that tell a program that nobody sits at its terminal."""
-PIPE_BYTES = 1 << 20
-MAX_LINE_BYTES = 1 << 16
-UNFINISHED_SECONDS = 0.05
-"""The start of a line waits this long for its end, so that the lines of the two streams don't mix."""
+ROWS_AND_COLUMNS = (24, 80)
+NOHUP = '#!/bin/sh\ntrap \'\' HUP\n[ "$1" = -- ] && shift\nexec "$@"\n'
+"""Stands first on a server's PATH. The real `nohup` would send the output from a terminal to `nohup.out`."""
+MAX_BYTES_AT_ONCE = 1 << 20
 FLUSH_TIMEOUT_SECONDS = 2.0
+# The start of an escape code, whose end has not come yet.
+_UNFINISHED_CODE = re.compile(r"\x1b(\[[0-9;:?]{0,64}|\(|\][^\a\x1b\n]{0,2048}\x1b?)?\Z")
 
-TERMINAL, TERMINAL_INPUT, PIPE, CONTROL, LOG = range(5)
+TERMINAL, TERMINAL_INPUT, CONTROL, LOG = range(4)
 """The descriptors of the copying process: `fork` renumbers the `streams` that it is given from 0.
 
 TERMINAL is the master of the pseudo-terminal, and TERMINAL_INPUT the side to which the server prints. The
@@ -47,33 +49,41 @@ process holds that side open, or reads of the master would fail.
 """
 
 
+def write_nohup(folder: Path) -> Path:
+    """Make a folder that has only our `nohup`, for any user, and return that program."""
+    folder.mkdir()
+    nohup = folder / "nohup"
+    nohup.write_text(NOHUP, encoding="ascii")
+    for path in (folder, nohup):
+        path.chmod(0o755)
+    return nohup
+
+
+def for_terminal(
+    command: list[str], environment: dict[str, str], nohup: Path
+) -> tuple[list[str], dict[str, str]]:
+    """Return a command and its variables, changed so that it prints plainly and keeps its terminal."""
+    words = [str(nohup) if word in ("/bin/nohup", "/usr/bin/nohup") else word for word in command]
+    return words, PLAIN_TERMINAL | environment | {"PATH": f"{nohup.parent}:{environment['PATH']}"}
+
+
 class Output:
     """The output of one incarnation, which is a server's process from its start to its exit.
 
-    `pipe` is to be its standard error, and is the caller's to close.
+    `descriptor` is to be its standard output and error, and is the caller's to close.
 
     Raises:
         OSError: the process can't be created.
     """
 
-    def __init__(self, log: Path) -> None:
-        self.terminal = ""
-        """The path of the terminal, unless this host has none to give."""
-        try:
-            terminal, terminal_input = os.openpty()
-            tty.setraw(terminal_input)  # or each line would end with a carriage return
-            self.terminal = os.ttyname(terminal_input)
-        except OSError:
-            terminal, terminal_input = os.pipe()
-        pipe, self.pipe = os.pipe()
-        with suppress(OSError):  # each user has a limit
-            fcntl.fcntl(pipe, fcntl.F_SETPIPE_SZ, PIPE_BYTES)
-        with suppress(OSError):  # for a server of another user, which opens it through /proc
-            os.fchmod(pipe, 0o622)
+    def __init__(self, log: Path, *, is_terminal: bool = True) -> None:
+        terminal, self.descriptor = _open_terminal() if is_terminal else os.pipe()
+        with suppress(OSError):  # a server may become another user, and then open /dev/stderr
+            os.fchmod(self.descriptor, 0o622)
         self._control, control = socket.socketpair()
         self._control.settimeout(FLUSH_TIMEOUT_SECONDS)
         file = os.open(log, os.O_WRONLY | os.O_CREAT | os.O_APPEND, 0o644)
-        streams = (terminal, terminal_input, pipe, control.detach(), file)
+        streams = (terminal, os.dup(self.descriptor), control.detach(), file)
         try:
             fork(_copy, streams, RESET)
         finally:
@@ -94,45 +104,39 @@ class Output:
                 pass
 
 
-class _Stream:
-    """The terminal or the pipe, as the copying process reads it."""
+def _open_terminal() -> tuple[int, int]:
+    try:
+        terminal, terminal_input = os.openpty()
+    except OSError:  # this host has none to give
+        return os.pipe()
+    tty.setraw(terminal_input)  # or each line would end with a carriage return
+    termios.tcsetwinsize(terminal_input, ROWS_AND_COLUMNS)
+    return terminal, terminal_input
 
-    def __init__(self, descriptor: int) -> None:
-        self.descriptor = descriptor
-        self.is_open = True
-        self.unfinished = b""
-        os.set_blocking(descriptor, False)
 
-    def copy(self, *, also_unfinished: bool) -> None:
-        """Copy what has come, but not so much that the other stream would have to wait."""
-        received = bytearray(self.unfinished)
-        with suppress(BlockingIOError):
-            while self.is_open and len(received) < PIPE_BYTES + MAX_LINE_BYTES:
-                piece = os.read(self.descriptor, MAX_LINE_BYTES)
-                self.is_open = bool(piece)
-                received += piece
-        end = received.rfind(b"\n") + 1
-        if also_unfinished or len(received) - end > MAX_LINE_BYTES:
-            end = len(received)
-        lines = bytes(received[:end])
-        self.unfinished = bytes(received[end:])
-        if self.descriptor == TERMINAL and b"\x1b" in lines:
-            lines = without_colours(lines.decode("latin-1")).encode("latin-1")
-        with suppress(OSError):  # the disk may be full, and the server must go on
-            while lines:
-                lines = lines[os.write(LOG, lines) :]
+def _copy_what_has_come(unfinished: str) -> str:
+    """Copy it without escape codes, and return the start of a code that is still unfinished."""
+    received = bytearray()
+    with suppress(BlockingIOError):
+        while len(received) < MAX_BYTES_AT_ONCE:
+            received += os.read(TERMINAL, MAX_BYTES_AT_ONCE)
+    text = without_colours(unfinished + received.decode("latin-1"))
+    code = _UNFINISHED_CODE.search(text)
+    end = code.start() if code else len(text)
+    plain = text[:end].encode("latin-1")
+    with suppress(OSError):  # the disk may be full, and the server must go on
+        while plain:
+            plain = plain[os.write(LOG, plain) :]
+    return text[end:]
 
 
 def _copy() -> int:
     """Copy until the agent closes its end of the control socket, or is gone."""
-    streams = [_Stream(TERMINAL), _Stream(PIPE)]
+    os.set_blocking(TERMINAL, False)
+    unfinished = ""
     while True:
-        timeout = UNFINISHED_SECONDS if any(stream.unfinished for stream in streams) else None
-        awaited = [CONTROL, *(stream.descriptor for stream in streams if stream.is_open)]
-        ready = select.select(awaited, (), (), timeout)[0]
-        for stream in streams:
-            # An unfinished line is written when nothing has come for `UNFINISHED_SECONDS`, or for a flush.
-            stream.copy(also_unfinished=not ready or CONTROL in ready)
+        ready = select.select([TERMINAL, CONTROL], (), ())[0]
+        unfinished = _copy_what_has_come(unfinished)
         if CONTROL in ready:
             try:
                 # Send the byte back. If the agent has closed the socket, there is none, and 0 are written.

@@ -38,7 +38,7 @@ from .devices import ServerDevices
 from .events import SETUP_COMPLETE, Events
 from .executed import Executed
 from .launcher import COMMAND_TIMEOUT_SECONDS
-from .output import Output
+from .output import Output, write_nohup
 
 if TYPE_CHECKING:
     import selectors
@@ -75,6 +75,7 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
         folder.parent.chmod(0o700 if all("container" in build for build in builds) else 0o711)
         account.make_folder(folder)
         account.make_folder(Path(launch["home"]))
+        terminal = {} if "container" in launch else {"nohup": str(write_nohup(folder.parent / "terminal"))}
     except OSError as error:
         raise LaunchError(str(error).replace(site.bundle, "")) from error
     process_tree.adopt_orphans()  # to reap them: PostgreSQL won't start while a zombie has its old pid
@@ -85,7 +86,7 @@ def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:
     uploaded = [*Path(site.bundle).rglob("*"), Path(site.bundle)] if site.bundle else []
     for path in (*folder.parent.glob("clock*"), *uploaded):
         account.give(path)
-    configs = [{**build, **links.config(name)} for build in builds]
+    configs = [{**build, **terminal, **links.config(name)} for build in builds]
     return links, {name: ServerProcess(site, launch, devices, configs)}
 
 
@@ -178,11 +179,9 @@ class ServerProcess(NodeProcess):
         return super().start(selector, heard)
 
     def _open_log(self) -> int:
-        if "container" in self._config:  # its launcher gives it what its compose file asks for
-            return super()._open_log()
-        self._output = Output(self.log)
-        self._config["terminal"] = self._output.terminal
-        return self._output.pipe
+        container = self._config.get("container")
+        self._output = Output(self.log, is_terminal=container is None or container["tty"])
+        return self._output.descriptor
 
     def _main_of_fork(self) -> Callable[[], int]:
         return launcher.main
