@@ -35,3 +35,11 @@ def test_a_socket_that_is_only_bound_is_not_listening():
 def test_a_socket_of_ipv6_can_listen_on_an_address_of_ipv4():
     with socket.create_server(("::ffff:127.0.0.2", 0), family=socket.AF_INET6, dualstack_ipv6=True) as server:
         assert listening.is_listening("127.0.0.2", server.getsockname()[1])
+
+
+@pytest.mark.skipif(not socket.has_dualstack_ipv6(), reason="needs IPv6")
+@pytest.mark.parametrize("takes_ipv4", [True, False])
+def test_a_socket_on_all_addresses_of_ipv6_counts_only_if_it_is_known_to_take_ipv4(request, takes_ipv4):
+    is_known = request.node.callspec.params["source"] == "netlink"
+    with socket.create_server(("::", 0), family=socket.AF_INET6, dualstack_ipv6=takes_ipv4) as server:
+        assert listening.is_listening("127.0.0.2", server.getsockname()[1]) is (takes_ipv4 and is_known)

@@ -33,6 +33,8 @@ REQUEST = struct.Struct("=BB2xI48x")
 """The family, the protocol, and a mask of states."""
 SOCKET = struct.Struct("=4x2s2x16s44xI")
 """The local port and address, both in network order, and the inode."""
+IPV6_ONLY = struct.pack("=HHB", 5, 11, 1)
+"""An attribute that may follow that: its length, the type INET_DIAG_SKV6ONLY, and the value."""
 
 
 class Listener(NamedTuple):
@@ -41,6 +43,8 @@ class Listener(NamedTuple):
     address: IPv4Address | IPv6Address
     port: int
     inode: int
+    takes_ipv4: bool
+    """False also if that is unknown: the tables don't say it of a socket on `::`."""
 
 
 def listeners_on(port: int) -> list[Listener]:
@@ -56,9 +60,10 @@ def listeners_on(port: int) -> list[Listener]:
 
 
 def is_listening(host: str, port: int) -> bool:
-    """Return whether a socket listens on a port of one of this machine's addresses, or of all of them."""
+    """Return whether a socket listens on a port of one of this machine's IPv4 addresses, or of all."""
     # An IPv6 socket on ::ffff:10.0.0.1 counts as one on 10.0.0.1.
-    listening = {getattr(one.address, "ipv4_mapped", None) or one.address for one in listeners_on(port)}
+    addresses = (one.address for one in listeners_on(port) if one.takes_ipv4)
+    listening = {getattr(address, "ipv4_mapped", None) or address for address in addresses}
     if not listening or any(address.is_unspecified for address in listening):
         return bool(listening)
     with suppress(OSError):
@@ -83,7 +88,8 @@ def _from_netlink(family: int) -> Iterator[Listener]:
                     return
                 port, address, inode = SOCKET.unpack_from(messages, HEADER.size)
                 packed = address[:4] if family == socket.AF_INET else address
-                yield Listener(ip_address(packed), int.from_bytes(port, "big"), inode)
+                takes_ipv4 = IPV6_ONLY not in messages[HEADER.size + SOCKET.size : length]
+                yield Listener(ip_address(packed), int.from_bytes(port, "big"), inode, takes_ipv4)
                 messages = messages[(length + 3) & ~3 :]  # messages are padded to a multiple of 4 bytes
 
 
@@ -98,4 +104,4 @@ def _from_table(table: str) -> Iterator[Listener]:
             address, _, port = fields[1].partition(":")
             words = (int(address[start : start + 8], 16) for start in range(0, len(address), 8))
             packed = b"".join(word.to_bytes(4, sys.byteorder) for word in words)
-            yield Listener(ip_address(packed), int(port, 16), int(fields[9]))
+            yield Listener(ip_address(packed), int(port, 16), int(fields[9]), packed != bytes(16))
