@@ -89,11 +89,14 @@ def _find_in_project(name: str, script: Path | None, bundle: Bundle) -> Path | N
         return None
     if script is not None and _is_found_beside(script, name):
         return None
-    for path in (*_installed_places(name), *_usual_places(name, script, bundle)):
-        # An adapter is often named after the client library that it imports. If the adapter redis.py says
-        # `import redis`, it does not mean itself.
-        is_adapter_itself = path.stem == name and path in bundle.system_files
-        if _belongs_to_project(path, bundle) and path.exists() and not is_adapter_itself:
+    installed = _installed_places(name)
+    for path in (*installed, *_usual_places(name, script, bundle)):
+        # An adapter or a wrapper is often named after the library that it imports. If redis.py says
+        # `import redis`, it does not mean itself, and an installed package is no copy of a single file.
+        is_namesake = path.name == f"{name}.py" and (
+            path in (script, *bundle.system_files) or any(place.is_dir() for place in installed)
+        )
+        if _belongs_to_project(path, bundle) and path.exists() and not is_namesake:
             return path.parent if path.name == "__init__.py" else path
     return None
 
@@ -110,13 +113,21 @@ def _is_found_beside(script: Path, name: str) -> bool:
 
 
 def _usual_places(name: str, script: Path | None, bundle: Bundle) -> Iterator[Path]:
-    """Yield a module's possible files in the `SOURCE_FOLDERS` above the script, then in each project's."""
+    """Yield a module's possible files in the `SOURCE_FOLDERS` above the script, then in each project's.
+
+    A package's folder is no such place. Its `redis.py` is `package.redis`, and not what `import redis` means.
+    """
     above_script = [] if script is None else list(script.parents)
     roots = [folder for folder in above_script if _belongs_to_project(folder, bundle)]
     for root in (*roots, *bundle.projects):
-        for source_folder in SOURCE_FOLDERS:
-            yield root / source_folder / name / "__init__.py"
-            yield root / source_folder / f"{name}.py"
+        for folder in (root / source_folder for source_folder in SOURCE_FOLDERS):
+            if not _is_package(folder) and not (root not in bundle.projects and _is_package(root)):
+                yield folder / name / "__init__.py"
+                yield folder / f"{name}.py"
+
+
+def _is_package(folder: Path) -> bool:
+    return any((folder / name).exists() for name in ("__init__.py", "__main__.py"))
 
 
 def _installed_places(name: str) -> list[Path]:

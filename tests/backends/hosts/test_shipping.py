@@ -281,3 +281,23 @@ def test_a_folder_beside_a_script_stands_for_a_package_only_if_it_has_code(tmp_p
     bundle = Bundle([tmp_path], [])
     bundle.add(tmp_path / "deploy/serve.py")
     assert ("engine" in project_modules(bundle)) is is_uploaded
+
+
+@pytest.mark.parametrize(
+    ("importer", "namesake", "name"),
+    [
+        ("shelf/tasks.py", "shelf/unheard_of.py", "unheard_of"),
+        ("shelf/tasks.py", "shelf/lib/unheard_of.py", "unheard_of"),
+        ("shelf/jobs/mail.py", "shelf/unheard_of/__init__.py", "unheard_of"),
+        ("shelf/tasks.py", "lib/unheard_of.py", "unheard_of"),
+        ("shelf/tasks.py", "click.py", "click"),
+    ],
+)
+def test_a_module_that_is_only_named_like_a_library_does_not_stand_for_it(tmp_path, importer, namesake, name):
+    for file in ("shelf/__init__.py", "lib/__init__.py", importer, namesake):
+        (tmp_path / file).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / file).touch()
+    (tmp_path / importer).write_text(f"import {name}")
+    bundle = Bundle([tmp_path], [])
+    bundle.add(tmp_path / "shelf")
+    assert project_modules(bundle) == {}
