@@ -12,6 +12,7 @@ import shlex
 import socket
 import threading
 from contextlib import suppress
+from dataclasses import dataclass, field
 from typing import IO, TYPE_CHECKING
 
 import paramiko
@@ -32,6 +33,17 @@ CALL_TIMEOUT_SECONDS = 60.0
 """The timeout of a single paramiko call, in seconds. The caller's overall timeout is shorter."""
 
 logging.getLogger("paramiko").addHandler(logging.NullHandler())  # it would print tracebacks
+
+
+@dataclass
+class _Account:
+    """A user at an sshd, which blocks a machine after a few failed logins. So paramiko fails there once."""
+
+    turn: threading.Lock = field(default_factory=threading.Lock)
+    needs_fallback: bool = False
+
+
+_ACCOUNTS: dict[tuple[str, ...], _Account] = {}
 
 
 class ParamikoTransport:
@@ -59,11 +71,8 @@ class ParamikoTransport:
         """Log in, start the command, and carry its output until it ends."""
         threads = []
         try:
-            try:
-                self._log_in()
-            except Exception as error:
-                if not self._hand_over(error, command, (orders, tell, errors)):
-                    raise
+            if not self._try_login():
+                self._hand_over(command, (orders, tell, errors))
                 return
             channel = self._start(shlex.join(command))
             for carry in (
@@ -95,22 +104,34 @@ class ParamikoTransport:
         transport = self._transport = paramiko.Transport(self._socket)
         log_in(transport, config, stretched(CALL_TIMEOUT_SECONDS))
 
-    def _hand_over(self, error: Exception, command: Sequence[str], streams: tuple[int, int, int]) -> bool:
-        """Run the command to its end through the fallback, if that may do better. Return whether it ran.
+    def _try_login(self) -> bool:
+        """Log in, or return False if the fallback may do better.
 
         A host that is not trusted, or does not answer, gets no second try.
         """
-        lacks_algorithms = isinstance(error, paramiko.ssh_exception.IncompatiblePeer)
-        may_do_better = lacks_algorithms or self._why(error).step == "login"
-        if self._fallback is None or not may_do_better:
-            return False
+        account = _ACCOUNTS.setdefault(tuple(map(self._config.one, ("user", "hostname", "port"))), _Account())
+        with account.turn:
+            if self._fallback is not None and account.needs_fallback:
+                return False
+            try:
+                self._log_in()
+            except Exception as error:
+                lacks_algorithms = isinstance(error, paramiko.ssh_exception.IncompatiblePeer)
+                if self._fallback is None or not (lacks_algorithms or self._why(error).step == "login"):
+                    raise
+                account.needs_fallback = True
+                return False
+        return True
+
+    def _hand_over(self, command: Sequence[str], streams: tuple[int, int, int]) -> None:
+        """Run the command to its end through the fallback."""
+        assert self._fallback is not None
         self._disconnect()
         process = self._fallback.start(command, *streams)
         self._successor = self._fallback
         if self._closed:  # before there was a successor to close
             process.kill()
         process.wait()
-        return True
 
     def _start(self, command: str) -> paramiko.Channel:
         assert self._transport is not None

@@ -18,7 +18,8 @@ Which client is used, by what the configuration has:
         By default: `ssh`. With `via=paramiko`: other keys are tried.
 
 The configuration does not show all: an agent may hold certificates, and a server may restrict its algorithms
-or ask for Kerberos. So by default `ssh` is also tried after paramiko has failed to log in.
+or ask for Kerberos. So by default `ssh` takes over after paramiko has failed to log in, also for the host's
+further logins.
 
 Both clients differ from plain `ssh` in two ways: they never prompt, and they refuse an unknown or changed
 host key whatever `StrictHostKeyChecking` says.

@@ -9,6 +9,7 @@ import socket
 import subprocess
 import tempfile
 import threading
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from pathlib import Path
 from typing import NamedTuple
@@ -17,6 +18,7 @@ import pytest
 
 from splitbrain.backends.hosts.inventory import NamedHost
 from splitbrain.backends.hosts.ssh import OpenSsh, find
+from tests.servers.own_servers import eventually
 
 SSHD = shutil.which("sshd", path="/usr/sbin:/usr/bin")
 pytestmark = [pytest.mark.cluster, pytest.mark.needs("sshd")]
@@ -253,13 +255,19 @@ def test_an_unknown_host_is_refused_even_where_ssh_would_accept_it(configure, vi
 
 
 @pytest.mark.slow
-def test_ssh_takes_over_where_paramiko_cannot_log_in(configure, server, tmp_path):
+def test_ssh_takes_over_after_one_failed_login_of_paramiko(configure, server, tmp_path):
     """The key was signed after the agent got it, so only its certificate is in a file."""
     key = shutil.copy(server["dir"] / "other.pub", tmp_path / "key.pub")
     keygen("-s", server["dir"] / "ca", "-I", "user", "-n", tmp_path.owner(), key)
     config = configure(Case("IdentitiesOnly yes", identity="{here}/key", agent=True))
     assert "accepts no key" in attempt(config, "paramiko")
-    assert attempt(config, None) is None
+    log = server["dir"] / "sshd_config.log"
+    refused = "authenticating user"  # as in "Connection closed by ..." and "Disconnected from ..."
+    eventually(lambda: refused in log.read_text())
+    log.write_text("")
+    with ThreadPoolExecutor() as logins:
+        assert list(logins.map(attempt, [config] * 4, [None] * 4)) == [None] * 4
+    assert log.read_text().count(refused) == 1
     assert "accepts no key" in attempt(configure(Case(identity="{dir}/other")), None)
 
 
