@@ -54,7 +54,8 @@ def machine(tmp_path_factory, require):
 def run(request, project):
     """Return a function that runs the project with some habits, and returns the verdict."""
     place, _, user = request.param.partition("-")
-    prefix, options = [], []
+    prefix = []
+    options = []
     if place == "ssh":
         options = request.getfixturevalue("machine").options(user)
     else:
