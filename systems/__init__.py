@@ -54,6 +54,7 @@ from .promise import Broken, Promise, Run
 from .system import Bug, Leader, NotePattern, System
 from .topology import Role, Up, is_majority
 from .transactions import Transactions, act, fits
+from .word import Said, Word
 
 if TYPE_CHECKING:
     from .library import Library
@@ -84,10 +85,12 @@ __all__ = [
     "Requests",
     "Role",
     "Run",
+    "Said",
     "Service",
     "System",
     "Transactions",
     "Up",
+    "Word",
     "act",
     "fits",
     "is_majority",

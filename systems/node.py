@@ -38,7 +38,7 @@ from __future__ import annotations
 
 from functools import cache
 from random import Random
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 from . import catching_up, contract, log_length
 from .contract import (
@@ -65,6 +65,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from .contract import Body, Effect, Event, Json, Member
+    from .word import Word
 
 
 class _Newest:
@@ -117,6 +118,9 @@ class Node(contract.BaseNode):
 
     once = True
     """Whether a retried request gets the cached answer instead of being served again."""
+
+    kept_words: ClassVar[Sequence[type[Word]]] = ()
+    """The rules on what its messages vouch for, which the simulator checks. See `Word`."""
 
     def __init__(self, me: Member, members: Sequence[Member]) -> None:
         super().__init__(me, members)
@@ -191,6 +195,11 @@ class Node(contract.BaseNode):
         subclass that changes the `wrote_` methods but not this one, which would lose the subclass's state.
         """
         return None
+
+    @classmethod
+    def has_fitting_compaction(cls) -> bool:
+        """Return whether `compact_state` fits this class, so that it can inherit the claim `bounded_log`."""
+        return compacts_its_log(cls)
 
     # Actions for handlers to call.
 
@@ -279,6 +288,11 @@ class Node(contract.BaseNode):
             latest.answer = body if body.get("code") != TEMPORARILY_UNAVAILABLE else None
         # The answer to an older request is sent too, but not cached.
         self.effects.append(_new(Reply, (client, msg_id, body, self._wait(after))))
+
+    def has_answered(self, client: str, msg_id: int) -> bool:
+        """Return whether the node has an answer to this request of a client, or has got a later request."""
+        latest = self._latest_requests.get(client)
+        return latest is not None and (latest.msg_id, latest.answer is not None) > (msg_id, False)
 
     def note(self, kind: str, /, *, after: int | _Newest | None = NEWEST, **fields: Json) -> None:
         """Report the node's state or an action to the harness. A note has no effect on the protocol."""

@@ -11,6 +11,7 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, ClassVar, TypeVar
 
+from .claims import settle_inherited_claims
 from .external import External
 from .key_value import REQUESTS, KeyValueRequests
 from .node import serves_clients
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 
     from .client import Requests
     from .contract import BaseNode, Client, Json, Member
+    from .promise import Promise
 
 NodeClass = TypeVar("NodeClass", bound="type[BaseNode]")
 
@@ -127,8 +129,8 @@ class System:
     """The unusual values that workloads may send it, such as `("int64", "unicode")`, or "all"."""
     settings: ClassVar[Mapping[str, Json]] = {}
     """Defaults of the nodes' and clients' settings, such as timeouts."""
-    promises: ClassVar[tuple[str, ...]] = ("linearizable",)
-    """The properties that it claims: names of properties, or `./promises.py:Class` next to the system."""
+    promises: ClassVar[tuple[str | type[Promise], ...]] = ("linearizable",)
+    """The properties that it claims: their names, their classes, or `./promises.py:Class` next to it."""
     recovery: ClassVar[float] = 3.0
     """Seconds within which it claims to serve again after a fault began or ended."""
     tolerates_outsiders: ClassVar[bool] = False
@@ -138,12 +140,14 @@ class System:
     that may lead."""
     bounded_log: ClassVar[bool] = False
     """Whether it claims that no node's log grows beyond three times the setting `compact_after`, plus 100
-    records, and also beyond three times the bytes of its state. A subclass with other `roles` or `settings`
-    doesn't inherit the claim."""
+    records, and also beyond three times the bytes of its state. A subclass inherits the claim if its nodes
+    derive from these, and can still compact their logs."""
     catches_up: ClassVar[Mapping[str, str]] = {}
     """The claim that a member which is behind its peers catches up. Name the notes that show how far a node
     is, each with its field, as in `{"applied": "slot"}`. Call `note_transfer` for each chunk of a snapshot. A
-    subclass with other `roles` doesn't inherit the claim."""
+    subclass inherits the claim if its nodes derive from these."""
+    lost_claims: ClassVar[Mapping[str, str]] = {}
+    """The claims of a base class that this one has not inherited, each with the reason. Don't set it."""
     leaders: ClassVar[Mapping[str, Leader]] = {}
     """The elected positions in a group, such as `{"leader": Leader(...)}`. Faults can target them."""
     one_leader_per_term: ClassVar[bool | None] = None
@@ -176,10 +180,7 @@ class System:
 
     def __init_subclass__(cls) -> None:
         roles = vars(cls).get("roles")
-        if vars(cls).keys() & {"roles", "settings"} and "bounded_log" not in vars(cls):
-            cls.bounded_log = False
-        if roles is not None and "catches_up" not in vars(cls):
-            cls.catches_up = {}
+        settle_inherited_claims(cls)
         if isinstance(roles, dict):
             for role in roles.values():
                 node = getattr(role, "node", None)
@@ -193,8 +194,9 @@ class System:
         return cls
 
     @classmethod
-    def promised(cls, workload: str, settings: Mapping[str, Json]) -> tuple[str, ...]:  # noqa: ARG003  for subclasses
+    def promised(cls, workload: str, settings: Mapping[str, Json]) -> tuple[str | type[Promise], ...]:
         """Return the properties to check. Override this if they depend on the workload or the settings."""
+        del workload, settings
         return cls.promises
 
     @classmethod

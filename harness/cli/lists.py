@@ -66,9 +66,10 @@ def _members(name: str, role: Role) -> str:
     return f"{total} {name}{'' if total == 1 else 's'}"
 
 
-def _promise(system: type[System], name: str) -> str:
-    """Return the name of a property, also if it is given as `file.py:Class`."""
-    return registry.find("promises", name, beside=system).name if ":" in name else name
+def _promise(system: type[System], claimed: str | type) -> str:
+    """Return the name of a property, also if it is given as a class or as `file.py:Class`."""
+    is_name = isinstance(claimed, str) and ":" not in claimed
+    return str(claimed) if is_name else registry.find_promise(claimed, beside=system).name
 
 
 @click.command()

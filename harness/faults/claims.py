@@ -2,6 +2,9 @@
 
 A system that is safe when all messages of a link are lost must be safe when some are lost or late, and one
 that is safe when a process stalls must be safe when its disk does. It has not promised to serve meanwhile.
+
+A system that must serve while a node is killed must also serve if that node stays dead. A search tests that.
+A single run does so only if `crash-stop` is listed, since a dead node's data can't be read at the end.
 """
 
 from __future__ import annotations
@@ -9,17 +12,22 @@ from __future__ import annotations
 from random import Random
 from typing import TYPE_CHECKING
 
+from splitbrain.systems.system import claims_service_with
+
 from ..backends.capabilities import OWN_FILES, can
 from .kinds.disk import SlowDisk
 from .kinds.network import Lossy, Slow
-from .kinds.process import Blackout, CrashStop, PowerCut
+from .kinds.process import Blackout, CrashStop, Kill, PowerCut
+from .lookup import roles_exposed_to
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
 
+    from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
 
     from .base import Fault
+    from .plan import Target
 
 WEATHER = {fault.name: fault.implied_by for fault in (Lossy, Slow, SlowDisk)}
 """The faults that a search keeps on for long on all nodes, each with the fault that implies it."""
@@ -36,6 +44,30 @@ def implied_weather(system: type[System]) -> list[str]:
     """Return the faults that a system is tested under for safety alone, since it tolerates harsher ones."""
     claimed = system.tolerated()
     return [name for name, harsher in WEATHER.items() if harsher in claimed and name not in claimed]
+
+
+def implies_crash_stop(system: type[System], members: Sequence[Member]) -> bool:
+    """Return whether a system has to survive `crash-stop` although it lists only `kill`."""
+    claimed = system.tolerated()
+    is_implied = Kill.name in claimed and CrashStop.name not in claimed
+    has_to_serve = "served-after-faults" not in system.skipped_gates
+    return is_implied and has_to_serve and bool(_spare_nodes(system, members))
+
+
+def draw_lost_node(system: type[System], members: Sequence[Member], random: Random, turn: int) -> Target:
+    """Return the target of a `crash-stop`: the leader and a spare node in turn. None if none is spare."""
+    spare = _spare_nodes(system, members)
+    if system.leaders and turn % 2 == 0 and len(spare) == len(members):
+        return next(iter(system.leaders))
+    return (random.choice(spare),) if spare else None
+
+
+def _spare_nodes(system: type[System], members: Sequence[Member]) -> list[str]:
+    """Return the members that may be killed, and without each of which the system has to serve."""
+    roles = roles_exposed_to(system, Kill.name, Kill)
+    names = {member.name for member in members}
+    mortal = (member.name for member in members if member.role in roles)
+    return [name for name in mortal if claims_service_with(system, members, names - {name})]
 
 
 def default_faults(possible: Sequence[str], *, nodes: int, seconds: float, seed: int) -> list[str]:

@@ -215,7 +215,22 @@ def read_plan(path: Path, system: str = "") -> Plan:
     """
     document = load_json(path, "The fault plan")
     check_values(document, f"The fault plan {path}")
-    return from_json(Plan, current_plan(document, f"The fault plan {path}", system), f"The fault plan {path}")
+    document = _with_open_ends(current_plan(document, f"The fault plan {path}", system))
+    return from_json(Plan, document, f"The fault plan {path}")
+
+
+def _with_open_ends(document: Any) -> Any:
+    """Let each `crash-stop` without `for` last to the plan's end. Malformed parts are left to the reader."""
+    faults = document.get("faults") if isinstance(document, dict) else None
+    if not isinstance(faults, list):
+        return document
+    for entry in faults:
+        if isinstance(entry, dict) and entry.get("fault") == "crash-stop" and "for" not in entry:
+            duration = document.get("duration")
+            at = entry.get("at") or 0
+            is_in_time = isinstance(duration, int | float) and isinstance(at, int | float) and at < duration
+            entry["for"] = round(duration - at, 9) if is_in_time else 1
+    return document
 
 
 def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> None:

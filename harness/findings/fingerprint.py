@@ -41,6 +41,7 @@ from .titles import (
     READS,
     SEEN_BY_CLIENTS,
     UNNOTICED,
+    WORD,
     Title,
     best_title,
     capitalized,
@@ -64,8 +65,8 @@ FIRST = ("BALLOT", "ES", "LM", "LC")
 
 They are two values in one ballot, two leaders in one term, logs that differ, and a lost committed entry.
 """
-CRASH, IN_NOTES, IN_HISTORY, OUTAGE = range(4)
-"""Where a violation shows, by distance from its cause."""
+CRASH, IN_NOTES, IN_HISTORY, OUTAGE, BROKEN_WORD = range(5)
+"""Where a violation shows, by distance from its cause. A broken word is nearest, but any harm says more."""
 
 
 @dataclass(frozen=True)
@@ -179,6 +180,8 @@ def all_fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> li
         is_outage_of_crashed_server = is_signed and has_crashed and violation["kind"] in OUTAGES
         if is_outage_of_crashed_server and not is_leading:
             continue  # nobody restarts a server that has crashed
+        if violation["kind"] == WORD and not is_leading:
+            continue  # it only explains the leading one, which may be a known finding
         key = _key_within_run(system, violation)
         if key not in distinct:
             may_follow = not is_leading and not is_signed and _may_cause(ordered[0], violation)
@@ -271,9 +274,11 @@ def _distance_from_cause(violation: Mapping[str, Any]) -> tuple[int, int]:
 
 
 def _where_it_shows(violation: Mapping[str, Any]) -> int:
-    """Return `CRASH`, `IN_NOTES`, `IN_HISTORY` or `OUTAGE`."""
+    """Return `CRASH`, `IN_NOTES`, `IN_HISTORY`, `OUTAGE` or `BROKEN_WORD`."""
     if violation["kind"] == "CRASH":
         return CRASH
     if violation["kind"] in OUTAGES:
         return OUTAGE
+    if violation["kind"] == WORD:
+        return BROKEN_WORD
     return IN_NOTES if violation.get("evidence", {}).get("notes") else IN_HISTORY

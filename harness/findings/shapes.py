@@ -7,6 +7,7 @@
     in notes        the kinds of the notes, in the order in which the violation cites them. Of a lost entry or
                     diverging logs (LC, LM) it keeps nothing, since it is chance which note shows them
     a crash         the exception, and the innermost functions of the system's own code
+    a broken word   the name of the rule
     an outage       nothing, not even whether the reads, the writes or all operations stopped
 
 The violation of a real server also has a *signature* with a finer shape, which `judging/signatures.py` has
@@ -52,6 +53,8 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
     evidence = violation.get("evidence", {})
     if violation["kind"] == "CRASH":
         return _shape_of_crash(evidence)
+    if word := evidence.get("word"):
+        return str(word)
     if shape := SHAPES_OF_LOGS.get(violation["kind"]):
         return shape
     if notes := evidence.get("notes"):

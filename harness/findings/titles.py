@@ -44,7 +44,8 @@ VAGUE = {NO_ORDER: 0, MISSED_WRITE: 1}
 PRECISE, SEEN_BY_CLIENTS, SHRUNK = 2, 4, 8
 """The rank of all other symptoms, and what is added if a title says what clients saw, or names faults."""
 CLIENTS_SAW, UNNOTICED = "; clients saw: ", "; no effect on clients was found"
-INTERNAL = ("AGR", "BALLOT", "ES", "LC", "LM", "SMS", "VALIDITY")
+WORD = "WORD"
+INTERNAL = ("AGR", "BALLOT", "ES", "LC", "LM", "SMS", "VALIDITY", WORD)
 """Kinds of violation inside a protocol, which clients need not notice."""
 READS = ("read", "get")
 OF_REGISTERS = frozenset({*READS, "write", "put", "append", "cas", "delete"})
@@ -85,6 +86,7 @@ BY_KIND = {
     "UNREADABLE": "unreadable key",
     "UNWRITABLE": "unwritable key",
     "VALIDITY": "chosen value that nobody proposed",
+    WORD: "broken rule",
 }
 """Other kinds, such as `lost-write` of a set, are words already."""
 
@@ -132,6 +134,8 @@ def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
     """Return the symptom that the evidence shows, or "" if it says no more than the kind."""
     if kind == "CRASH":
         return _crash(evidence)
+    if kind == WORD and "word" in evidence:
+        return f"broken rule {evidence['word']}"
     if kind == "ES":
         sources = (evidence, *(note.get("fields", {}) for note in evidence.get("notes", ())))
         return next((f"two leaders in term {fields['term']}" for fields in sources if "term" in fields), "")

@@ -21,6 +21,7 @@ from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
 from .second_runs import with_other_outage, without_slow_answers
 from .total_stalls import check_total_stalls
+from .words import check_words
 
 if TYPE_CHECKING:
     from .finished_run import FinishedRun
@@ -42,7 +43,7 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     # 0.8.0 have no `mix`. They keep the old kind of violation, so that their findings keep their IDs.
     if run.spec.mix is not UNSET:
         checks = [unless_one_node_was_read(judgement.facts, check) for check in checks]
-    return replace(judgement, checks=checks)
+    return replace(judgement, checks=[*checks, *check_words(run.outcome.words, checks)])
 
 
 def for_checkers(run: FinishedRun, facts: Facts) -> RecordedRun:

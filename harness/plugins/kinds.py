@@ -15,10 +15,13 @@ from typing import TYPE_CHECKING, Any
 from ..errors import UsageError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Mapping
+    from collections.abc import Callable, Mapping, Sequence
 
 NODE = "splitbrain.systems.contract:BaseNode"
 """The base of node classes."""
+HANDLERS, WORD = "splitbrain.systems.node:Node", "splitbrain.systems.word:Word"
+LABEL = re.compile(r"answer|(?:send|note|answer) \S+")
+"""What a word can be about."""
 
 # The forms that an attribute may have to take, as an error message describes them.
 NAME = "a name of letters, digits, '-', '_' and '.'"
@@ -72,6 +75,8 @@ def validated(kind: str, value: Any, reference: str) -> Any:
     wanted = KINDS[kind]
     if kind == "promises" and isinstance(value, type):
         value = importlib.import_module("splitbrain.compat.old_systems").as_promise(value)
+    if kind == "promises" and is_a(value, WORD):
+        raise UsageError(f"{reference} is a Word, not a property; list it in the `kept_words` of its node.")
     if not isinstance(value, type) or not is_a(value, wanted.base):
         others = [each.word for each in KINDS.values() if is_a(value, each.base)]
         mismatch = f"it is a {others[0]}, not a" if others else "it is not a"
@@ -82,7 +87,38 @@ def validated(kind: str, value: Any, reference: str) -> Any:
             found = getattr(value, name, None)
             given = "" if found is None or inspect.isfunction(found) else f", not {found!r}"
             raise UsageError(f"The {wanted.word} {reference} needs `{name}`, {form}{given}.")
+    if kind == "systems":
+        _check_words([role.node for role in value.roles.values()])  # type: ignore[attr-defined]  # as checked
     return value
+
+
+def _check_words(nodes: Sequence[type]) -> None:
+    """Raise `UsageError` if the `kept_words` of a system's nodes could not be checked."""
+    for node in nodes:
+        words = getattr(node, "kept_words", ())
+        if not isinstance(words, tuple | list) or not all(is_a(word, WORD) for word in words):
+            raise UsageError(
+                f"`kept_words` of {node.__name__} must be a tuple of subclasses of Word, not {words!r}."
+            )
+        for word in words:
+            about = getattr(word, "about", None)
+            labels = (about,) if isinstance(about, str) else about
+            if not isinstance(labels, tuple | list) or not labels or not all(map(_is_label, labels)):
+                raise UsageError(
+                    f'The word {word.__name__} needs `about`, such as "send vote", "note elected" or '
+                    f'"answer", not {about!r}.'
+                )
+            for kind in (label.removeprefix("send ") for label in labels if label.startswith("send ")):
+                is_known = any(hasattr(each, f"on_{kind}") or not is_a(each, HANDLERS) for each in nodes)
+                if not is_known and not word.__module__.startswith("splitbrain."):
+                    raise UsageError(
+                        f'The word {word.__name__} is about "send {kind}", but no node has a method '
+                        f"on_{kind}. Name the type of a message that {node.__name__} sends."
+                    )
+
+
+def _is_label(value: Any) -> bool:
+    return isinstance(value, str) and LABEL.fullmatch(value) is not None
 
 
 def is_a(value: Any, base: str) -> bool:

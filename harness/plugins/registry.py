@@ -189,6 +189,14 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
     return plugin
 
 
+def find_promise(claimed: str | type, *, beside: type | None, others: Collection[str] = ()) -> Plugin:
+    """Find a property that a system or a workload lists, by its name or as its class. Raises as `find`."""
+    if isinstance(claimed, str):
+        return find("promises", claimed, beside=beside, others=others)
+    value = validated("promises", claimed, getattr(claimed, "__name__", repr(claimed)))
+    return Plugin(value.name, f"{value.__module__}:{value.__qualname__}", None, value)
+
+
 def _find(kind: str, name: str, beside: type | Path | None, others: Collection[str]) -> Plugin:
     lent = LENT.get().get((kind, name))
     if lent is not None:

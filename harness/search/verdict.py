@@ -10,6 +10,8 @@ from __future__ import annotations
 import shlex
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.claims import lost_claims_in_words
+
 from ..conclusion.summary import Summary, about_known, about_longest_outage, conclude_runs
 from ..conclusion.tally import by_reason
 from ..faults.base import not_promised
@@ -35,10 +37,10 @@ def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]
     """Return the verdict of a search; `files` are replay files by seed."""
     space = search.task.space()
     beyond = not_promised(space.described, [split_aim(name)[0] for name in space.faults])
+    known = about_known(sum(map(search.is_known, search.findings)))
+    lost = "" if search.findings else lost_claims_in_words(space.described)
     return {
-        **conclude_search(search).to_json(
-            f"{about_known(sum(map(search.is_known, search.findings)))} {beyond}".strip()
-        ),
+        **conclude_search(search).to_json(" ".join(filter(None, (known, beyond, lost)))),
         "system": search.task.system,
         "bugs": list(search.task.bugs),
         "first_seed": search.first,

@@ -28,6 +28,7 @@ from splitbrain.systems.node import Node, compacts_its_log
 from splitbrain.systems.service import Service
 
 from ..backends.capabilities import can
+from ..backends.sim.words import UNMETERED
 from .simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
@@ -192,7 +193,7 @@ class Meter:
         if issubclass(node, Node) and compacts_its_log(node):
             # A subclass with record handlers of its own would otherwise keep its whole log.
             counted["compact_state"] = node.compact_state
-        return type(node.__name__, (node,), counted)
+        return type(node.__name__, (node,), {**counted, UNMETERED: node})
 
     def said(self, line: Mapping[str, Any]) -> None:
         """Take a line of the nemesis's journal, and record it if a fault began or ended."""

@@ -19,6 +19,7 @@ from msgspec.structs import replace
 from splitbrain.histories import build_history
 from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.external import External
+from splitbrain.systems.system import find_bug
 
 from ..backends.capabilities import check_simulable
 from ..backends.external_nodes import prepare_nodes
@@ -29,6 +30,7 @@ from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..compat.simulated_phases import OldPhases, has_old_phases
 from ..judging.finished_run import FinishedRun
 from ..judging.gather import history_of_workload
+from ..plugins.source_files import is_ours
 from ..runner.driver import Driver
 from ..runner.every_kind import with_every_kind
 from ..runner.fact_recorder import FactRecorder
@@ -53,6 +55,7 @@ if TYPE_CHECKING:
     from ..backends.events import NodeExited
     from ..backends.lives import NodeRecord
     from ..backends.sim.overrides import CrashPoint, Override
+    from ..backends.sim.word_records import WordRecord
     from ..faults.nemesis import Nemesis
     from ..faults.occurrence import FaultRecord
     from ..faults.plan import PlannedFault
@@ -102,6 +105,7 @@ class SimulatedOutcome:
     """What the plan's chases (faults that follow the serving node) did, as faults at fixed times."""
     is_repeatable: bool = True
     """Whether simulating the case gives this very run again."""
+    words: Sequence[WordRecord] = ()
 
     @property
     def settled(self) -> int | None:
@@ -126,6 +130,7 @@ class SimulatedOutcome:
             remarks=tuple(self.remarks),
             reach=tuple(self.reach),
             waits=tuple(self.waits),
+            words=tuple(self.words),
         )
 
     def as_finished(self, resolved: Resolved) -> FinishedRun:
@@ -218,7 +223,19 @@ def cluster_of(
         trace=trace,
         record=record,
         census=census,
+        checks_words=not _shows_only_harm(case, resolved),
+        replaces_machines=resolved.system.membership,
     )
+
+
+def _shows_only_harm(case: RunSpec, resolved: Resolved) -> bool:
+    """Return whether a case has built-in seeded bugs, none of which lists WORD among its `verdicts`.
+
+    Such a bug is there to show a lost write or the like. A broken word would end each search before that.
+    """
+    bugs = [find_bug(resolved.system, name) for name in case.bugs]
+    is_built_in = is_ours(resolved.system)
+    return bool(bugs) and is_built_in and not any("WORD" in bug.verdicts for bug in bugs)
 
 
 class Session:
@@ -334,6 +351,7 @@ class Session:
             recorded=world.schedule.recorded,
             census=world.census,
             struck=processes.struck,
+            words=world.words.records(),
             is_repeatable=is_untouched and not course.interrupted,
             waits=waits(entries, processes.hosts, self._resolved.leader_notes) if entries else (),
         )

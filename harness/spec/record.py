@@ -26,6 +26,7 @@ from ..backends.events import DiskPoint, HostClock, NodeExited, NodeGaveUp, Serv
 from ..backends.lives import NodeRecord
 from ..backends.sim.environment import EPOCH
 from ..backends.sim.overrides import CrashPoint
+from ..backends.sim.word_records import WordRecord
 from ..compat.runs import is_old_run
 from ..compat.versions import version_of
 from ..errors import UsageError
@@ -96,6 +97,8 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     inspection: tuple[str, ...] = ()
     """What was accepted on a running system or on remote hosts, or could not be checked, in sentences."""
     waits: tuple[str, ...] = ()
+    words: tuple[WordRecord, ...] = ()
+    """What the simulator saw of the rules on what the nodes' messages promise."""
     mishaps: Mishaps | None = None
     """What the simulated network did by itself."""
     trace: str | None = None

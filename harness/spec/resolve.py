@@ -167,7 +167,7 @@ def resolve_parts(
     with registry.answering_for(system):
         promised = system.promised(workload.name, {**system.settings, **(settings or {})})
     system_promises = promised if workload.model or not workload.promises else ()
-    of_history = tuple(dict.fromkeys(name for name in (*system_promises, *asked) if name in CONSISTENCY))
+    of_history = tuple(dict.fromkeys(str(name) for name in (*system_promises, *asked) if name in CONSISTENCY))
     if of_history and not workload.model:
         raise UsageError(
             f"The workload {workload.name} has no `model`, which is needed to check that {system.name} is "
@@ -178,7 +178,7 @@ def resolve_parts(
     for names, beside in ((promised, system), ((*usual, *workload.promises), workload), (asked, None)):
         for name in names:
             if name not in CONSISTENCY:
-                promise = registry.find("promises", name, beside=beside, others=CONSISTENCY).make()
+                promise = registry.find_promise(name, beside=beside, others=CONSISTENCY).make()
                 promises.setdefault(promise.name, promise)
     model = registry.find("models", workload.model, beside=workload).make() if workload.model else None
     stated = (*asked, *(promised if _states_its_promises(system) else ()))

@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING
 
 from ..key_value import KeyValueMachine
 from ..node import Node, Request
+from .words import WORDS
 
 if TYPE_CHECKING:
     from ..contract import Json
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
 
 class KvNode(Node):
     """A single node that keeps a key-value map durable."""
+
+    kept_words = WORDS
 
     def setup(self) -> None:
         self.machine = KeyValueMachine()

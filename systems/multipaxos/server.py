@@ -30,6 +30,7 @@ from .. import is_majority
 from .acceptor import Ballot, Proposal
 from .learner import MAX_SLOTS_AHEAD
 from .snapshots import Snapshots
+from .words import WORDS
 
 if TYPE_CHECKING:
     from .. import Json, Request
@@ -40,6 +41,7 @@ class Server(Snapshots):
     """Plays all three roles, as each server does in section 3."""
 
     once = False  # which requests were carried out is a part of the replicated state
+    kept_words = WORDS
 
     def setup(self) -> None:
         super().setup()
@@ -241,6 +243,11 @@ class Server(Snapshots):
             self.learn(slot, command)
 
     # Compaction.
+
+    @classmethod
+    def has_fitting_compaction(cls) -> bool:
+        """Require snapshots too: a subclass may have a machine that only applies commands."""
+        return super().has_fitting_compaction() and hasattr(cls.machine, "snapshot")
 
     def compact_state(self) -> list[tuple[str, dict[str, Json]]] | None:
         """Keep a snapshot, the ballots, and the slots after the snapshot (Paxos Made Live, 5.5)."""

@@ -9,6 +9,7 @@ again for each record. A message is sent only once all earlier records are durab
 from typing import NamedTuple
 
 from .. import Json, Node
+from .words import WORDS
 
 
 class Proposal(NamedTuple):
@@ -28,6 +29,8 @@ class Acceptor(Node):
     For each key, the promised ballot never falls, and is never below the accepted one. Both are on disk
     before any answer tells of them, so that a crash can't take back a promise.
     """
+
+    kept_words = WORDS
 
     def setup(self) -> None:
         self.promised: dict[str, list[Json]] = {}  # key -> the highest ballot answered

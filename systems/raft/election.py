@@ -47,6 +47,7 @@ class Election(Replication):
         if remaining > 0:
             self.timer("election", delay=max(remaining, MILLISECOND) / SECOND)  # a clock may round
         elif self.was_removed() or self.abstains():
+            self.become_follower(None)  # or it would go on sending clients to a leader that is gone
             self.await_leader()
         else:
             self.begin_prevote()

@@ -60,6 +60,7 @@ from .membership import Membership
 from .reads import Reads
 from .sessions import ClientSessions
 from .storage import Durability
+from .words import WORDS
 
 if TYPE_CHECKING:
     from ..contract import Body, Json
@@ -73,6 +74,7 @@ class RaftNode(Joining, Reads, ClientSessions, Membership):
     """One server of the cluster."""
 
     once = False  # its clients' sessions are replicated (thesis 6.3)
+    kept_words = WORDS
 
     def started(self) -> None:
         """Start as a follower with the recovered state (5.1, 5.2, figure 2)."""

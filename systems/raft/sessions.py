@@ -16,6 +16,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from ..errors import TEMPORARILY_UNAVAILABLE
+from ..json_text import first_batch
 from .log import is_configuration
 from .replication import Replication
 
@@ -26,8 +27,6 @@ if TYPE_CHECKING:
 
 APPLY_LIMIT = 1_000
 """Entries applied in one step: a node that comes back with a long log must not miss its heartbeats."""
-BACKLOG_BATCHES = 10
-"""A shorter queue is soon worked off, even with copies in it. Each batch takes one round trip."""
 
 
 class ClientSessions(Replication):
@@ -46,13 +45,19 @@ class ClientSessions(Replication):
             leadership.clients[self.propose(leadership, operation, client, msg_id)] = request
 
     def waits_in_a_backlog(self, leadership: Leadership, request: Request) -> bool:
-        """Return whether a request is in the log already, while many batches are uncommitted.
+        """Return whether a request is in the log already, and one message has no room for a copy of it.
 
-        A second copy would then delay all later answers, which makes more clients retry. The leader would
-        fall further behind for as long as they ask.
+        Each message of entries takes a round trip. If copies could fill further ones, they would delay all
+        later answers, which makes more clients retry. The leader would fall behind for as long as they ask.
         """
-        has_backlog = self.log.last_index - self.commit_index > BACKLOG_BATCHES * self.limits.batch
-        return has_backlog and request in leadership.clients.values()
+        first_copy = next(
+            (index for index, waiting in leadership.clients.items() if waiting == request), None
+        )
+        if first_copy is None:
+            return False
+        uncommitted = self.log.entries(self.commit_index + 1, self.limits.batch)
+        with_copy = [*uncommitted, *self.log.entries(first_copy, 1)]
+        return len(first_batch(with_copy[: self.limits.batch])) < len(with_copy)
 
     def propose(
         self, leadership: Leadership, operation: dict[str, Json], client: str | None = None, msg_id: int = 0

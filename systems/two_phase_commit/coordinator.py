@@ -13,6 +13,7 @@ commits. Messages and answers wait until all earlier records are durable.
 from typing import NamedTuple
 
 from .. import ABORT, Json, Node, Request
+from .words import WORDS
 
 
 class Voting(NamedTuple):
@@ -26,6 +27,8 @@ class Voting(NamedTuple):
 
 class Coordinator(Node):
     """Decides transactions."""
+
+    kept_words = WORDS
 
     def setup(self) -> None:
         self.voting: dict[str, Voting] = {}

@@ -15,6 +15,7 @@ import re
 from typing import NamedTuple
 
 from .. import Json, Node, act, fits
+from .words import WORDS
 
 
 class Prepared(NamedTuple):
@@ -33,6 +34,8 @@ def serial_number(txn: str) -> list[int]:
 
 class Participant(Node):
     """Holds cells, and changes those of a transaction together with all others or not at all."""
+
+    kept_words = WORDS
 
     def setup(self) -> None:
         self.cells: dict[str, Json] = {}

@@ -3,9 +3,8 @@
 import pytest
 
 from splitbrain.judging.catching_up import check_catching_up
-from splitbrain.systems import Role
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.multipaxos import MultiPaxos, Server
+from splitbrain.systems.multipaxos import MultiPaxos
 from splitbrain.systems.promise import Disturbance, FaultSpan, NodeNote, Run
 
 
@@ -58,10 +57,3 @@ def test_a_member_that_a_fault_left_out_need_not_catch_up():
 def test_a_real_stall_that_a_busy_machine_could_explain_is_unknown():
     assert verdict(applies("n3", 2), peers_until=3, certain=False) == "unknown"
     assert verdict(applies("n3", 2), certain=False, margins={"n3": 1000}) == "unknown"
-
-
-def test_a_subclass_with_other_nodes_does_not_inherit_the_claim():
-    class Mine(MultiPaxos):
-        roles = {"server": Role(Server, 3)}
-
-    assert not Mine.catches_up

@@ -28,19 +28,19 @@ def test_a_pass_names_the_faults_roles_and_values_that_it_left_out():
     coverage = coverage_of_faults(facts(SERVED, changed=[node("w1")]), unsent_values(spec))
     assert coverage["hit"] == {"kill": ["n"]}
     assert not_tested_in_words(coverage["not_tested"]) == (
-        "Not tested: the fault wiped-disk; kill of a node with the role w; unusual values, such as negative "
-        "and unicode (to send them, list them in your system's `takes` setting)."
+        "Not tested: the faults crash-stop and wiped-disk; kill of a node with the role w; unusual values, "
+        "such as negative and unicode (to send them, list them in your system's `takes` setting)."
     )
 
 
 def test_nothing_is_said_if_nothing_was_left_out():
-    story = facts(SERVED, faults=[fault(), fault(7, 8, name="wiped-disk")])
+    story = facts(SERVED, faults=[fault(), fault(7, 8, name="wiped-disk"), fault(9, 10, name="crash-stop")])
     assert not not_tested_in_words(coverage_of_faults(story, ())["not_tested"])
 
 
 def test_a_fault_without_an_effect_has_tested_nothing():
     story = facts(SERVED, faults=[fault(took_effect=False)])
-    assert coverage_of_faults(story, ())["not_tested"]["faults"] == ["kill", "wiped-disk"]
+    assert coverage_of_faults(story, ())["not_tested"]["faults"] == ["crash-stop", "kill", "wiped-disk"]
     assert exposure(story)["met_a_fault"] == 0
 
 

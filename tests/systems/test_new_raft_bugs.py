@@ -203,7 +203,7 @@ def test_the_correct_system_passes_the_same_schedule(schedule):
 
 
 @each_schedule
-def test_the_bug_does_not_show_without_faults(schedule):
+def test_the_bug_does_no_harm_without_faults(schedule):
     system = buggy(schedule.__name__)
     if issubclass(system, RaftSystem):
         cluster = led_by_n1(system, 5, snapshot_after=3)
@@ -214,4 +214,5 @@ def test_the_bug_does_not_show_without_faults(schedule):
     for value in range(2, 6):
         cluster.write(leader, value)
         assert cluster.read(leader).value == value
-    assert cluster.violations() == ()
+    # A vote that is taken off the disk is a broken word at once.
+    assert cluster.violations() == (("WORD",) if schedule is raft_vote_cleared else ())

@@ -183,6 +183,8 @@ class Actions:
     def _do_SetDisk(self, action: base.SetDisk, _ticket: int) -> Mapping[str, Any]:  # noqa: N802  as above
         disk = self._hosts[action.node].disk
         disk.lose_syncs = action.lose_syncs
+        if action.lose_syncs and self._processes.words is not None:
+            self._processes.words.disk_failed(action.node, is_replaced=False)
         disk.delay = round(action.delay * SECOND)
         self._queue.tell("disk", action.node, fields=(action.lose_syncs, action.delay))
         self._network.update()
@@ -192,6 +194,8 @@ class Actions:
         disk = self._hosts[action.node].disk
         records = len(disk.records)
         spoiled = disk.spoil(action.how, action.seed)
+        if self._processes.words is not None:
+            self._processes.words.disk_failed(action.node, is_replaced=action.how == "replace")
         self._queue.tell("disk", action.node, fields=action.how)
         return {"records": records, "spoiled": spoiled}
 

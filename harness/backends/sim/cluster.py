@@ -26,6 +26,7 @@ from .processes import SPIN, Processes
 from .programs import ProgramNetwork, ProgramProcesses
 from .service_clients import ServiceClients
 from .steps import StepFilter, Steps
+from .words import Words
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -56,6 +57,8 @@ class SimulatedCluster:
         record: whether the schedule is recorded as overrides.
         census: whether effects are counted by label, as crash points address them.
         steps: the only messages that arrive and timers that fire.
+        checks_words: whether the nodes' `kept_words` are checked.
+        replaces_machines: whether the system claims to survive that a node gets a new disk.
     """
 
     origin = 0
@@ -80,6 +83,8 @@ class SimulatedCluster:
         record: bool = False,
         census: bool = False,
         steps: Steps | None = None,
+        checks_words: bool = True,
+        replaces_machines: bool = False,
     ) -> None:
         self.nodes: Sequence[str] = tuple(each.name for each in members)
         self.trace = trace
@@ -116,6 +121,9 @@ class SimulatedCluster:
             census=self.census,
             omits_repeats=omits_repeats,
         )
+        speakers = members if checks_words else ()
+        self.words = Words(queue, hosts, speakers, classes, replaces_machines=replaces_machines)
+        processes.words = self.words
         self._clients = clients = (
             ServiceClients(queue, tcp, processes, members=members, classes=classes, seed=seed)
             if tcp

@@ -208,6 +208,8 @@ class Host:
         self.triggers = Triggers()
         self.armed = False
         """Whether a trigger is set. Checked in each step."""
+        self.listened_to: frozenset[str] = frozenset()
+        """The types of message and kinds of note that the node's words are about. "" stands for answers."""
 
     @property
     def running(self) -> bool:

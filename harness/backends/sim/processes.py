@@ -52,6 +52,7 @@ if TYPE_CHECKING:
     from .host import Host
     from .latency import Schedule
     from .network import Network
+    from .words import Words
 
 SPIN = 20_000
 """A cluster that takes this many steps within one nanosecond is considered to be spinning."""
@@ -105,6 +106,10 @@ class Processes:
         """Of the nodes that are Python programs."""
         self.known_repeats: dict[str, set[str]] | None = {} if omits_repeats else None
         """By node, what its earlier restarts have repeated, if that is left out."""
+        self.words: Words | None = None
+        """What checks the messages of nodes that keep words."""
+        self._handling: Event | None = None
+        """The event of the step that is under way."""
         self._queue = queue
         self._network = network
         self._schedule = schedule
@@ -154,6 +159,8 @@ class Processes:
         self._queue.tell("start", host.name, fields={"life": host.incarnation, **fields})
         self._note(host, Note("started", fields), fields)
         self._step(host, Started(records, torn, below(host.seeds, host.incarnation, 2**31)))
+        if host.listened_to and self.words is not None:
+            self.words.restarted(host.name, host.node)
         self._network.update()
         return host.node is not None
 
@@ -223,9 +230,11 @@ class Processes:
                 raise returned_nothing(node)  # noqa: TRY301  it is a crash like any other
             if self.known_repeats is not None and type(event) is Started:
                 effects = without_known_repeats(effects, self.known_repeats.setdefault(host.name, set()))
+            self._handling = event
             self._perform(host, effects)
         except (Exception, SystemExit) as error:  # noqa: BLE001  whatever a node raises is a crash of it
             self._raised(host, repr(event), error)
+        self._handling = None
 
     def _look(self) -> None:
         """Stop a node that loops on zero-delay timers or messages to itself, or call `turn` if it is due."""
@@ -267,16 +276,25 @@ class Processes:
     def _release(self, host: Host, effect: Send | Reply | Note, copy: Callable[[Any], Any]) -> None:
         """Perform an effect that no longer waits. `copy` unshares its contents."""
         if type(effect) is Note:
-            self._note(host, effect, copy(effect.fields))
+            fields = copy(effect.fields)
+            self._note(host, effect, fields)
+            if effect.kind in host.listened_to and not effect.again:
+                self._check_words(host, effect, effect.kind, fields)
             if host.armed or self._coarse:
                 self._performed(host, effect)
             return
         body = copy(effect.body)  # type: ignore[union-attr]  # a message
         if type(effect) is Reply:
             body["in_reply_to"] = effect.msg_id
+        if host.listened_to and ("" if type(effect) is Reply else body["type"]) in host.listened_to:
+            self._check_words(host, effect, body["type"], json_copy(body))  # the receiver may change its own
         self._network.transmit(host.name, effect.dest, body)  # type: ignore[union-attr]  # as above
         if self._census is not None or host.armed:
             self._performed(host, effect)
+
+    def _check_words(self, host: Host, effect: Send | Reply | Note, kind: str, fields: Any) -> None:
+        assert self.words is not None
+        self.words.leaves(host.name, effect, kind, fields, self._handling)
 
     def _write(self, host: Host, effect: Effect) -> None:
         """Append a record, or replace the log."""
@@ -352,7 +370,10 @@ class Processes:
     def _synced(self, host: Host, incarnation: int, identity: int) -> None:
         if host.incarnation != incarnation or host.node is None:
             return
+        log = host.disk.records
         host.disk.sync(identity)
+        if host.listened_to and self.words is not None:
+            self.words.synced(host.name, was_compacted=host.disk.records is not log)
         if self._census is not None and self._count(host, "sync"):
             return
         if host.paused or host.blocked:

@@ -12,6 +12,7 @@ from itertools import chain, repeat, takewhile
 from traceback import walk_stack, walk_tb
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...backends.sim.words import UNMETERED
 from ...simulation.simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
@@ -146,7 +147,7 @@ class _Recorder:
                 self._keep(effects, raised)
             return effects
 
-        return type(node.__name__, (node,), {"step": step, "__module__": node.__module__})
+        return type(node.__name__, (node,), {"step": step, "__module__": node.__module__, UNMETERED: node})
 
     def _keep(self, effects: Sequence[Effect], raised: Origin | None) -> None:
         visited = tuple(self._path)

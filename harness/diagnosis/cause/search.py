@@ -194,6 +194,7 @@ def completed_at(violation: Violation, outcome: SimulatedOutcome) -> int | None:
     ]
     notes = [(each["node"], each["line"]) for each in violation.evidence.get("notes", ())]
     times = [outcome.lines[at]["time"] for at in lines]
+    times += [violation.evidence["time"]] if "word" in violation.evidence else []
     return max([*times, *(outcome.notes[node][line].time for node, line in notes)], default=None)
 
 

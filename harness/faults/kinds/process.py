@@ -101,6 +101,7 @@ class CrashStop(ProcessFault):
     """
 
     name = "crash-stop"
+    implied_by = "kill"  # a node that is killed for long enough might as well be dead
     summary = "SIGKILL nodes for good, as many as the system can spare"
     by_hand = ("kill {nodes} with SIGKILL", "leave it down")
     minimum_nodes = 2

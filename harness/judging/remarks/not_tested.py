@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.promise import of_kind
 
-from ...faults.claims import WEATHER, implied_weather
-from ...faults.kinds.process import Blackout, PowerCut, Stop, StrictPowerCut
+from ...faults.claims import WEATHER, implied_weather, implies_crash_stop
+from ...faults.kinds.process import Blackout, CrashStop, PowerCut, Stop, StrictPowerCut
 from ...faults.lookup import roles_exposed_to
 from ...plugins import registry
 from ...workloads.values import KINDS
@@ -71,6 +71,8 @@ def _unused_faults(facts: Facts, used: set[str]) -> list[str]:
     claimed = {SPECIAL_CASES.get(name, name) for name in registry.references(system, system.tolerated())}
     # "Weather" is loss, delay and slow disks. A system that survives a harsher fault must survive these too.
     claimed.update(implied_weather(system))
+    if implies_crash_stop(system, facts.members):
+        claimed.add(CrashStop.name)
     # What loss, delay and slow disks leave behind shows only if the system has to serve afterwards.
     tested = used - WEATHER.keys() if facts.is_safety_only else used
     is_alone = len(facts.members) == 1

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from ...verdict import Alarm, Aside
 from ..elections import remarks_on_elections
+from ..words import remarks_on_breaches, remarks_on_unchecked
 from .disk_faults import remarks_on_exits, remarks_on_strikes
 from .hints import hints_for_the_author, remarks_on_bank_reads, remarks_on_errors
 from .lost_replies import remarks_on_lost_replies
@@ -40,11 +41,13 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         # Why the test may not be the one that the user meant.
         lambda: () if run.spec.endpoints else map(Alarm, outcome.inspection),  # else they are warnings
         lambda: judgement.facts.errors,
+        lambda: () if violations else remarks_on_unchecked(run.resolved.system, outcome.words),
         lambda: remarks_on_ignored_flags(run.ignored_flags),
         lambda: remarks_on_programs(outcome.programs, {member.name: member.role for member in members}),
         lambda: remarks_on_bank_reads(run.resolved, violations),
         lambda: draft.remarks,
         # What may explain the verdict.
+        lambda: remarks_on_breaches(violations),
         lambda: remarks_on_lost_replies(outcome.faults, violations, history),
         lambda: filter(None, [" ".join(draft.context.get("strike", {}).get("lost", ()))]),
         lambda: remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),

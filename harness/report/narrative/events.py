@@ -135,6 +135,8 @@ class RunEvents:
     """The system's phrases for its messages and notes."""
     writes: Sequence[NodeEvent] = ()
     """Records that nodes appended ("persist"), and logs that they replaced ("replace")."""
+    breaches: Sequence[int] = ()
+    """When a node broke its word, if that is the leading violation."""
 
     @property
     def cited_times(self) -> list[int]:
@@ -144,7 +146,7 @@ class RunEvents:
             if each.cited:
                 times += [each.begin, *([] if each.end is None else [each.end])]
         times += [each.time for each in self.node_events if each.kind == "raised"]
-        return sorted(times)
+        return sorted([*times, *self.breaches])
 
 
 def read_events(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment) -> RunEvents:
@@ -175,6 +177,7 @@ def read_events(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment
         notes=notes,
         spans=_spans(outcome.faults),
         words=words_of(outcome.system),
+        breaches=[each.evidence["time"] for each in assessment.violations[:1] if "word" in each.evidence],
         writes=[
             NodeEvent(each.time, each.kind, each.node, each.fields, None, order)
             for order, each in enumerate(entries)

@@ -1,6 +1,8 @@
 """Cases that show whether a node has really recovered, which a healthy majority around it would hide.
 
     calm end        a node misses many operations; then the load goes on for long, without a fault
+    hurt again      the same, but the node crashes once more in the middle of catching up
+    dead node       a node, most often the leader, is killed for good, and the others have to go on
     bare majority   some nodes are hurt; then all others stop, except those that the system needs beside them
     hurt newcomer   a machine is replaced, and nodes crash while it is added; then a bare majority is left
     forgotten       a leader sleeps while it is removed and another machine is replaced; then those two meet
@@ -36,13 +38,18 @@ from splitbrain.systems.topology import Up
 
 from ...backends.sim.environment import SlowLink
 from ...faults.base import faults_like
+from ...faults.claims import draw_lost_node, implies_crash_stop
+from ...faults.kinds.process import CrashStop
 from ...faults.plan import PlannedFault, Trigger
+from ...spec.run_spec import places
 from .distributions import CROWD, TIMEOUTS
 from .faults import SLACK
 from .scenarios import SETTLED, WAYS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Sequence
+
+    from splitbrain.systems.contract import Member
 
     from ...faults.plan import Target
     from ...spec.run_spec import RunSpec
@@ -54,6 +61,8 @@ PERIOD = 24
 REMOTE_SECONDS = (0.006, 0.017)
 """The latency of a node that hears everything last, but not so late that it would excuse an outage."""
 ABSENT_SECONDS = (0.8, 2.0)
+ANSWERS_BEFORE_CRASH, CATCHING_UP_SECONDS = (2, 8), 1.0
+"""A node that is back sends so many messages before it is hurt again, which takes less than that time."""
 REPLACEMENT_SECONDS = 1.2
 """Time enough for an election and a change of members."""
 
@@ -64,8 +73,10 @@ def kinds_of(space: Space, seed: int) -> list[Callable[[Space, RunSpec, Draws], 
     turn = seed % PERIOD
     faults = space.faults.keys()
     can_replace = bool(system.leaders) and {"membership", "kill"} <= faults
-    if turn == 1 and system.catches_up and faults_like(space.faults, *WAYS):
-        return [_calm_end]
+    if turn in (1, 3) and system.catches_up and faults_like(space.faults, *WAYS):
+        return [_hurt_again if turn == 3 and "kill" in faults else _calm_end]
+    if turn in (0, 9) and space.limits.faults is None and implies_crash_stop(system, _largest(space)):
+        return [_dead_node]
     if turn == 5 and "kill" in faults:
         return [_bare_majority]
     if turn in (2, 14) and can_replace:
@@ -73,6 +84,10 @@ def kinds_of(space: Space, seed: int) -> list[Callable[[Space, RunSpec, Draws], 
     if turn in (4, 16) and can_replace and {"partition", "pause"} <= faults and space.vocabulary.messages:
         return [_forgotten]
     return []
+
+
+def _largest(space: Space) -> tuple[Member, ...]:
+    return space.described.members({role: sizes[-1] for role, sizes in space.sizes().items()}, space.settings)
 
 
 def lowest_settings(space: Space, names: Collection[str]) -> dict[str, Any]:
@@ -141,6 +156,31 @@ def _calm_end(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     # The case gets one to two times the workload's `most_operations`, however long it is.
     rate = random.uniform(1.0, 2.0) * space.workloads[case.workload].most_operations / duration
     return script.finish(duration, rate=rate, remote=[behind])
+
+
+def _hurt_again(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Restart a node while it catches up, so that it loses the part of a snapshot which has arrived."""
+    script = _Script(space, case, random)
+    behind = random.choice(case.names)
+    back = script.take_out(behind, SETTLED)
+    # Each round of catching up ends with an answer, whatever the protocol calls that.
+    answers = Trigger("send", node=behind, skip=random.randint(*ANSWERS_BEFORE_CRASH), after=round(back, 3))
+    script.add("kill", answers, random.spread(0.005, 0.1), (behind,))
+    duration = back + CATCHING_UP_SECONDS + script.long
+    rate = random.uniform(0.5, 1.0) * space.workloads[case.workload].most_operations / duration
+    return script.finish(duration, rate=rate, remote=[behind])
+
+
+def _dead_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
+    """Kill a node for good. Any other fault ends, so a failover that needs that node only looks slow."""
+    if not implies_crash_stop(space.described, case.members_of(space.described)):
+        case = replace(case, members=places(_largest(space)))
+    script = _Script(space, case, random)
+    turn = case.seed % PERIOD  # even for the leader
+    target = draw_lost_node(space.described, case.members_of(space.described), random, turn)
+    at = SETTLED + random.uniform(0.0, 1.0)
+    script.add(CrashStop.name, at, space.described.recovery, target)
+    return script.finish(at + space.described.recovery, rate=random.uniform(8.0, 20.0))
 
 
 def _bare_majority(space: Space, case: RunSpec, random: Draws) -> RunSpec:

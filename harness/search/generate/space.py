@@ -22,6 +22,7 @@ from ...backends.sim.trace import PROBE, performed
 from ...errors import UsageError
 from ...faults.aimed import aimed
 from ...faults.base import check_usable
+from ...faults.kinds.process import CrashStop
 from ...faults.targets import split_aim
 from ...plugins import registry
 from ...runner.prepare import named_bugs, plan_of
@@ -270,6 +271,8 @@ def open_space(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
     workloads = {each.reference if each.file else name: each.value for name, each in found.items()}
     faults = _faults(described, bugs, limits)
     plain = {split_aim(name)[0]: fault for name, fault in faults.items()}
+    if limits.faults is None:  # only `recoveries.py` draws it, unless the system lists it
+        plain.setdefault(CrashStop.name, CrashStop())
     resolved = {
         name: resolve_parts(described.for_run(workload, settings), bugs, workload, plain, limits.promises)
         for name, workload in workloads.items()

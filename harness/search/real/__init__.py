@@ -25,6 +25,7 @@ A search has time for only dozens of real runs, so it does not leave them all to
   power cuts come every few seconds, and overlap freely.
 - If the system has several roles, the first run has a dense load and loses many messages.
 - With three nodes or more, every third run ends in a chase, if there is time for one.
+- If the system has to serve while a node is killed, every third run ends with one that stays dead.
 - If some maintenance leads to crash points that no fault has hit yet, it repeats that maintenance.
 - If a run shows something new, it tries variations of that run. New means another kind of log line or error,
   another crash point, or more changes of leader.

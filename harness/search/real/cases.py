@@ -153,7 +153,7 @@ class RealCase:
         cluster = space.rooms[self.nodes][0].cluster
         numbers: Counter[str] = Counter()
         start = end = QUIET_START_SECONDS
-        kinds = {**space.weather, **space.faults}
+        kinds = {**space.final, **space.weather, **space.faults}
         # After nodes have died for good, the system has none to spare for the other episodes.
         for episode in sorted(
             self.episodes, key=lambda some: any(kinds[f.fault].is_final for f in some.faults)

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING, Any
 
 from ...conclusion.tally import by_reason
 from .coverage import Feature, features_of
+from .dead_nodes import with_dead_node, without_dead_node
 from .dense import DenseCases, calmed, has_dense_cases
 from .generate import CaseGenerator
 from .scenarios import scenario_case, scenarios_of
@@ -54,6 +55,7 @@ class RandomCases:
         self._corpus: list[tuple[RealCase, frozenset[Feature]]] = []
         self._has_dense = has_dense_cases(space)
         self._turns = count()
+        self._cases_of_episodes = count()
         self._untested = list(space.faults)
         # Its pilot runs take seconds, during which the first case can run.
         self._dense = cache(partial(DenseCases, space))
@@ -68,6 +70,10 @@ class RandomCases:
             # Chance alone takes dozens of cases to use each fault, and a pass needs them all.
             wanted = self._untested if turn > WARM_UP_RUNS else ()
             return self._dense().case(next(self._generator.seeds), seconds, wanted)
+        case = self._case_of_episodes(turn, seconds, may_be_heavy=may_be_heavy)
+        return with_dead_node(self._space, case, next(self._cases_of_episodes))
+
+    def _case_of_episodes(self, turn: int, seconds: float, *, may_be_heavy: bool) -> RealCase:
         if self._has_dense:
             return calmed(self._space, self._episodes(turn, seconds, may_be_heavy=False))
         if special := _special_case(self._generator, turn, seconds):
@@ -97,7 +103,7 @@ class RandomCases:
 
     def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
         progress = self._progress
-        case = case_run.case
+        case = without_dead_node(self._space, case_run.case)
         self._ended += 1
         if case_run.result.verdict == "valid":
             tested = {each["fault"] for each in case_run.occurrences if each.get("took_effect", True)}

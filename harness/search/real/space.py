@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING, Any
 from ...backends.capabilities import ONE_WORKLOAD, OWN_CLIENT, UNDESCRIBED, can
 from ...errors import UsageError
 from ...faults.base import Fault, Room, check_size, check_usable
-from ...faults.claims import WEATHER, implied_weather, needs_of
+from ...faults.claims import WEATHER, implied_weather, implies_crash_stop, needs_of
 from ...faults.kinds.connections import strikes_for
-from ...faults.kinds.process import Blackout, PowerCut
+from ...faults.kinds.process import Blackout, CrashStop, Kill, PowerCut
 from ...faults.lookup import find_fault
 from ...faults.random_plan import rooms_of
 from ...faults.targets import split_aim
@@ -50,6 +50,8 @@ class RealSpace:
     """Whether the faulty disk can be had, so that kills can aim at crash points too."""
     weather: Mapping[str, Fault] = field(default_factory=dict)
     """The faults that may be on all nodes for long. Unlike `faults`, a search can pass without them."""
+    final: Mapping[str, Fault] = field(default_factory=dict)
+    """`crash-stop`, if it only follows from `kill`. A search can pass without it too (`dead_nodes.py`)."""
     has_named_faults: bool = False
     """Whether the user chose the faults, so that none may be left out."""
 
@@ -92,7 +94,7 @@ class RealSpace:
 
     def title(self, fault: str) -> str:
         """Return the name of a fault for a reader, without the path of its file."""
-        return {**self.weather, **self.faults}[fault].name + "".join(
+        return {**self.final, **self.weather, **self.faults}[fault].name + "".join(
             f"@{aim}" for aim in split_aim(fault)[1:] if aim
         )
 
@@ -139,6 +141,7 @@ def open_space(options: RunOptions) -> RealSpace:
         },
         faults=faults,
         weather=_weather(faults, first, may_add=options.faults is None),
+        final=_final(faults, first) if options.faults is None else {},
         has_named_faults=options.faults is not None,
         usual=usual,
         varies_load=options.rate is None and options.concurrency is None and not has_own_pace,
@@ -180,6 +183,15 @@ def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> di
                 if type(fault) is registry.find("faults", name).value:  # or it is confined to some roles
                     weather[name] = fault
     return weather
+
+
+def _final(faults: Mapping[str, Fault], run: Prepared) -> dict[str, Fault]:
+    """Return `crash-stop` if it follows from a kill among some faults."""
+    system = run.resolved.system
+    is_implied = Kill.name in faults and implies_crash_stop(system, run.resolved.members(run.spec))
+    if not is_implied or CrashStop.name in faults or system.defaults.get("end_under_faults"):
+        return {}
+    return {CrashStop.name: find_fault(system, CrashStop.name).make()}
 
 
 def _claimed(system: type[System]) -> tuple[str, ...]:

@@ -201,7 +201,8 @@ def _fault_counts(space: RealSpace, case_runs: Sequence[CaseRun]) -> dict[str, i
             counts.update(each["fault"] for each in case_run.occurrences if each.get("took_effect", True))
         else:
             counts.update(fault.fault for episode in case_run.case.episodes for fault in episode.faults)
-    return {space.title(name): counts[name] for name in (*space.faults, *filter(counts.get, space.weather))}
+    optional = filter(counts.get, (*space.weather, *space.final))
+    return {space.title(name): counts[name] for name in (*space.faults, *optional)}
 
 
 def _not_tested(valid: Sequence[CaseRun]) -> dict[str, Any]:

@@ -1,7 +1,7 @@
 """Seeded bugs of Raft: each is the node with exactly one rule removed.
 
 They show that the harness detects real mistakes: each occurred in a real system or is described in the
-literature. Each passes a run without faults. They override different methods, so any can be combined.
+literature. None hurts a client without faults. They override different methods, so any can be combined.
 """
 
 from . import clients, elections, membership, replication, snapshots

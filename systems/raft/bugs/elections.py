@@ -21,7 +21,7 @@ class ForgetVote(RaftNode):
 # Two servers must be candidates in the first term, so no election may finish before the plan starts.
 @BUGS.seed(
     "R2",
-    "ES LIN LC SMS LM",
+    "ES LIN LC SMS LM WORD",
     "hashicorp/raft issue 661; Ongaro & Ousterhout 2014, section 5.2 and figure 2",
     nodes=3,
     settings={"election": [2.0, 2.2]},

@@ -26,7 +26,7 @@ class AckBeforeSync(RaftNode):
 
 @BUGS.seed(
     "R4",
-    "SMS LC LIN",
+    "SMS LC LIN WORD",
     "Ongaro & Ousterhout 2014, section 5.4.2 and figure 8; logcabin issue 44",
     needs=("no-leader-noop",),
     time_limit=12,
@@ -41,7 +41,7 @@ class CommitOldTerm(RaftNode):
 
 @BUGS.seed(
     "R5",
-    "SMS LC LIN",
+    "SMS LC LIN WORD",
     "redisraft issue 18; Ongaro & Ousterhout 2014, section 8",
     plan="commit-old-term.json",
     needs=("commit-old-term",),

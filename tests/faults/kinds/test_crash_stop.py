@@ -6,7 +6,7 @@ import pytest
 
 from splitbrain.errors import UsageError
 from splitbrain.faults.kinds.process import CrashStop
-from splitbrain.faults.plan import PlannedFault
+from splitbrain.faults.plan import PlannedFault, read_plan
 from splitbrain.faults.targets import ClusterView, UnresolvedTargetError
 from splitbrain.runner.prepare import RunOptions, prepare
 
@@ -47,3 +47,9 @@ def test_of_a_larger_target_it_takes_what_can_be_spared():
     view = ClusterView(run.resolved.cluster(run.spec))
     entry = PlannedFault("crash", "crash-stop", 1.0, 1.0, target="all")
     assert len(CrashStop().begin(entry, view, Random(0)).dead) == 2
+
+
+def test_a_plan_need_not_say_how_long_a_node_stays_dead(tmp_path):
+    file = tmp_path / "plan.json"
+    file.write_text('{"seed": 1, "duration": 5, "faults": [{"id": "end", "fault": "crash-stop", "at": 2}]}')
+    assert [entry.lasts for entry in read_plan(file).faults] == [3]

@@ -59,3 +59,17 @@ def test_a_bare_majority_has_the_node_that_was_hurt(system, stopped):
         assert last.lasts > case.patience
         assert hurt.target[0] not in last.target
         assert len(last.target) >= stopped - hurt.target[0].startswith("learner")
+
+
+@pytest.mark.parametrize(
+    ("system", "faults", "is_used"),
+    [
+        ("raft", None, True),
+        ("paxos", None, True),
+        ("two-phase-commit", None, False),
+        ("raft", ("kill",), False),
+    ],
+)
+def test_a_node_stays_dead_if_the_system_has_to_serve_while_it_is_killed(system, faults, is_used):
+    cases = extra_cases(open_space(system, (), Limits(faults=faults)), 0)
+    assert any("crash-stop" in case.faults for case in cases) is is_used

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from splitbrain.systems.contract import Reply, TimerFired
-from splitbrain.systems.raft.sessions import BACKLOG_BATCHES
+from splitbrain.systems.json_text import MAX_BATCH_BYTES
 from tests.systems.raft import raft_messages as messages
 
 
@@ -52,13 +52,14 @@ def test_an_operation_is_answered_after_it_was_committed_and_applied(leader):
     assert replies(commit(leader)) == [("c", 1, "append_ok")]
 
 
-def test_retries_do_not_lengthen_a_backlog_and_are_answered_with_their_first_copy(solo):
-    server = solo(batch=1)
+@pytest.mark.parametrize(("batch", "size"), [(1, 1), (500, MAX_BATCH_BYTES // 2)], ids=["entries", "bytes"])
+def test_retries_do_not_lengthen_a_backlog_and_are_answered_with_their_first_copy(solo, batch, size):
+    server = solo(batch=batch)
     server.lead()
     server.acknowledge(*server.peers)
-    clients = [f"c{number}" for number in range(BACKLOG_BATCHES + 1)]
-    for client in 5 * clients:
-        server.receive(client, append(client))
+    clients = [f"c{number}" for number in range(2)]
+    for client in 3 * clients:
+        server.receive(client, append(client * size))
     assert server.node.log.last_index == 1 + len(clients)
     assert replies(commit(server)) == [(client, 1, "append_ok") for client in clients]
 

@@ -19,11 +19,13 @@ BUGS = [bug.name for bug in RaftSystem.bugs]
 @pytest.mark.slow
 @pytest.mark.parametrize("bug", BUGS)
 def test_a_seeded_bug_survives_a_run_without_faults(settings, bug):
-    with RaftCluster(bugs=[bug], seed=3, **settings([bug])) as cluster:
-        cluster.add_clients(5)
-        cluster.run(1.5)
-        assert cluster.logs_match()
-        assert cluster.acknowledged() > 75
+    cluster = RaftCluster(bugs=[bug], seed=3, **settings([bug])).start()
+    cluster.add_clients(5)
+    cluster.run(1.5)
+    assert cluster.logs_match()
+    assert cluster.acknowledged() > 75
+    # This one says what is not on its disk in every election, although that hurts nobody yet.
+    assert cluster.violations() == (("WORD",) if bug == "split-vote-write" else ())
 
 
 @pytest.mark.parametrize("bug", RaftSystem.bugs, ids=BUGS)

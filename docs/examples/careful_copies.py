@@ -1,0 +1,43 @@
+"""The store of `copies.py` with a rule on what its messages promise, and a follower that breaks it."""
+
+from copies import Copies, Copy
+
+from splitbrain.systems import Role, Word
+
+
+class CopiedToDisk(Word):
+    """A follower confirms only entries that are on its disk."""
+
+    about = "send copied"
+
+    def is_kept(self, claim, disk):
+        return len(disk.log) >= claim["count"]
+
+
+class CarefulCopy(Copy):
+    """The same node, with that rule."""
+
+    kept_words = (CopiedToDisk,)
+
+
+class Careful(Copies):
+    """Its nodes keep their word."""
+
+    name = "careful-copies"
+    roles = {"server": Role(CarefulCopy, 3, least=2)}
+
+
+class HastyCopy(CarefulCopy):
+    """Confirms entries without waiting for its disk."""
+
+    def on_entries(self, src, after_entries, entries):
+        for request, operation in entries[len(self.log) - after_entries :]:
+            self.persist("entry", request=request, operation=operation)
+        self.send(src, "copied", count=len(self.log), after=None)
+
+
+class Hasty(Copies):
+    """Its followers break their word."""
+
+    name = "hasty-copies"
+    roles = {"server": Role(HastyCopy, 3, least=2)}

@@ -1,0 +1,70 @@
+"""What a simulated run records of its nodes' words (`words.py`). Times are nanoseconds since it began."""
+
+from __future__ import annotations
+
+import re
+from textwrap import shorten
+from typing import TYPE_CHECKING
+
+from msgspec import Struct
+
+from splitbrain.systems.json_text import encode
+
+if TYPE_CHECKING:
+    from splitbrain.systems.word import Said, Word
+
+MAX_VALUE_CHARACTERS = 40
+UNTOLD_FIELDS = ("type", "in_reply_to", "digest", "round")
+
+
+class Breach(Struct, frozen=True, forbid_unknown_fields=True):
+    """A broken word. The node did `what` at `said_at`, and the disks did not back that at `time`.
+
+    `after` is the event that took the word back, such as "a restart", or "" if it was untrue at once.
+    """
+
+    node: str
+    what: str
+    said_at: int
+    time: int
+    after: str
+
+    @staticmethod
+    def of(said: Said, *, said_at: int, time: int, after: str) -> Breach:
+        """Return the breach of something that was said."""
+        verb, _, kind = said.label.partition(" ")
+        fields = ", ".join(
+            f"{name} {_shortened(encode(value))}"
+            for name, value in said.fields.items()
+            if name not in UNTOLD_FIELDS
+        )
+        details = f" ({fields})" if fields else ""
+        what = {
+            "send": f"sent `{kind}`{details} to {said.dest}",
+            "note": f"noted `{kind}`{details}",
+            "answer": f"answered a client with `{said.fields.get('type')}`{details}",
+        }
+        return Breach(said.node, what[verb], said_at, time, after)
+
+
+class WordRecord(Struct, frozen=True, forbid_unknown_fields=True):
+    """A word in a group of nodes: how many `claims` were checked, its first `breach`, or its `error`."""
+
+    name: str
+    rule: str
+    is_built_in: bool
+    claims: int
+    breach: Breach | None = None
+    error: str = ""
+
+    @staticmethod
+    def of(word: type[Word], claims: int, breach: Breach | None, error: str) -> WordRecord:
+        """Return the record of a word. The class `DurableVote` has the name `durable-vote`."""
+        name = re.sub(r"\B(?=[A-Z])", "-", word.__name__).lower()
+        first_paragraph = (word.__doc__ or "").strip().partition("\n\n")[0]
+        is_built_in = word.__module__.startswith("splitbrain.systems.")
+        return WordRecord(name, shorten(first_paragraph, 300), is_built_in, claims, breach, error)
+
+
+def _shortened(text: str) -> str:
+    return text if len(text) <= MAX_VALUE_CHARACTERS else f"{text[: MAX_VALUE_CHARACTERS - 1]}…"

@@ -1,0 +1,83 @@
+"""Turns what the simulator saw of the nodes' words (`systems/word.py`) into the result of a check.
+
+A broken word is a violation although no client may have noticed. Any other violation of the run leads, and
+decides its finding (`findings/fingerprint.py`).
+
+A word that raises has checked nothing. If it is the user's own, the run is undecided. A built-in one may just
+not fit what a subclass has made of the node, so the run can pass, and says what was left out.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.checkers.values import listed
+from splitbrain.histories.errors import Caveat
+from splitbrain.systems.claims import lost_claims_in_words
+
+from ..plugins.source_files import is_ours
+from ..verdict import Cause
+from .rules.objections import seconds
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.systems.system import System
+
+    from ..backends.sim.word_records import Breach, WordRecord
+
+CHECK, KIND, METHOD = "kept-words", "WORD", "simulation"
+
+
+def check_words(words: Sequence[WordRecord], others: Sequence[CheckResult]) -> list[CheckResult]:
+    """Return the result for a run whose nodes keep words. `others` are the results of all other checks."""
+    breaches = sorted(((word, word.breach) for word in words if word.breach), key=lambda pair: pair[1].time)
+    if breaches:
+        violations = [_violation(word, breach, _harm(others)) for word, breach in breaches]
+        return [CheckResult(CHECK, False, METHOD, violations[0].summary, violations)]
+    if failed := next((word for word in words if word.error and not word.is_built_in), None):
+        reason = f"The rule {failed.name} can't be checked: it raised {failed.error}."
+        return [CheckResult(CHECK, "unknown", METHOD, reason, cause=Cause.SET_UP)]
+    is_tested = any(word.claims for word in words)
+    return [CheckResult(CHECK, True, METHOD, "No node broke its word.")] if is_tested else []
+
+
+def remarks_on_breaches(violations: Sequence[Violation]) -> list[str]:
+    """Tell of the first broken word if another violation leads, since it is often the cause of that."""
+    broken = [violation.summary for violation in violations if violation.kind == KIND]
+    return broken[:1] if len(broken) < len(violations) else []
+
+
+def remarks_on_unchecked(system: type[System], words: Sequence[WordRecord]) -> list[str]:
+    """Name the claims and words that a run without a violation has not checked. A real run has no `words`."""
+    sentences = [lost_claims_in_words(system)]
+    if unfit := sorted({word.name for word in words if word.error}):
+        sentences.append(f"These rules don't fit the nodes, and were not checked: {listed(unfit)}.")
+    reached = {word.name for word in words if word.claims or word.error}
+    if idle := sorted({word.name for word in words if not word.is_built_in} - reached):
+        sentences.append(f"No node said anything that falls under the rule {listed(idle)}.")
+    kept = (word for role in system.roles.values() for word in getattr(role.node, "kept_words", ()))
+    if not words and not all(map(is_ours, kept)):
+        sentences.append("The nodes' `kept_words` were not checked. That needs `--on sim`.")
+    return [Caveat(sentence) for sentence in sentences if sentence]
+
+
+def _harm(others: Sequence[CheckResult]) -> str:
+    """Say that no client was hurt, if that is known. Otherwise the other violations tell."""
+    if any(check.violations for check in others):
+        return ""
+    if all(check.valid is True for check in others):
+        return "No client was hurt in this run."
+    return "No harm to a client was proved in this run."
+
+
+def _violation(word: WordRecord, breach: Breach, harm: str) -> Violation:
+    said = f"At {seconds(breach.said_at)} it {breach.what}"
+    if breach.after:
+        how = f"{said}, and after {breach.after} at {seconds(breach.time)} its disk no longer backed that."
+    else:
+        how = f"{said}, although what was safely on disk at that moment did not back it."
+    rule = f": {word.rule.removesuffix('.')}." if word.rule else "."
+    summary = f"{breach.node} broke the rule {word.name}{rule} {how} {harm}".strip()
+    return Violation(KIND, summary, {"word": word.name, "speaker": breach.node, "time": breach.time})

@@ -1,0 +1,43 @@
+"""Ends some cases with a node that stays dead, if the system has to serve while one is killed.
+
+Other faults end, so a failover that needs the lost node merely looks slow. The node dies after all other
+episodes, and the run then waits for service as usual.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from random import Random
+from typing import TYPE_CHECKING
+
+from ...faults.claims import draw_lost_node
+from ...faults.plan import PlannedFault
+from .cases import Episode
+
+if TYPE_CHECKING:
+    from .cases import RealCase
+    from .space import RealSpace
+
+PERIOD = 3
+"""Of so many cases of episodes, the second loses a node. The others read all nodes at their end."""
+SECONDS = 1.0
+
+
+def with_dead_node(space: RealSpace, case: RealCase, number: int) -> RealCase:
+    """Return the `number`-th case of episodes, counted from 0, with that end if it is its turn."""
+    if not space.final or number % PERIOD != 1:
+        return case
+    cluster = space.rooms[case.nodes][0].cluster
+    random = Random(f"dead/{case.seed}")
+    target = draw_lost_node(space.system, cluster.members, random, number // PERIOD)
+    if target is None:
+        return case
+    (name,) = space.final
+    death = Episode((PlannedFault("", name, SECONDS, 0.0, target=target),), "short")
+    return replace(case, episodes=(*case.episodes, death))
+
+
+def without_dead_node(space: RealSpace, case: RealCase) -> RealCase:
+    """Return a case as it was before `with_dead_node`."""
+    kept = tuple(episode for episode in case.episodes if space.final.keys().isdisjoint(episode.names))
+    return replace(case, episodes=kept)
