@@ -6,7 +6,9 @@ finding takes:
     simulated and open  a moment if it fails; up to 150 s of processor time if it passes
     simulated, and gone or fixed
                         up to 2 s of processor time
-    real and open       up to three real runs, ending at the first that fails; findings of one run share them
+    real and open       up to three real runs, ending at the first that fails; findings of one run share them.
+                        If they pass with changed code, about 13 more, in up to 20 minutes for all findings
+    real and gone       one real run
 
 A real finding is replayed only if a test of the file has its code, backend, hosts, endpoints and commands.
 With `--cluster`, replays run on your own machine.

@@ -5,9 +5,9 @@ time, whose runs are fetched as they end. The other runs of a lost worker are re
 joins gets new ones. Without any worker, or without the scheduler, the campaign waits for a while and then
 stops so that it can be resumed.
 
-Run directories come back zipped, so the machines need no shared disk. They do need the same version of
-splitbrain, and the files that the plan names at the same paths. A worker loads those anew for each campaign
-(`fresh_process.py`).
+Run directories come back zipped, so the machines need no shared disk. They do need the same code
+(`spec/code_identity.py`), and the files that the plan names at the same paths. A worker loads those anew for
+each campaign (`fresh_process.py`).
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ from ..errors import UsageError
 from ..report.text import plural
 from ..search.real.records import moved
 from ..support.installing import install_command
-from .code import code_of
-from .fresh_process import Done
+from .code import from_worker, identity_of
+from .fresh_process import OTHER_CODE, Done
 from .worker import carry_out, finished_runs, run_slice, stop_slice
 
 if TYPE_CHECKING:
@@ -41,6 +41,7 @@ if TYPE_CHECKING:
 
     from distributed import Client, Future
 
+    from ..spec.code_identity import CodeIdentity
     from ..store.run_journals import RunResult
     from .real import Report, Slice
     from .runs import Runs
@@ -94,7 +95,10 @@ class DaskCluster:
             logging.getLogger(name).setLevel(logging.CRITICAL + 1)
         self._runs = runs
         self._address = address
-        self._code = code_of(runs.tests)
+        # Each machine may compile its own programs.
+        self._code = msgspec.structs.replace(
+            identity_of(runs.tests, runs.plan, with_splitbrain=True), programs={}
+        )
         self._wait = wait
         self._tell = tell
         self._client: Client | None = None
@@ -159,10 +163,17 @@ class DaskCluster:
             for task in list(self._slices):
                 goes_on = self._goes_on(task, workers)
                 for done in task.new_runs() if goes_on else self._last_runs(task):
-                    report(self._unpack(done))
+                    report(self._with_our_code(self._unpack(done), task.worker))
                 if not goes_on:
                     self._slices.remove(task)
                     yield task.piece
+
+    def _with_our_code(self, run: RunResult, worker: str) -> RunResult:
+        """Return a real run. Raises UsageError if its nodes ran other source files than this machine has."""
+        run, stale = from_worker(run, self._runs.tests[run.number % len(self._runs.tests)])
+        if stale:
+            raise UsageError(OTHER_CODE.format(worker=_host_of(worker), part=stale))
+        return run
 
     def _last_runs(self, task: _SliceTask) -> list[Done]:
         """Return the rest of a slice that is over. One that keeps losing its worker gets a failed run."""
@@ -311,7 +322,9 @@ class _Task:
 class _SliceTask(_Task):
     """A slice on a worker. Its runs are fetched as they end, so that a lost worker takes none along."""
 
-    def __init__(self, client: Client | None, worker: str, runs: Runs, code: str, piece: Slice) -> None:
+    def __init__(
+        self, client: Client | None, worker: str, runs: Runs, code: CodeIdentity, piece: Slice
+    ) -> None:
         self.piece = piece
         self.fetched = 0
         self._ticket = uuid4().hex

@@ -1,59 +1,93 @@
-"""Digests of the code that runs test, to tell whether other processes or earlier results share it."""
+"""The code that a campaign tests: whether other processes, and its earlier runs, have the same."""
 
 from __future__ import annotations
 
-from hashlib import sha256
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from msgspec.structs import replace
+
 from ..plugins import registry
-from ..plugins.allowed_code import code_files
-from ..plugins.loaded_code import imported_modules, source_as_loaded
-from ..plugins.local_files import adapter_files
-from ..plugins.source_files import roots_of
+from ..plugins.project_files import SOURCE
+from ..spec.code_identity import CodeIdentity, difference, identify, place_of_program, programs_now
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Collection, Iterable, Iterator, Sequence
 
+    from ..store.run_journals import RunResult
     from .plan import Test
 
 
-def code_digest(files: Iterable[Path]) -> str:
-    """Return a digest of this package, of the user's `files`, and of the code that those import."""
-    return _digest([Path(__file__).parents[1], *_roots(files)])
+def identity_of(
+    tests: Collection[Test], plan: Path | None, *, only_loaded: bool = False, with_splitbrain: bool = False
+) -> CodeIdentity:
+    """Load the code of a plan's tests, and return its identity. Raises UsageError."""
+    return identify(
+        list(dict.fromkeys(map(_system_of, tests))),
+        [file for test in tests for file in _files_of(test)],
+        without=[plan] if plan else [],
+        only_loaded=only_loaded,
+        with_splitbrain=with_splitbrain,
+    )
 
 
-def code_of(tests: Iterable[Test]) -> str:
-    """Load the code of some tests, and return a digest of it and of this package. Raises UsageError."""
-    return code_digest(file for test in tests for file in _files_of(test))
+class ProgramsOfRuns:
+    """The programs that the runs of a campaign have executed, test by test."""
+
+    def __init__(self, tests: Sequence[Test], runs: Iterable[RunResult]) -> None:
+        self._tests = tests
+        self._seen: dict[int, dict[str, str]] = {}
+        self._replaced = ""
+        for run in runs:
+            if run.programs:
+                self._replaced = self._replaced or self.changed_in(run)
+                self._seen.setdefault(run.number % len(tests), {}).update(run.programs)
+
+    def changed_in(self, run: RunResult) -> str:
+        """Return which program of a later run is not as it was, or ""."""
+        seen = self._seen.get(run.number % len(self._tests), {})
+        return difference(CodeIdentity(programs=seen), CodeIdentity(programs=run.programs))
+
+    def changed_here(self) -> str:
+        """Return which program was replaced between the runs, or is another on this machine now, or ""."""
+        changes = (
+            difference(
+                CodeIdentity(programs=seen),
+                CodeIdentity(programs=programs_now(seen, _system_of(self._tests[place]))),
+            )
+            for place, seen in self._seen.items()
+        )
+        return self._replaced or next(filter(None, changes), "")
 
 
-def users_code_of(tests: Iterable[Test]) -> str:
-    """Return the same without this package, which may be upgraded before a campaign is resumed."""
-    return _digest(_roots(file for test in tests for file in _files_of(test)))
+def from_worker(run: RunResult, test: Test) -> tuple[RunResult, str]:
+    """Return a run of another machine without the programs that it compiled itself, and what is stale there.
+
+    A worker may have a binary of its own, but a source file must be the same as on this machine.
+    """
+    system = _system_of(test)
+    ours = programs_now(run.programs, system)
+    sources = {name: digest for name, digest in ours.items() if digest and SOURCE.fullmatch(name)}
+    stale = difference(CodeIdentity(programs=sources), CodeIdentity(programs=run.programs))
+    shared = {
+        name: digest
+        for name, digest in run.programs.items()
+        if digest == ours.get(name) or (test.hosts and place_of_program(name, system) is None)
+    }
+    return replace(run, programs=shared), stale
+
+
+def _system_of(test: Test) -> type:
+    system: type = registry.find("systems", test.system).value
+    return system
 
 
 def _files_of(test: Test) -> Iterator[Path]:
-    system = registry.find("systems", test.system)
-    program = getattr(system.value, "path", None)
-    yield from adapter_files(system.value)
-    yield from (Path(module.__file__ or "") for module in imported_modules(system.value))
-    yield from (path for path in (system.file, program) if isinstance(path, Path) and path.is_file())
+    file = registry.find("systems", test.system).file
+    if file is not None and file.is_file():
+        yield file
+    if test.plan:
+        yield Path(test.plan)
     for word in (test.workload or "", *(test.faults or ()), *test.promises):
         if "/" in (place := word.rpartition(":")[0]):
             yield Path(place)
-
-
-def _roots(files: Iterable[Path]) -> list[Path]:
-    return sorted({root for file in {file.resolve() for file in files} for root in roots_of(file)})
-
-
-def _digest(roots: Iterable[Path]) -> str:
-    digest = sha256()
-    for root in roots:
-        for file in code_files(root):
-            if file.parent.name == "__pycache__":
-                continue  # pytest leaves its own files there, on one machine and not on another
-            source = source_as_loaded(file) if file.is_file() else b""
-            digest.update(f"{file.relative_to(root.parent)} {sha256(source).hexdigest()}\n".encode())
-    return digest.hexdigest()

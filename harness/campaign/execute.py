@@ -21,13 +21,14 @@ from ..plugins.revisions import revision_of
 from ..runner.run import FAILED_START
 from ..search.known_bugs import marks_for_search
 from ..search.real.records import keep_failed_start, moved
+from ..spec.code_identity import CodeIdentity, difference
 from ..store.directory import RunDirectory
 from ..store.ignoring import ignore_in_git
 from ..support.typed_json import load_text
 from .absent_hosts import HOST_WAIT_SECONDS, Absences, HostLostError
 from .changes import commits_since_campaign, keep_changes
 from .cluster import RECONNECT_SECONDS, ClusterLostError, DaskCluster
-from .code import users_code_of
+from .code import ProgramsOfRuns, identity_of
 from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
 from .plan_reader import read_plan
@@ -40,7 +41,7 @@ from .this_machine import ThisMachine
 from .totals import Totals
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Sequence
 
     from ..store.run_journals import RunResult
     from .plan import CampaignPlan, Test
@@ -53,6 +54,10 @@ STAMP = "%Y-%m-%dT%H-%M-%S"
 
 SEEDS_A_DAY = 1_000_000
 """Seeds begin with the date, so that nights differ where each begins with an empty store, as in CI."""
+
+
+class OtherCodeError(Exception):
+    """A run of a resumed campaign executed another program than the earlier ones, as on an SSH host."""
 
 
 class Campaign(NamedTuple):
@@ -81,7 +86,7 @@ class Campaign(NamedTuple):
 def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     """Read a plan, and return its last campaign if that was interrupted, or else a new one.
 
-    A campaign is resumed only if its plan and systems are unchanged.
+    A campaign is resumed only if its plan and the code under test are unchanged.
 
     Raises:
         UsageError: the plan can't be carried out.
@@ -89,7 +94,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     plan, tests = read_plan(path)
     systems = {test.system: registry.find("systems", test.system).value for test in tests}
     revisions = {name: revision_of(system) for name, system in systems.items()}
-    code = users_code_of(tests)
+    tested = identity_of(tests, path)
     text = load_text(path, "The campaign file")
     remark = ""
     first = int(f"{now:%Y%m%d}") * SEEDS_A_DAY if plan.seed is None else plan.seed
@@ -97,15 +102,12 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     file = path_from_store(path, store)
     if last is not None:
         record = read_record(last)
-        # Systems are named by their absolute paths, which differ between the checkouts of a job.
-        has_same_revisions = list(record.revisions.values()) == list(revisions.values())
-        has_same_code = has_same_revisions and record.code in ("", code)
         if not has_ended(last, record):
-            if record.plan == text and has_same_code:
+            why = _why_not_resumed(last, record, text, tests, tested)
+            if not why:
                 record = replace(record, source=str(path), file=file, revisions=revisions, ended=None)
                 return Campaign(last, store, record, plan, tests, goes_on=True)
-            changed = "its file" if record.plan != text else "a system under test"
-            remark = f"{last.name} was interrupted, but is not resumed because {changed} has changed."
+            remark = f"{last.name} was interrupted, but is not resumed because {why}."
         if plan.seed is None:
             first = max(first, 1 + max((run.seed for run in read_runs(last)), default=0))
     if plan.guided:
@@ -117,7 +119,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
         file=file,
         first=first,
         revisions=revisions,
-        code=code,
+        tested=tested,
         started=started,
         before=last.name if last else None,
         commits=commits_since_campaign(last, systems),
@@ -125,6 +127,18 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     while (folder := store / CAMPAIGNS / f"{now:{STAMP}}-{path.stem}").exists():
         now += dt.timedelta(seconds=1)
     return Campaign(folder, store, record, plan, tests, goes_on=False, remark=remark)
+
+
+def _why_not_resumed(
+    folder: Path, record: CampaignRecord, text: str, tests: Sequence[Test], tested: CodeIdentity
+) -> str:
+    """Return why a campaign can't go on with a plan of this text and with this code, or ""."""
+    if record.plan != text:
+        return "its file has changed"
+    if record.tested is None:
+        return "an earlier release began it, and did not record all that it tested"
+    changed = difference(record.tested, tested) or ProgramsOfRuns(tests, read_runs(folder)).changed_here()
+    return f"the code under test has changed: {changed}" if changed else ""
 
 
 def conduct(
@@ -168,7 +182,8 @@ def conduct(
         keep_record(campaign)
         rescue(folder, campaign.store, journal)
         marks = marks_for_search(campaign.store, campaign.known_until, before=record.started)
-        runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks, record.code)
+        plan = Path(record.source).resolve()
+        runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks, record.tested, plan)
         absences = Absences(folder, host_wait, tell)
         with closing(
             DaskCluster(runs, cluster, cluster_wait, tell)
@@ -189,7 +204,7 @@ def conduct(
                 )
             except KeyboardInterrupt:
                 schedule.stopped = True
-            except (ClusterLostError, HostLostError) as error:
+            except (ClusterLostError, HostLostError, OtherCodeError) as error:
                 schedule.stopped = True
                 schedule.why_stopped = str(error)
         rescue(folder, campaign.store, journal)
@@ -235,6 +250,8 @@ def _carry_out(
     """Make the remaining runs, after those that have `failed` so far. `progress` gets each of them."""
     kept = _kept_on_earlier_nights(campaign.store)
     kept.update(finding for run in failed for finding in run.findings)
+    earlier = ProgramsOfRuns(campaign.tests, read_runs(campaign.folder))
+    journaled: set[tuple[int, tuple[str, str]]] = set()
 
     def report(done: RunResult) -> Path | None:
         test = campaign.tests[schedule.test_of(done.number)]
@@ -244,9 +261,17 @@ def _carry_out(
         rarest = min((kept[finding] for finding in done.findings), default=0)
         # A search keeps only a few real runs of each finding by itself.
         often = test.shares_machine and rarest > MAX_RUNS_KEPT_PER_FINDING
+        programs = {(schedule.test_of(done.number), program) for program in done.programs.items()} - journaled
+        journaled.update(programs)
+        done = replace(done, programs=dict(sorted(program for _, program in programs)))
         run = keep(campaign, done, often=often, record=journal.append)
         schedule.over(run)
         progress(schedule, run)
+        if changed := earlier.changed_in(run):
+            raise OtherCodeError(
+                f"The campaign was resumed, but {changed} has changed since its earlier runs. The same "
+                "command begins a new one."
+            )
         return campaign.store / run.where if run.where else None
 
     while (simulated := schedule.turn()) is not None:

@@ -7,7 +7,7 @@ It is started with `subprocess`: Dask's workers are daemons, which `multiprocess
 `FreshProcess` is the worker's end of a pipe, and `serve` runs at the other:
 
     worker sends            process answers
-    (sys.path, digest)      nothing. At the first request it refuses if its code has another digest
+    (sys.path, identity)    nothing. At the first request it refuses if it has other code
     (runs, work)            a `Done` for each run as it ends; then None, or the text of a refusal
     STOP                    nothing. It stops the slice that is running
 
@@ -35,10 +35,11 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import HarnessError, UsageError
 from ..plugins.loaded_code import keep_one_version
+from ..spec.code_identity import CodeIdentity, difference
 from ..support.python import python_command
 from ..support.subcommand import SHUTDOWN_SECONDS
 from ..support.workers import TASK_TIMEOUT_SECONDS
-from .code import code_of
+from .code import identity_of
 from .real import Searches, Slice
 
 if TYPE_CHECKING:
@@ -49,6 +50,7 @@ if TYPE_CHECKING:
 
 POLL_SECONDS = 0.2
 STOP = "stop"
+OTHER_CODE = "The worker {worker} has another version of {part}; give all machines the same."
 
 
 class Done(NamedTuple):
@@ -62,9 +64,9 @@ class Done(NamedTuple):
 
 
 class FreshProcess:
-    """A new process for the code with a digest. It ends when it is closed, or when this one ends."""
+    """A new process for the code with an identity. It ends when it is closed, or when this one ends."""
 
-    def __init__(self, code: str) -> None:
+    def __init__(self, code: CodeIdentity) -> None:
         self._pipe, there = multiprocessing.Pipe()
         with there:
             self._process = subprocess.Popen(  # noqa: S603  this very module
@@ -150,17 +152,13 @@ def serve(descriptor: int) -> None:
                 pipe.send(_carry_out(replace(runs, work=Path(folder)), work, searches, pipe))
 
 
-def _refusal(runs: Runs, code: str) -> str:
-    """Return why this machine can't make the runs, or "" if its code has the digest `code`."""
+def _refusal(runs: Runs, code: CodeIdentity) -> str:
+    """Return why this machine can't make the runs, or "" if it has the same code."""
     try:
-        if code_of(runs.tests) == code:
-            return ""
+        part = difference(code, identity_of(runs.tests, runs.plan, with_splitbrain=True))
     except UsageError as error:
         return f"On the worker {gethostname()}: {error}"
-    return (
-        f"The worker {gethostname()} has another version of splitbrain, or of a file that the campaign "
-        "names; give all machines the same."
-    )
+    return OTHER_CODE.format(worker=gethostname(), part=part) if part else ""
 
 
 def _carry_out(runs: Runs, work: int | Slice, searches: Searches, pipe: Connection) -> str | None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import dataclasses
 import os
+from contextlib import suppress
 from pathlib import Path
 from time import monotonic
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -18,6 +19,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 from msgspec.structs import replace
 
 from ..backends.capabilities import NAMESPACES, has
+from ..errors import UsageError
 from ..search.real.budget import DEFAULT_OVERTIME, Budget
 from ..search.real.search import RealSearch
 from ..search.real.space import RealSpace, open_space
@@ -136,6 +138,10 @@ class _SliceRecords:
         if result.verdict != FAILED and not result.is_follow_up:
             names = (bound.measurement for bound in map(read_bound, test.bounds))
             result = replace(result, measured={name: verdict["measurements"].get(name) for name in names})
+        if verdict.get("run") and not test.canary:
+            with suppress(UsageError):  # it was killed
+                tested = stored_record(RunDirectory(Path(verdict["run"]))).tested
+                result = replace(result, programs=tested.programs if tested else {})
         result = replace(
             result,
             number=self._runs.number_of(self._place, result.seed),

@@ -12,6 +12,7 @@ from msgspec import Struct
 
 from ..compat.versions import version_of
 from ..errors import UsageError
+from ..spec.code_identity import CodeIdentity
 from ..support.typed_json import from_json, load_json, replace_file, to_json
 from .journal import CAMPAIGNS
 
@@ -41,8 +42,8 @@ class CampaignRecord(Struct, frozen=True, kw_only=True):
     """The first seed."""
     revisions: Mapping[str, str]
     """The revision of each system."""
-    code: str = ""
-    """A digest of the user's code that it tests. Releases up to 0.10.0 recorded none."""
+    tested: CodeIdentity | None = None
+    """The code that it tests. Its programs are in the journal. Releases up to 0.11.0 did not record it."""
     started: str
     ended: str | None = None
     """When its reports had been written."""

@@ -1,17 +1,24 @@
 """Replays the findings of earlier nights on today's code.
 
 A search may not hit a rare failure twice, so its silence says nothing about a finding. A replay does. A
-simulated finding is gone by the rule of `replay/regression.py`. A real run repeats only its faults, so a real
-finding is never called gone, but "not seen in N tries".
+simulated finding is gone by the rule of `replay/regression.py`.
+
+A real run repeats only its faults, so a few passes mean no more than "not seen in N tries". But if the code
+has changed since the finding's last failure, its run is then repeated by the rule of
+`replay/real_failure.py`, and may be gone. If earlier nights needed several tries to see it, that takes more
+passes, which may add up over several nights.
+
+A run's copy of the old code is never replayed here, since the result would stand for today's code.
 """
 
 from __future__ import annotations
 
 import tempfile
-from collections.abc import Mapping
 from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass, field
 from datetime import UTC, datetime
 from pathlib import Path
+from time import monotonic
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec.structs import replace
@@ -24,35 +31,50 @@ from ..findings.nights import Night, read_nights, record_nights
 from ..plugins import registry
 from ..plugins.allowed_code import allowed_urls, allowing
 from ..plugins.revisions import revision_of
+from ..replay.code_versions import change_between
 from ..replay.file import Expectation, Replay, read_replay
+from ..replay.real_failure import Rate, passes_needed
 from ..replay.regression import retest
 from ..replay.simulated_run import keep_case
+from ..replay.to_findings import has_changed_since_failure
 from ..report.findings import folder_of
 from ..report.simulated_failure import write_failure
 from ..runner.prepare import prepare, prepare_again
 from ..runner.unfinished import scratch_store, with_what_was_recorded
-from ..spec.record import read_record
+from ..spec.find_code import is_of_old_copy
+from ..spec.record import read_record, stored_record
 from ..store.directory import RunDirectory, move_run
 from ..support.subcommand import Subcommand
 from .journal import CAMPAIGNS
 from .leftovers import WORK
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from ..spec.run_spec import RunSpec
     from .execute import Campaign
     from .plan import Test
 
 REAL_TRIES = 3
+CONFIRMING_SECONDS = 1200.0
+"""The time that one command spends on showing that real findings are gone. The others have to wait."""
+NO_WORKING_COPY = (
+    "Only the copy of the old code in its run was found, as after a file was renamed. It is replayed again "
+    "once a run of today's code has shown it."
+)
 CLOSED_CPU_SECONDS = 2.0
 """For a finding that is gone or fixed. Only a failure is news then, and most show in the first run."""
 TARGET_SETTINGS = ("server.at", "server.commands")
 """They say which running system a run contacts, and what it does to that."""
 
 
-Tried = dict[str, list[Mapping[str, Any]]]
-"""The verdicts of the replays of each real run, by its specification."""
+@dataclass
+class Tried:
+    """What one command has replayed on real processes."""
+
+    verdicts: dict[str, list[Mapping[str, Any]]] = field(default_factory=dict)
+    """Those of the replays of each run, by its specification. The last may stand for many repetitions."""
+    seconds_left: float = CONFIRMING_SECONDS
 
 
 class Retest(NamedTuple):
@@ -63,9 +85,9 @@ class Retest(NamedTuple):
 
 
 def is_worth_replaying(finding: Finding) -> bool:
-    """Return whether a finding is open, or is closed and cheap to try."""
+    """Return whether a finding may still show. A real run is too dear for one that was declared fixed."""
     is_a_bug = finding.is_proved and finding.state != "seeded"
-    return is_a_bug and (finding.is_simulated or finding.state not in CLOSED)
+    return is_a_bug and (finding.is_simulated or finding.state != "fixed")
 
 
 def due_retests(campaign: Campaign) -> list[Retest]:
@@ -130,9 +152,14 @@ def replay_finding(
 
 def _simulated(store: Path, due: Retest, night: Night) -> Night:
     finding = due.finding
-    replayed = _replay_of(due.finding.replay)
+    replayed = _replay_of(finding.replay)
+    if is_of_old_copy(replayed.case) and not due.tests and finding.newest:
+        later = read_record(RunDirectory(finding.newest)).spec.system
+        replayed = replace(replayed, case=replace(replayed.case, system=later))
     if due.tests:
         replayed = replace(replayed, case=replace(replayed.case, system=_nearest(replayed.case, due.tests)))
+    if is_of_old_copy(replayed.case):
+        raise UsageError(NO_WORKING_COPY)
     night = replace(night, revision=revision_of(registry.find("systems", replayed.case.system).value))
     regression = retest(replayed, seconds=CLOSED_CPU_SECONDS if finding.state in CLOSED else None)
     night = replace(night, tries=regression.runs)
@@ -149,7 +176,7 @@ def _simulated(store: Path, due: Retest, night: Night) -> Night:
     showed = [fingerprint.id for fingerprint in found]
     if finding.id in showed and not regression.shown.same and finding.replay.parent == store / SMALLEST:
         write_failure(case, finding.replay)  # so that it repeats exactly with today's code
-    night = _failed(night, finding, regression.shown.assessment.kinds, showed, run)
+    night = _failed(store, night, finding, kinds=regression.shown.assessment.kinds, showed=showed, run=run)
     return replace(night, reason=regression.sentence or night.reason) if night.is_failing else night
 
 
@@ -173,7 +200,11 @@ def _nearest(case: RunSpec, tests: Sequence[Test]) -> str:
 def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
     finding = due.finding
     run = folder_of(finding) or finding.replay
+    if is_of_old_copy(read_record(RunDirectory(run)).spec):
+        run = finding.newest or run
     spec = read_record(RunDirectory(run)).spec
+    if is_of_old_copy(spec):
+        raise UsageError(NO_WORKING_COPY)
     if due.tests and not any(_is_within(spec, test) for test in due.tests):
         raise UsageError(
             "The finding was not replayed, because no test of this campaign uses the same code,"
@@ -181,20 +212,37 @@ def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
             "URLs as the run that failed."
         )
     night = replace(night, revision=revision_of(prepare_again(spec).resolved.system))
-    if repr(spec) not in tried:
-        words = [
-            "replay",
-            str(run),
-            "--once",
-            *allowing(spec.endpoints.values() if due.tests else allowed_urls()),
-        ]
+    if repr(spec) not in tried.verdicts:
+        words = ["replay", str(run), *allowing(spec.endpoints.values() if due.tests else allowed_urls())]
         with _scratch(store, night.campaign) as work:
-            verdicts = tried[repr(spec)] = list(_tries(words, spec, work))
+            tries = 1 if finding.state in CLOSED else REAL_TRIES
+            verdicts = list(_tries([*words, "--once"], spec, work, tries))
+            if tried.seconds_left > 0 and _may_be_gone(finding, run, verdicts):
+                began = monotonic()
+                limit = ["--time-limit", f"{max(tried.seconds_left, 1):.0f}"]
+                seconds = tried.seconds_left + spec.longest_seconds
+                verdicts.append(_replay([*words, *limit], work / "repeated", seconds))
+                tried.seconds_left -= monotonic() - began
+            tried.verdicts[repr(spec)] = verdicts
             if verdicts[-1]["valid"] is False:
-                record_nights(store, [_after(verdicts, finding, night)])  # before its run leaves `work`
+                record_nights(
+                    store, [_after(store, verdicts, finding, night)]
+                )  # before its run leaves `work`
                 made = RunDirectory(Path(verdicts[-1]["run"]))
                 move_run(made, store, _kept(made).path.name)
-    return _after(tried[repr(spec)], finding, night)
+    return _after(store, tried.verdicts[repr(spec)], finding, night)
+
+
+def _may_be_gone(finding: Finding, run: Path, verdicts: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether an open finding's replays have passed, with other code than its failures had."""
+    passed = [verdict for verdict in verdicts if verdict["valid"] is True]
+    if finding.state in CLOSED or not passed or verdicts[-1]["valid"] is False:
+        return False
+    failed = stored_record(RunDirectory(run))
+    today = stored_record(RunDirectory(Path(passed[-1]["run"])))
+    if failed.spec.endpoints:
+        return False  # others may use that system, so only its owner can ask for more faults
+    return bool(change_between(failed, today)) and has_changed_since_failure(finding, today)
 
 
 def _scratch(store: Path, campaign: str) -> AbstractContextManager[Path]:
@@ -207,35 +255,58 @@ def _scratch(store: Path, campaign: str) -> AbstractContextManager[Path]:
         return nullcontext(Path(tempfile.mkdtemp(prefix="replay-", dir=work)))
 
 
-def _tries(words: Sequence[str], spec: RunSpec, work: Path) -> Iterator[Mapping[str, Any]]:
+def _tries(words: Sequence[str], spec: RunSpec, work: Path, tries: int) -> Iterator[Mapping[str, Any]]:
     """Yield the verdicts of some replays, up to the first that fails. Raises HostsAwayError."""
-    for number in range(REAL_TRIES):
-        store = work / str(number)
-        verdict = with_what_was_recorded(Subcommand(words, store, spec.longest_seconds).wait(), store)
-        if verdict.get("away"):
-            raise HostsAwayError(verdict["reason"], verdict["away"])
-        yield verdict
+    for number in range(tries):
+        yield (verdict := _replay(words, work / str(number), spec.longest_seconds))
         if verdict["valid"] is False:
             return
+
+
+def _replay(words: Sequence[str], store: Path, seconds: float) -> Mapping[str, Any]:
+    verdict = with_what_was_recorded(Subcommand(words, store, seconds).wait(), store)
+    if verdict.get("away"):
+        raise HostsAwayError(verdict["reason"], verdict["away"])
+    return verdict
 
 
 def _kept(made: RunDirectory) -> RunDirectory:
     return RunDirectory(made.path.with_name(f"{made.path.name}-replay"))
 
 
-def _after(verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night) -> Night:
+def _after(store: Path, verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night) -> Night:
     """Return what the replays of a plan say about one of its findings."""
     last = verdicts[-1]
-    passed = sum(each["valid"] is True for each in verdicts)
+    repeated = last.get("regression", {})
+    single = verdicts[:-1] if repeated else verdicts
+    passed = sum(each["valid"] is True for each in single) + repeated.get("runs", 0)
     if last["valid"] is False:
         showed = [each.id for each in fingerprints(finding.system, last["violations"])]
         kinds = [each["kind"] for each in last["violations"]]
         kept = _kept(RunDirectory(Path(last["run"])))
-        return _failed(replace(night, tries=len(verdicts)), finding, kinds, showed, kept)
+        tries = len(single) + repeated.get("runs", 0)
+        return _failed(store, replace(night, tries=tries), finding, kinds=kinds, showed=showed, run=kept)
     if not passed:
-        return replace(night, reason=f"None of {REAL_TRIES} replays had a verdict: {last['reason']}")
+        return replace(night, reason=f"None of {len(verdicts)} replays had a verdict: {last['reason']}")
+    if repeated.get("result") == "gone" and passed >= _passes_lacking(finding.nights):
+        reason = f"The code has changed, and the run that had failed has passed {passed} times."
+        return replace(night, change="gone", tries=passed, reason=reason)
     reason = "A real run repeats its faults but not its timing, so the bug may still be there."
     return replace(night, change="not seen", tries=passed, reason=reason)
+
+
+def _passes_lacking(nights: Sequence[Night]) -> int:
+    """Return how many more passes a finding needs, by how rarely the replays of earlier nights showed it."""
+    failed = runs = 1
+    passes = 0
+    for night in nights:
+        if night.change == "not seen":
+            passes += night.tries
+        elif night.is_failing:
+            failed += bool(night.showed)
+            runs += passes + night.tries
+            passes = 0
+    return passes_needed(Rate(failed, max(failed, runs))) - passes
 
 
 def _is_within(spec: RunSpec, test: Test) -> bool:
@@ -249,7 +320,13 @@ def _is_within(spec: RunSpec, test: Test) -> bool:
 
 
 def _failed(
-    night: Night, finding: Finding, kinds: Sequence[str], showed: Sequence[str], run: RunDirectory
+    store: Path,
+    night: Night,
+    finding: Finding,
+    *,
+    kinds: Sequence[str],
+    showed: Sequence[str],
+    run: RunDirectory,
 ) -> Night:
     """Return the night of a replay that failed. Another kind of violation may hide the finding's own."""
     night = replace(night, showed=tuple(showed), where=f"{run.path.parent.name}/{run.path.name}")
@@ -261,6 +338,6 @@ def _failed(
         )
     return replace(
         night,
-        change=failing_change(finding),
+        change=failing_change(finding, night.revision, store),
         reason="The test that produced this finding was run again, and the bug recurred.",
     )

@@ -16,8 +16,9 @@ from ..errors import HarnessError
 from ..findings.known import NO_MARKS, Marks
 from ..plugins import registry
 from ..plugins.loaded_code import keep_one_version
+from ..spec.code_identity import CodeIdentity, difference
 from ..store.run_journals import RunResult
-from .code import users_code_of
+from .code import identity_of
 from .simulated import simulate_one
 
 if TYPE_CHECKING:
@@ -38,8 +39,10 @@ class Runs:
     work: Path
     """Where runs leave their directories."""
     marks: Marks = NO_MARKS
-    code: str = ""
-    """The digest of the user's code that the campaign tests, if that is known."""
+    code: CodeIdentity | None = None
+    """The code that the campaign tests, if that is known."""
+    plan: Path | None = None
+    """The campaign's file."""
 
     def prepare(self) -> Callable[[int], RunResult]:
         """Return the function from a number to its run, once that is over. It is called in a new process.
@@ -48,8 +51,10 @@ class Runs:
             HarnessError: the code was edited after the campaign had loaded it.
         """
         keep_one_version()
-        if self.code and users_code_of(self.tests) != self.code:
-            raise HarnessError("The code under test was edited during the campaign; start it again.")
+        if self.code and (changed := difference(self.code, identity_of(self.tests, None, only_loaded=True))):
+            raise HarnessError(
+                f"The code under test was edited during the campaign ({changed}); start it again."
+            )
         return self.carry_out
 
     def seed_of(self, number: int) -> int:

@@ -63,6 +63,8 @@ def summarise(
 ) -> dict[str, Any]:
     """Return the summary of a campaign so far. `why` is what interrupted it, if not the user.
 
+    That is a clause, or whole sentences if the campaign can't be resumed.
+
     Raises:
         UsageError: its journal is damaged.
     """
@@ -81,9 +83,10 @@ def summarise(
     if gone:
         doubts.insert(0, Doubt(Cause.HARNESS_ERROR, GONE.format(plural(gone, "run"))))
     if interrupted:
-        doubts.insert(
-            0, Doubt(Cause.INTERRUPTED, f"{why or 'It was interrupted'}; the same command resumes it.")
+        sentence = (
+            why if why.endswith(".") else f"{why or 'It was interrupted'}; the same command resumes it."
         )
+        doubts.insert(0, Doubt(Cause.INTERRUPTED, sentence))
     crash = next(
         (f"{test.title}: {unrepeated_crash(test.search)}" for test in tests if test.search.crashes), ""
     )

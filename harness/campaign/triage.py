@@ -21,9 +21,9 @@ from ..findings.catalog import (
     Finding,
     failing_change,
     findings,
-    is_older_than_fix,
 )
 from ..findings.fingerprint import broader_ids
+from ..findings.fixes import is_older_than_fix
 from ..findings.grouping import Grouping
 from ..findings.index import Index
 from ..findings.marks import Remark
@@ -31,6 +31,7 @@ from ..findings.nights import Change, Night, read_nights
 from ..findings.outages import is_outage_id
 from ..findings.scope import WITH, WITHOUT
 from ..plugins import registry
+from ..plugins.revisions import lacks
 from ..report.findings import as_document, state_of
 from ..report.stored_story import read_story
 
@@ -178,7 +179,8 @@ def _night(
             night, reason=("The recorded run passes now, but another run failed in the same way.")
         )
     is_new = finding.first.at >= campaign.record.started
-    return structs.replace(night, change="new" if is_new else failing_change(finding))
+    change = "new" if is_new else failing_change(finding, night.revision, campaign.store)
+    return structs.replace(night, change=change)
 
 
 def _after_night(finding: Finding, night: Night, store: Path) -> Finding:
@@ -190,7 +192,8 @@ def _after_night(finding: Finding, night: Night, store: Path) -> Finding:
     elif (
         night.is_failing and state == "fixed" and not is_older_than_fix(finding.remark, night.revision, store)
     ):
-        state = "returned"  # whatever the date of its mark, which another machine's clock may have given
+        # Whatever the date of its mark, which another machine's clock may have given.
+        state = "new" if lacks(night.revision, finding.remark.fixed_by, store) else "returned"
     return replace(finding, state=state, nights=(*finding.nights, night))
 
 

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
+    from ..spec.code_identity import CodeIdentity
     from .real import Slice
     from .runs import Runs
 
@@ -44,13 +45,13 @@ _PROCESSES: dict[tuple[Path, str], FreshProcess] = {}
 """By the folder of their campaign and the digest of its code. The one that was used last comes last."""
 
 
-def carry_out(runs: Runs, code: str, numbers: Iterable[int]) -> list[Done]:
+def carry_out(runs: Runs, code: CodeIdentity, numbers: Iterable[int]) -> list[Done]:
     """Simulate some runs. Raises UsageError if this worker has other code."""
     with SIMULATION_LOCK:
         return [_simulate(runs, code, number) for number in numbers]
 
 
-def run_slice(runs: Runs, code: str, piece: Slice, ticket: str) -> list[Done]:
+def run_slice(runs: Runs, code: CodeIdentity, piece: Slice, ticket: str) -> list[Done]:
     """Run a slice, and return all its runs. Raises UsageError if this worker has other code."""
     outbox = _OUTBOXES[ticket] = _Outbox()
     try:
@@ -77,19 +78,19 @@ def stop_slice(ticket: str) -> None:
     _OUTBOXES.get(ticket, _Outbox()).asked_at = -inf
 
 
-def _simulate(runs: Runs, code: str, number: int) -> Done:
+def _simulate(runs: Runs, code: CodeIdentity, number: int) -> Done:
     try:
         return _process_for(runs, code).simulate(runs, number)
     except HarnessError as error:
         return Done(runs.begun(number, str(error)), b"")
 
 
-def _process_for(runs: Runs, code: str) -> FreshProcess:
-    process = _PROCESSES.pop((runs.work, code), None)
+def _process_for(runs: Runs, code: CodeIdentity) -> FreshProcess:
+    process = _PROCESSES.pop((runs.work, code.digest), None)
     if process is None or not process.is_alive:
         process = FreshProcess(code)
     _close_all_but(MAX_PROCESSES - 1)
-    _PROCESSES[runs.work, code] = process
+    _PROCESSES[runs.work, code.digest] = process
     return process
 
 

@@ -137,10 +137,10 @@ class Job:
 
     @property
     def minutes(self) -> int:
-        """How long the job may take."""
+        """How long the job may take, with installing and replaying before its tests."""
         searches = sum(each.night_options is not None for each in self.systems)
         seconds = 2 * len(self.systems) * self.seconds + searches * self.night_seconds
-        return max(60, 30 + math.ceil(seconds / 60))
+        return max(60, 50 + math.ceil(seconds / 60))
 
     def preparation(self) -> list[str]:
         """Return the commands that prepare a fresh machine."""

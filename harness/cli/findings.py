@@ -329,7 +329,7 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
     nights = []
     tried = Tried()
     for finding in chosen:
-        say_which_code(finding.replay)
+        say_which_code(finding.replay, of_old_copy=False)
         night = replay_finding(store, Retest(finding), tried=tried)
         nights += [night] if night else []
         if not json_output:

@@ -6,7 +6,9 @@ import contextlib
 import json
 import shlex
 from dataclasses import replace
+from datetime import UTC, datetime
 from functools import partial
+from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import click
@@ -17,12 +19,14 @@ from ..backends.netns.network import become_root
 from ..diagnosis.bisect.real_runs import real_revisions
 from ..diagnosis.bisect.tree import commit_of, other_revisions
 from ..errors import UNKNOWN, UsageError
+from ..findings.nights import Night
 from ..plugins import registry
 from ..plugins.allowed_code import allow, trust_own_run
 from ..replay.file import Replay, read_replay, write_replay
 from ..replay.real_failure import recorded_violations, repeat_failure
 from ..replay.regression import Regression, retest
 from ..replay.replay import record
+from ..replay.to_findings import record_replay, store_of
 from ..report.narrative.render import render_narrative
 from ..report.output_files import write_text
 from ..report.spacetime.diagram import render_lamport
@@ -54,10 +58,12 @@ from .which_code import say_which_code
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
-    from pathlib import Path
 
     from ..faults.plan import Plan
+    from ..findings.nights import Change
     from ..runner.prepare import Prepared
+    from ..spec.record import RunRecord
+    from ..spec.run_spec import RunSpec
     from ..verdict import Verdict
 
 RUN_FILES = ("run.json", "verdict.json", SQL_SCRIPT)
@@ -149,6 +155,7 @@ def _no_options(options: dict[str, Any], names: tuple[str, ...], why: str) -> No
 
 
 def _repeat(file: Path, options: dict[str, Any], *, json_output: bool) -> int:
+    began = datetime.now(UTC)
     replayed = _read(file)
     if (wanted := options["system"]) is not None:
         system = registry.find("systems", wanted)
@@ -174,6 +181,8 @@ def _repeat(file: Path, options: dict[str, Any], *, json_output: bool) -> int:
     again = [word for flag, values in given.items() for value in values if value for word in (flag, value)]
     verdict = replace(regression.verdict, replay=shlex.join(["splitbrain", "replay", str(file), *again]))
     _show(regression, verdict, replayed.title, options, json_output=json_output)
+    if verdict.valid is True and not changed and revision is None:
+        _tell_findings(file, replayed.case, _night("gone", began, regression.runs, verdict.reason))
     return verdict.exit_code
 
 
@@ -270,9 +279,31 @@ def _run_real(
 
     run_again = partial(run_with_progress, prepared, store)
     system = prepared.resolved.system
+    began = datetime.now(UTC)
     answer = repeat_failure(directory, run_again, say, options["seconds"], run_plan=run_plan, system=system)
     show_verdict(answer.to_json(), json_output=json_output)
+    # A night replays into a folder within its store, and records the result itself.
+    is_of_night = store_of(directory.path) in store.resolve().parents
+    if answer.result in ("gone", "reproduced") and not options["revision"] and not is_of_night:
+        is_gone = answer.result == "gone"
+        shown = _night("gone" if is_gone else "still failing", began, answer.now.runs, answer.verdict.reason)
+        passed = stored_record(RunDirectory(Path(answer.to_json()["run"]))) if is_gone else None
+        _tell_findings(directory.path, prepared.spec, shown, passed)
     return answer.verdict.exit_code
+
+
+def _night(change: Change, began: datetime, tries: int, reason: str) -> Night:
+    started = began.isoformat(timespec="milliseconds")
+    return Night(finding="", started=started, change=change, tries=tries, reason=reason)
+
+
+def _tell_findings(replayed: Path, spec: RunSpec, shown: Night, passed: RunRecord | None = None) -> None:
+    """Record what a replay has shown of its findings. The verdict stands even if that fails."""
+    try:
+        for night in record_replay(replayed, spec, shown, passed):
+            click.echo(f"The finding {night.finding} is recorded as {night.change}.", err=True)
+    except UsageError as error:
+        click.echo(f"The result can't be recorded with its finding: {error}", err=True)
 
 
 def _run_revision(directory: RunDirectory, options: dict[str, Any], store: Path, *, json_output: bool) -> int:

@@ -16,9 +16,12 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
-def say_which_code(path: Path, *, as_it_was: bool = False) -> None:
-    """Say which code goes with a run or a replay file, if it has any of the user's."""
-    sentence = ""
+def say_which_code(path: Path, *, as_it_was: bool = False, of_old_copy: bool = True) -> None:
+    """Say which code goes with a run or a replay file, if it has any of the user's.
+
+    A command that never runs the copy in a run says nothing `of_old_copy`.
+    """
+    found = None
     with suppress(UsageError):  # the command says why it can't be read
         if (path / CODE).is_dir() and (path / "run.json").is_file():
             from ..spec.find_code import locate_code
@@ -26,13 +29,13 @@ def say_which_code(path: Path, *, as_it_was: bool = False) -> None:
 
             run = RunDirectory(path)
             record = stored_record(run)
-            sentence = locate_code(record.spec, record.code, run.path, as_it_was=as_it_was).sentence
+            found = locate_code(record.spec, record.code, run.path, as_it_was=as_it_was)
         elif not as_it_was and is_replay_file(path):
             from ..replay.file import read_with_code
 
-            sentence = read_with_code(path)[1].sentence
-    if sentence:
-        click.echo(sentence, err=True)
+            found = read_with_code(path)[1]
+    if found and found.sentence and (of_old_copy or not found.is_old_copy):
+        click.echo(found.sentence, err=True)
 
 
 def say_if_no_revision(system: type) -> None:

@@ -29,15 +29,16 @@ from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..compat.findings import as_stale_read, current_id
 from ..errors import UsageError
-from ..plugins.revisions import is_part_of
+from ..plugins.revisions import lacks
 from ..store.directory import RunDirectory
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
 from .fingerprint import broader_ids, fingerprints
+from .fixes import nights_of_this_branch, reopens
 from .grouping import Grouping
 from .index import Index
 from .known import has_lapsed
 from .marks import Remark, change_remark, read_remarks
-from .nights import Change, Night, last_gone, read_nights
+from .nights import Change, Night, last_gone
 from .outages import KIND, TITLE, is_outage_id
 from .titles import Title, best_title
 
@@ -52,7 +53,7 @@ SMALLEST = "findings"
 STATES = ("new", "returned", "overdue", "known", "gone", "fixed", "seeded")
 """The states of a finding. Those that need attention come first.
 
-    returned   it has shown again after it was gone or fixed
+    returned   it has shown again in code that has its fix (`fixes.py`)
     overdue    it was known until a day that has passed
     gone       its replay has passed, and no run has shown it since
     seeded     it was seen only with a seeded bug
@@ -158,6 +159,8 @@ class Finding:
     """Its symptom, such as "lost write"."""
     former_ids: tuple[str, ...] = ()
     """The IDs that earlier releases gave to it, if it is a crash."""
+    newest: Path | None = None
+    """The last stored run that showed it, which may be a replay."""
 
     @property
     def is_simulated(self) -> bool:
@@ -223,7 +226,7 @@ def findings(index: Index, today: dt.date, *, without: str | None = None) -> lis
     marks = grouping.marks
     _regroup(index, grouping)
     nights: dict[str, list[Night]] = {}
-    for night in read_nights(index.store):
+    for night in nights_of_this_branch(index.store):
         if night.campaign != without:
             nights.setdefault(grouping.of_id(night.finding), []).append(night)
     totals = _count_all_runs(index)
@@ -311,6 +314,7 @@ def _build_finding(
         title=best_title(failures.titles).text,
         also=merged_ids,
         former_ids=former_ids,
+        newest=index.store / failures.newest["path"],
         nights=tuple(nights),
     )
 
@@ -382,11 +386,13 @@ def findings_of_store(store: Path, *, without: str | None = None) -> list[Findin
         return findings(index, dt.datetime.now(dt.UTC).date(), without=without)
 
 
-def failing_change(finding: Finding) -> Change:
-    """Return "returned" or "still failing" for a finding of an earlier night that shows today.
+def failing_change(finding: Finding, revision: str, store: Path) -> Change:
+    """Return "returned" or "still failing" for a finding of an earlier night that shows today, in a revision.
 
     It has returned if it was last gone or fixed, or if no night has reported its return yet.
     """
+    if finding.remark.fixed_by and lacks(revision, finding.remark.fixed_by, store):
+        return "still failing"
     decided = [night for night in finding.nights if night.is_failing or night.change == "gone"]
     if decided and decided[-1].change == "gone":
         return "returned"
@@ -505,16 +511,25 @@ def _decide_state(
     remark: Remark, seen: Sequence[_Count], nights: Sequence[Night], today: dt.date, store: Path
 ) -> str:
     """Return one of `STATES`. A fix that holds counts first, then being gone, a return, and being known."""
-    if remark.fixed_by and not any(_shows_after_fix(remark, row, store) for row in seen):
+    # A replay by hand may have run the copy of the old code, which has no revision, or an old revision.
+    failures = [Sighting(row.last, row.revision) for row in seen if not row.is_replay]
+    failures += [Sighting(night.started, night.revision) for night in nights if night.is_failing]
+    replays = [Sighting(row.last, row.revision) for row in seen if row.is_replay and row.revision]
+    since_fix = [each for each in (*failures, *replays) if remark.fixed_by and reopens(remark, *each, store)]
+    if remark.fixed_by and not since_fix:
         return "fixed"
     gone = last_gone(nights)
-    # A replay by hand may have run the copy of the old code.
-    sightings = [row.last for row in seen if not row.is_replay]
-    sightings += [night.started for night in nights if night.is_failing]
-    if gone is not None and all(moment < gone.started for moment in sightings):
+    if gone and all(at < gone.started or lacks(revision, gone.revision, store) for at, revision in failures):
         return "gone"
-    # From here on, it has been seen since it was fixed or gone, if it ever was either.
-    if remark.fixed_by or (remark.known_until and has_lapsed(remark, gone)):
+    if remark.fixed_by:
+        waits_on_a_branch = all(lacks(revision, remark.fixed_by, store) for _, revision in since_fix)
+        return "new" if waits_on_a_branch else "returned"
+    return _open_state(remark, seen, gone, today)
+
+
+def _open_state(remark: Remark, seen: Sequence[_Count], gone: Night | None, today: dt.date) -> str:
+    """Return the state of a finding without a fix, that was seen since it was `gone`, if it ever was."""
+    if remark.known_until and has_lapsed(remark, gone):
         return "returned"
     if remark.known_until is not None:
         return "known" if today <= remark.known_until else "overdue"
@@ -522,32 +537,6 @@ def _decide_state(
     if needs_seeded_bug:
         return "seeded"
     return "new" if gone is None else "returned"
-
-
-def is_older_than_fix(remark: Remark, revision: str, store: Path) -> bool:
-    """Return whether a revision is an unchanged ancestor of the commit that fixed a finding.
-
-    It is not enough that it lacks that commit: a squash, a rebase or a cherry-pick gives a fix another one.
-    """
-    if not revision or revision.endswith("-dirty") or is_part_of(remark.fixed_by, revision, store):
-        return False
-    return bool(is_part_of(revision, remark.fixed_by, store))
-
-
-def _shows_after_fix(remark: Remark, row: _Count, store: Path) -> bool:
-    """Return whether the runs in `row` show a finding again after its fix.
-
-    They do if their revision contains the fix, and don't if it is an unchanged ancestor of the fix. Any other
-    runs count if they are newer than the moment at which the finding was declared fixed.
-    """
-    if row.revision and is_part_of(remark.fixed_by, row.revision, store):
-        return True
-    if is_older_than_fix(remark, row.revision, store):
-        return False
-    fixed_at = remark.fixed_at
-    if fixed_at is not None and fixed_at.tzinfo is None:
-        fixed_at = fixed_at.replace(tzinfo=dt.UTC)
-    return fixed_at is None or dt.datetime.fromisoformat(row.last) > fixed_at
 
 
 def _choose_replay(index: Index, name: str, merged_ids: Sequence[str], easiest: Mapping[str, Any]) -> _Replay:

@@ -23,8 +23,9 @@ from typing import TYPE_CHECKING, Any
 from msgspec import structs
 
 from .fingerprint import UNDER, all_fingerprints, broader_ids
+from .fixes import nights_of_this_branch
 from .marks import Remark, read_remarks
-from .nights import last_gone_of_each, read_nights
+from .nights import last_gone_of_each
 from .scope import Failure, Scope, groups_of
 
 if TYPE_CHECKING:
@@ -49,7 +50,7 @@ class Marks:
     @staticmethod
     def of_store(store: Path) -> Marks:
         """Return today's marks. Raises UsageError if they can't be understood."""
-        gone = last_gone_of_each(read_nights(store))
+        gone = last_gone_of_each(nights_of_this_branch(store))
         return Marks(read_remarks(store), dt.datetime.now(dt.UTC).date(), gone=gone)
 
     def with_known(self, known: Mapping[str, dt.date]) -> Marks:

@@ -1,38 +1,113 @@
-"""Finds the installed libraries that the user's files import, for CI jobs and bug reports."""
+"""Finds the installed libraries that the user's files import, for CI jobs, bug reports and digests."""
 
 from __future__ import annotations
 
 import json
+import os
 import re
 import sys
 from contextlib import suppress
 from functools import cache
+from hashlib import sha256
 from importlib import metadata
+from importlib.util import find_spec
+from pathlib import Path
 from typing import TYPE_CHECKING
 
+from .allowed_code import code_files
 from .siblings import imports_of
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator
-    from pathlib import Path
+    from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 
 NODE_SUFFIXES = (".js", ".mjs", ".cjs", ".ts")
 _NODE_IMPORT = re.compile(r"""(?:\bfrom|\bimport|\brequire\()\s*["']((?:@[\w.-]+/)?\w[\w.-]*)["'/]""")
 _REQUIRED_NAME = re.compile(r"[\w.-]+")
+_RECORDED_SOURCE = re.compile(r"^[^.].*\.py,\w+=[\w-]+", re.MULTILINE)
+"""A Python file and its digest, in the list of a distribution's files. Scripts begin with `../`."""
 
 
 def imported_distributions(files: Collection[Path]) -> list[metadata.Distribution]:
     """Return the Python packages that some files import, by name."""
-    modules = {name.partition(".")[0] for file in files for name in imports_of(file)}
-    modules -= {"splitbrain", *sys.stdlib_module_names, *(file.stem for file in files)}
     providers = cache(metadata.packages_distributions)  # it looks at every installed file
-    found = {}
-    for module in modules:
-        named_alike = _installed(module)
-        for each in [named_alike] if named_alike else map(_installed, providers().get(module, ())):
-            if each is not None:
-                found[each.name] = each
+    modules = _imported_names(files) - {file.stem for file in files}
+    found = {each.name: each for module in modules for each in _distributions_of(module, providers)}
     return [found[name] for name in sorted(found)]
+
+
+def library_digests(files: Collection[Path]) -> dict[str, str]:
+    """Return a digest of each library that some files import, and of all that those always require.
+
+    A version is not enough, since people install their own libraries anew without changing that. So the
+    Python source of an imported library is read, and for a required one the digests that pip has recorded.
+    Compiled files are left out.
+    """
+    providers = cache(metadata.packages_distributions)
+    digests: dict[str, str] = {}
+    distributions: list[metadata.Distribution] = []
+    seen = _imported_names(files)
+    waiting = list(seen)
+    while waiting:
+        name = waiting.pop()
+        sources = _sources_of(name)
+        if sources is None or any(file.resolve() in files for file in sources):
+            continue
+        digests[name] = _digest(sha256(file.read_bytes()).hexdigest() for file in sources)
+        provided = _distributions_of(name, providers)
+        distributions += provided
+        if not provided:  # nothing else says what it requires
+            waiting += (further := _imported_names(sources) - seen)
+            seen |= further
+    followed = set()
+    while distributions:
+        distribution = distributions.pop()
+        if (name := distribution.name) not in followed and name != "splitbrain":
+            followed.add(name)
+            recorded = _RECORDED_SOURCE.findall(distribution.read_text("RECORD") or "")
+            digests[name] = _digest([digests.get(name, ""), distribution.version, *recorded])
+            distributions += _required_by(distribution)
+    return digests
+
+
+def digest_of_environment(site_packages: Path) -> str:
+    """Return a digest of all that pip has installed in a folder, except splitbrain itself."""
+    lines = []
+    for record in site_packages.glob("*.dist-info/RECORD"):
+        if not record.parent.name.startswith("splitbrain-"):
+            lines += [record.parent.name, *_RECORDED_SOURCE.findall(record.read_text("utf-8", "replace"))]
+    return _digest(lines)
+
+
+def _imported_names(files: Iterable[Path]) -> set[str]:
+    names = {name.partition(".")[0] for file in files for name in imports_of(file)}
+    return names - {"", "splitbrain", *sys.stdlib_module_names}
+
+
+def _distributions_of(
+    module: str, providers: Callable[[], Mapping[str, list[str]]]
+) -> list[metadata.Distribution]:
+    named_alike = _installed(module)
+    found = [named_alike] if named_alike else map(_installed, providers().get(module, ()))
+    return [each for each in found if each is not None]
+
+
+def _required_by(distribution: metadata.Distribution) -> list[metadata.Distribution]:
+    names = (_REQUIRED_NAME.match(each) for each in distribution.requires or () if ";" not in each)
+    return [required for name in names if name and (required := _installed(name[0]))]
+
+
+def _sources_of(module: str) -> list[Path] | None:
+    """Return the Python files of a top-level module without importing it. None: there is no such module."""
+    with suppress(ImportError, ValueError):
+        if spec := find_spec(module):
+            places = map(Path, spec.submodule_search_locations or [spec.origin or ""])
+            files = (file for place in places for file in code_files(place))
+            return [file for file in files if file.suffix == ".py" and os.access(file, os.R_OK)]
+    return None
+
+
+def _digest(texts: Iterable[str]) -> str:
+    return sha256("\n".join(sorted(texts)).encode()).hexdigest()[:16]
 
 
 def library_versions(files: Collection[Path]) -> tuple[str, ...]:
@@ -41,13 +116,8 @@ def library_versions(files: Collection[Path]) -> tuple[str, ...]:
     A bug that shows through Celery may be one of kombu.
     """
     imported = imported_distributions(files)
-    required = [
-        _installed(name[0])
-        for each in imported
-        for requirement in each.requires or ()
-        if ";" not in requirement and (name := _REQUIRED_NAME.match(requirement))
-    ]
-    versions = [f"{each.name} {each.version}" for each in (*imported, *required) if each is not None]
+    required = [required for each in imported for required in _required_by(each)]
+    versions = [f"{each.name} {each.version}" for each in (*imported, *required)]
     of_node = (version for file in files if file.suffix in NODE_SUFFIXES for version in _node_versions(file))
     return tuple(dict.fromkeys([*of_node, *versions]))
 

@@ -22,7 +22,7 @@ from contextvars import ContextVar
 from importlib.machinery import SourceFileLoader
 from importlib.util import cache_from_source
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, TypeVar
 
 from ..errors import UsageError
 
@@ -43,14 +43,18 @@ _IMPORTS: dict[str, tuple[object, bytes]] = {}
 """
 _CACHES: list[Callable[[], object]] = []
 """The functions that clear a cache."""
-_SETTLED: ContextVar[set[object] | None] = ContextVar("_SETTLED", default=None)
-"""The files and classes that were found up to date within this `one_version`; None outside of one."""
+_SETTLED: ContextVar[dict[object, Any] | None] = ContextVar("_SETTLED", default=None)
+"""The files and classes that were found up to date within this `one_version`, and what was computed once.
+
+It is None outside of one.
+"""
+_Result = TypeVar("_Result")
 
 
 @contextmanager
 def one_version() -> Iterator[None]:
     """Compare code with its files only at its first use, until the block ends."""
-    token = _SETTLED.set(set())
+    token = _SETTLED.set({})
     try:
         yield
     finally:
@@ -60,7 +64,7 @@ def one_version() -> Iterator[None]:
 def keep_one_version() -> None:
     """Begin `one_version` for the rest of a worker's life."""
     if _SETTLED.get() is None:
-        _SETTLED.set(set())
+        _SETTLED.set({})
 
 
 def is_settled(code: object) -> bool:
@@ -71,7 +75,18 @@ def is_settled(code: object) -> bool:
 def settle(code: object) -> None:
     """Take note that a file or a class is up to date."""
     if (settled := _SETTLED.get()) is not None:
-        settled.add(code)
+        settled[code] = None
+
+
+def once_per_version(subject: object, compute: Callable[[], _Result]) -> _Result:
+    """Compute something about the code only once within this `one_version`."""
+    settled = _SETTLED.get()
+    if settled is None:
+        return compute()
+    if ("computed", subject) not in settled:
+        settled["computed", subject] = compute()
+    result: _Result = settled["computed", subject]
+    return result
 
 
 def source_as_loaded(file: Path) -> bytes:

@@ -10,6 +10,7 @@ from pathlib import Path
 
 from ..errors import UsageError
 from ..support.checkouts import checkout_of, without_repository_variables
+from .allowed_code import run_with_copy
 from .loaded_code import forget_on_reload
 from .source_files import is_ours, source_of
 
@@ -19,7 +20,7 @@ _TRUSTED: set[Path] = set()
 
 def revision_of(value: type) -> str:
     """Return the commit of a class's file, with `-dirty` if its tree was changed since; "" outside of Git."""
-    return _revision(_file_of(value))[0]
+    return _revision(file_of(value))[0]
 
 
 def why_no_revision(value: type) -> str:
@@ -27,11 +28,23 @@ def why_no_revision(value: type) -> str:
     return (
         ""
         if is_ours(value) and not isinstance(getattr(value, "path", None), Path)
-        else _revision(_file_of(value))[1]
+        else _revision(file_of(value))[1]
     )
 
 
-def _file_of(value: type) -> Path:
+def checkout_of_class(value: type) -> Path | None:
+    """Return the checkout that a class is part of. An installed class or a run's copy is of none."""
+    file = file_of(value)
+    top = checkout_of(file)
+    if top is None or run_with_copy(file) or not {"site-packages", "dist-packages"}.isdisjoint(file.parts):
+        return None
+    trust_checkout_of(file)
+    # Some people keep the dotfiles of their home in Git.
+    return top if revision_of(value) or not (is_ours(value) or top == Path.home()) else None
+
+
+def file_of(value: type) -> Path:
+    """Return the file of a class, or of the program that it stands for."""
     # The class of an executable is ours, and says nothing about the program that it runs.
     program = getattr(value, "path", None) if is_ours(value) else None
     return (program if isinstance(program, Path) else Path(source_of(value))).resolve()
@@ -58,7 +71,7 @@ def commits_since(before: str, value: type) -> list[str] | None:
     if not re.fullmatch(r"[0-9a-f]+", commit := before.removesuffix("-dirty")):
         return None
     listed = _git(
-        _file_of(value).parent, "log", "--abbrev=12", "--format=%h %s (%an)", f"{commit}..HEAD", "--"
+        file_of(value).parent, "log", "--abbrev=12", "--format=%h %s (%an)", f"{commit}..HEAD", "--"
     )
     return None if listed is None else listed.splitlines()
 
@@ -78,6 +91,35 @@ def is_part_of(commit: str, revision: str, folder: Path) -> bool | None:
     ):
         return None
     return _git(folder, "merge-base", "--is-ancestor", commit, revision) is not None
+
+
+def lacks(revision: str, commit: str, folder: Path) -> bool:
+    """Return whether Git proves that a revision is without the changes of a commit.
+
+    It is not enough that it lacks the commit itself: a squash, a rebase or a cherry-pick makes another one.
+    So it must also have left alone every file that was changed on the commit's side since they parted, or
+    have been merged with the commit later. Nothing is known of uncommitted changes.
+    """
+    if not revision or "-dirty" in revision + commit or is_part_of(commit, revision, folder) is not False:
+        return False
+    if _is_untouched(revision, commit, folder):
+        return True
+    head = commit_of("HEAD", folder) or ""
+    return bool(head and is_part_of(commit, head, folder) and is_part_of(revision, head, folder))
+
+
+@cache
+def _is_untouched(revision: str, commit: str, folder: Path) -> bool:
+    """Return whether a revision is an ancestor of a commit, or its side changed none of the same files."""
+    if is_part_of(revision, commit, folder):
+        return True
+    theirs = _git(
+        folder, "diff", "--name-only", "--no-renames", "--no-relative", f"{revision}...{commit}", "--"
+    )
+    ours = _git(folder, "log", "--name-only", "--no-renames", "--format=", f"{commit}..{revision}", "--")
+    return (
+        bool(theirs) and ours is not None and set((theirs or "").splitlines()).isdisjoint(ours.splitlines())
+    )
 
 
 def advice_if_shallow(folder: Path) -> str:

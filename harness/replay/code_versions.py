@@ -1,25 +1,16 @@
 """Tells whether the code of a real run has changed. Only then can later passes show that a bug is gone.
 
-A `RunRecord` describes a run's code in four ways: the digests of the user's source files (`code`), the
-system's `revision`, the installed `libraries`, and the `programs` that its nodes ran, each with the digests
-of the files that it `executed`. `ship` is the list of further files that the adapter of a server names as its
-own.
-
-`may_differ` compares the records of two runs. `is_change_in_sight` compares one record with the files as they
-are now, before a new run is made.
+`change_between` compares the identities of two runs (`spec/code_identity.py`). `is_change_in_sight` compares
+that of one run with the files as they are now, before a new run is made.
 """
 
 from __future__ import annotations
 
-from contextlib import suppress
-from datetime import datetime
-from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ..agent.user_code import digest_of_file
-from ..backends.hosts.bundle import Bundle
-from ..errors import UsageError
-from ..plugins.revisions import revision_of
+from msgspec.structs import replace
+
+from ..spec.code_identity import CodeIdentity, difference, identify, programs_now
 
 if TYPE_CHECKING:
     from ..spec.record import RunRecord
@@ -32,35 +23,24 @@ def may_differ(one: RunRecord, other: RunRecord) -> bool:
 
     What a running system or a compose project consists of is not recorded, so those always may.
     """
-    if _is_unrecorded(one):
-        return True
-    if {file.sha256 for file in one.code} != {file.sha256 for file in other.code}:
-        return True
-    before = _versions(one)
-    after = _versions(other)
-    return any(before[name] != after[name] for name in before.keys() & after.keys())
+    return _is_unrecorded(one) or bool(change_between(one, other))
+
+
+def change_between(one: RunRecord, other: RunRecord) -> str:
+    """Return which part of the code is known to differ between two runs, or ""."""
+    if one.tested is None or other.tested is None:
+        return difference(_what_releases_knew(one), _what_releases_knew(other))
+    return difference(one.tested, other.tested)
 
 
 def is_change_in_sight(record: RunRecord, system: type) -> bool:
-    """Return whether this machine's files show that a new run would test other code than a recorded one."""
-    if _is_unrecorded(record) or record.revision != revision_of(system):
+    """Return whether a new run may test other code than a recorded one, by this machine's files."""
+    if _is_unrecorded(record) or record.tested is None:
         return True
-    recorded = {file.original: file.sha256 for file in record.code}
-    if record.outcome:
-        for program in record.outcome.programs:
-            # Of the files on SSH hosts, only those that were uploaded can be looked at here.
-            on_this_machine = program.uploaded if record.spec.hosts else program.executed
-            recorded |= {path: program.executed[path] for path in on_this_machine}
-    is_edited = any(_digest(Path(path)) != digest for path, digest in recorded.items())
-    return is_edited or has_newer_listed_file(record, system)
-
-
-def has_newer_listed_file(record: RunRecord, system: type) -> bool:
-    """Return whether a file in `ship` was written after a run began. It may have been listed only since."""
-    began = datetime.fromisoformat(record.started).timestamp()
-    with suppress(UsageError, OSError):
-        return any(file.stat().st_mtime > began + 1 for file in Bundle.for_system(system).files)
-    return False
+    loaded = [path for path, file in zip(record.originals, record.code, strict=True) if not file.program]
+    now = identify([system], loaded)
+    programs = {**now.programs, **programs_now(record.tested.programs, system)}
+    return bool(difference(record.tested, replace(now, programs=programs)))
 
 
 def _is_unrecorded(record: RunRecord) -> bool:
@@ -68,24 +48,17 @@ def _is_unrecorded(record: RunRecord) -> bool:
     return bool(record.spec.endpoints or record.spec.is_of_compose_project)
 
 
-def _digest(file: Path) -> str:
-    with suppress(OSError):
-        return digest_of_file(file)
-    return ""
-
-
-def _versions(record: RunRecord) -> dict[tuple[str, ...], str]:
-    """Return what a record knows of versions, by keys such as ("revision",) or (node, stage, "image").
-
-    It is chance whether a short-lived program is seen. So only the keys that two records share are compared.
-    """
-    versions: dict[tuple[str, ...], str] = {
-        ("revision",): record.revision,
-        ("libraries",): " ".join(record.libraries),
-    }
-    if record.outcome:
-        for program in record.outcome.programs:
-            facts = {"version": program.version, "image": program.image, "digest": program.digest}
-            for name, value in (facts | program.executed).items():
-                versions[program.node, program.stage, name] = value
-    return {name: value for name, value in versions.items() if value}
+def _what_releases_knew(record: RunRecord) -> CodeIdentity:
+    """Return the little that every record says of its code. Up to 0.11.0, a run had no identity."""
+    programs = {}
+    for program in record.outcome.programs if record.outcome else ():
+        facts = {"version": program.version, "image": program.image, "digest": program.digest}
+        for name, value in (facts | program.executed).items():
+            if value:
+                programs[f"{name} of {program.node} {program.stage}".rstrip()] = value
+    return CodeIdentity(
+        files={"the code": " ".join(sorted({file.sha256 for file in record.code}))},
+        libraries=dict.fromkeys(record.libraries, "installed"),
+        project={"commit": record.revision} if record.revision else {},
+        programs=programs,
+    )

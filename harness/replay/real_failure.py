@@ -33,7 +33,7 @@ from ..judging.signatures import read_shrunk
 from ..spec.record import stored_record
 from ..store.directory import RunDirectory
 from ..verdict import Cause
-from .code_versions import HOW_TO_NAME_FILES, has_newer_listed_file, is_change_in_sight
+from .code_versions import HOW_TO_NAME_FILES, is_change_in_sight
 from .code_versions import may_differ as may_differ  # noqa: PLC0414  it was released here
 from .moved_calls import Aim, Aims
 
@@ -110,7 +110,7 @@ def repeat_failure(
     `run_plan` repeats it with another plan, and `system` is the class that the repetitions test.
     """
     record = stored_record(directory)
-    repetitions = _Repetitions(directory, system, say, may_aim=run_plan is not None)
+    repetitions = _Repetitions(directory, say, may_aim=run_plan is not None)
     deadline = time.monotonic() + (seconds or math.inf)
     if system is not None and not is_change_in_sight(record, system):
         say(
@@ -134,13 +134,10 @@ def repeat_failure(
 class _Repetitions:
     """Counts the repetitions of a failed run."""
 
-    def __init__(
-        self, directory: RunDirectory, system: type | None, say: Callable[[str], object], *, may_aim: bool
-    ) -> None:
+    def __init__(self, directory: RunDirectory, say: Callable[[str], object], *, may_aim: bool) -> None:
         self._record = record = stored_record(directory)
         self._recorded = recorded_violations(directory)
         self._before = rate_before(directory)
-        self._system = system
         self._say = say
         self._may_aim = may_aim
         self.needed = passes_needed(self._before)
@@ -156,7 +153,7 @@ class _Repetitions:
             has_recurred = _recurs(self._recorded, verdict.to_json()["violations"])
             return "reproduced" if has_recurred else "other-failure"
         have_triggers_fired = all(gate.held for gate in verdict.gates if gate.gate == "triggers-fired")
-        has_code_changed = self._has_code_changed(made)
+        has_code_changed = may_differ(self._record, stored_record(made))
         # A run that only tested too little, as when its trigger never fired, still shows the server's calls.
         shows_disk_calls = verdict.valid is True or set(verdict.causes) == {Cause.TESTED_TOO_LITTLE}
         if self._may_aim and has_code_changed and shows_disk_calls:
@@ -191,11 +188,6 @@ class _Repetitions:
         has_no_aim_left = bool(self.aims.removed) and not self.aims.passes
         passes = self._passed + self._passed_elsewhere
         return has_no_aim_left or self._undecided - passes >= MAX_UNDECIDED
-
-    def _has_code_changed(self, made: RunDirectory) -> bool:
-        if may_differ(self._record, stored_record(made)):
-            return True
-        return self._system is not None and has_newer_listed_file(self._record, self._system)
 
     def _count_pass(self, aim: Aim | None) -> None:
         if aim:

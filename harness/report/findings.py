@@ -55,6 +55,8 @@ def state_of(finding: Finding) -> str:
         "returned": f"returned after {after}",
         "seeded": f"caused by the seeded bug {', '.join(finding.bugs)}",
     }.get(finding.state, finding.state)
+    if finding.state == "new" and remark.fixed_by:
+        return f"still failing, since this checkout lacks its fix in {remark.fixed_by}"
     if (
         night is None
         or finding.state in (*CLOSED, "seeded")

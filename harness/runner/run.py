@@ -48,6 +48,7 @@ from ..judging.remarks.disk_faults import with_hits
 from ..plugins.allowed_code import remember_own_run
 from ..plugins.libraries import library_versions
 from ..plugins.revisions import revision_of
+from ..spec.code_identity import add_programs, identify
 from ..spec.ending import Ending
 from ..spec.record import Outcome, RunRecord, finish, write_record
 from ..spec.run_code import copy_code
@@ -91,6 +92,8 @@ def execute(
     """
     make_room_for(prepared.spec, prepared.resolved)
     directory, record = begin_record(prepared, store, started)
+    system = prepared.resolved.system
+    tested = identify([system], [Path(file.original) for file in record.code if not file.program])
     try:
         with interrupts() as interrupted:
             outcome = _perform(prepared, directory, interrupted, watch, fail_fast=fail_fast)
@@ -103,7 +106,9 @@ def execute(
             if kept:
                 error.args = (f"{error}\nThe nodes' logs and files are in {kept}.",)
         raise
-    finish(directory, record, outcome)
+    beside = {file.original: file.sha256 for file in record.code if file.program}
+    tested = add_programs(tested, system, outcome.programs, beside, on_hosts=bool(prepared.spec.hosts))
+    finish(directory, replace(record, tested=tested), outcome)
     gc.collect()  # the parts of the session refer to each other, and hold every operation of the run
     verdict = judge_and_keep(directory)
     keep_what_matters(directory, verdict)

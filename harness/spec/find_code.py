@@ -48,6 +48,10 @@ class FoundCode(NamedTuple):
     spec: RunSpec
     sentence: str = ""
 
+    @property
+    def is_old_copy(self) -> bool:
+        return is_of_old_copy(self.spec)
+
 
 def locate_code(
     spec: RunSpec,
@@ -92,6 +96,12 @@ def find_code(
 ) -> RunSpec:
     """Return the specification of `locate_code`."""
     return locate_code(spec, code, directory, as_it_was=as_it_was).spec
+
+
+def is_of_old_copy(spec: RunSpec) -> bool:
+    """Return whether the system of a located run is the copy in some run, and so not today's code."""
+    place = _split(spec.system)[0]
+    return is_path(place) and run_with_copy(Path(place).absolute()) is not None
 
 
 def with_copies(spec: RunSpec, code: Sequence[SourceFile], folder: str) -> RunSpec:

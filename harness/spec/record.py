@@ -35,6 +35,7 @@ from ..plugins.kinds import PLAIN
 from ..store.directory import RECORD_VERSION, RunDirectory
 from ..store.recognise import is_sql_witness
 from ..support.typed_json import Count, from_json, load_json, to_json
+from .code_identity import CodeIdentity
 from .ending import Ending
 from .find_code import find_code
 from .mishaps import Mishaps
@@ -149,6 +150,8 @@ class RunRecord(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The commit of the system's source, if it is under version control."""
     libraries: tuple[str, ...] = ()
     """The name and version of each library that the user's files import, as installed at the time."""
+    tested: CodeIdentity | None = None
+    """Which code a real run tested. Releases up to 0.11.0 did not record that."""
     summaries: Mapping[str, str] = {}
     """What each checked property says, by its name. A report needs that without running the user's code."""
     outcome: Outcome | None = None

@@ -26,6 +26,7 @@ The fields of a line in a campaign's `runs.jsonl`, or in `explored.jsonl` (`run_
                            campaigns, up to 0.5.0, have `case`
     away                   the host that a real run lost, if it did so each time
     measured               the measurements that the test has bounds on
+    programs               digests of what the nodes executed, as far as no earlier line of the test has them
     command, plan          only in `explored.jsonl`: what repeats a real run
     runs                   how many runs the line stands for, in `explored.jsonl` or after `runs prune`
 """

@@ -116,6 +116,8 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""
     measured: Mapping[str, float | None] = {}
     """The measurements of a real run."""
+    programs: Mapping[str, str] = {}
+    """The digests of what a campaign's real run executed. A line omits what its test has had before."""
     command: tuple[str, ...] = ()
     """The arguments of the `splitbrain` command that repeats a real run of a search, given its `plan`."""
     plan: Any = None

@@ -76,7 +76,7 @@ def test_a_slice_whose_worker_is_lost_keeps_the_failures_that_it_has_reported(cl
 def test_a_worker_with_other_code_is_refused(cluster, tmp_path, monkeypatch):
     (tmp_path / "night.toml").write_text(f"runs = 60\nseed = 0\n{SEEDED}")
     campaign = open_campaign(tmp_path / "night.toml", tmp_path / "store", NOW)
-    monkeypatch.setattr("splitbrain.campaign.cluster.code_of", lambda _tests: "another")
+    monkeypatch.setattr("splitbrain.spec.code_identity._own_source", lambda: "another")
     with pytest.raises(UsageError, match="another version of splitbrain"):
         conduct(campaign, jobs=1, cluster=cluster.scheduler_address, progress=lambda *_: None)
 

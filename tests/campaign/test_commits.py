@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
+from msgspec.structs import replace
 
 from splitbrain.campaign.execute import keep_record, open_campaign
 from splitbrain.campaign.summary import summarise
@@ -37,7 +38,7 @@ def test_a_page_names_the_commits_since_the_last_night(system):
         first, *_ = map(commit, messages)
         now = datetime.now(UTC)
         campaign = open_campaign(Path("night.toml"), Path("store"), now)
-        keep_record(campaign)
+        keep_record(campaign._replace(record=replace(campaign.record, ended=now.isoformat())))
         summary = summarise(campaign, now.date())
         (campaign.folder / "summary.json").write_text(json.dumps(summary))
     page = render_campaign_page(summary)

@@ -2,14 +2,19 @@
 
 A state machine lives through a week of a small simulated system, by way of the real commands. Each bug has a
 kind of violation of its own, so the journal tells which bugs showed without asking about any finding.
+The system lies in a Git repository. Its server is a library that is installed outside of that.
 
     SPLITBRAIN_WEEKS=200 pytest tests/campaign/test_weeks.py --hypothesis-profile fresh -m nightly -rP
 """
 
 import contextlib
+import importlib
 import io
 import json
 import os
+import shutil
+import subprocess
+import sys
 from collections import Counter
 from functools import partial
 from pathlib import Path
@@ -30,20 +35,22 @@ from splitbrain.campaign import simulated, this_machine
 from splitbrain.campaign.journal import read_runs
 from splitbrain.findings.nights import read_nights
 from splitbrain.main import main
+from splitbrain.plugins import revisions
 from splitbrain.replay import regression
 from splitbrain.report.campaign import CampaignLine
 from splitbrain.search import known_bugs
 from splitbrain.search.generate import cases
 from splitbrain.store.directory import RunDirectory
-from tests.campaign.tin import write_tin
+from tests.campaign.tin import SYSTEM
 
+pytestmark = pytest.mark.needs("git")
 RUNS = 4
 NIGHT = """
 seed = {seed}
 runs = {runs}
 shrink = 0
-tests = [{{system = "./tin.py:Tin"}}]
-canary = [{{system = "./tin.py:Tin", bug = "broken"}}]
+tests = [{{system = "./{adapter}:Tin"}}]
+canary = [{{system = "./{adapter}:Tin", bug = "broken"}}]
 """
 BUG_OF_KIND = {
     "LIN": "forgets",
@@ -80,6 +87,31 @@ def command(*words):
     return code, json.loads(output.getvalue()) if "--json" in words else None
 
 
+def git(*words):
+    subprocess.run(
+        ["git", "-c", "user.name=n", "-c", "user.email=e", *words], check=True, capture_output=True
+    )
+    revisions._revision.cache_clear()  # each command of a user is a new process
+
+
+def commit():
+    git("add", "--all")
+    git("commit", "--allow-empty", "--message", "a day's work")
+
+
+@pytest.fixture
+def folder(tmp_path, monkeypatch):
+    """A folder for weeks, with the place at which their server is installed."""
+    (tmp_path / "site-packages").mkdir()
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.syspath_prepend(tmp_path / "site-packages")
+    monkeypatch.setattr(sys, "dont_write_bytecode", True)
+    monkeypatch.setenv("PYTHONDONTWRITEBYTECODE", "1")
+    monkeypatch.setenv("PYTHONPATH", str(tmp_path / "site-packages"), prepend=os.pathsep)
+    yield tmp_path
+    sys.modules.pop("tin_server", None)
+
+
 def bugs_shown(summary):
     """Return the bugs in the runs and the replays of a night."""
     store = Path(summary["store"])
@@ -102,8 +134,15 @@ class Week(RuleBasedStateMachine):
     def __init__(self, folder, seen):
         super().__init__()
         os.chdir(mkdtemp(dir=folder))
+        git("init", "--initial-branch", "main")
+        self.server = folder / "site-packages/tin_server.py"
+        self.adapter = "tin.py"
         self.seen = seen
         self.bugs = set()
+        self.of_server = set()
+        """The bugs that lie in the server, whenever they are there."""
+        self.tested = None
+        """The bugs of the last night."""
         self.fixed = set()
         self.failing = {}
         """The bug of each finding that failed the last night."""
@@ -111,18 +150,32 @@ class Week(RuleBasedStateMachine):
         """The bug of each finding whose mark holds."""
         self.once_marked = set()
         self.campaign = ""
+        self.changes = {}
         self.was_interrupted = False
         """Once a week is enough. That rule could always be drawn, and would crowd the others out."""
 
-    def night(self, seed, runs=RUNS):
-        write_tin(Path(), *self.bugs)
-        Path("night.toml").write_text(NIGHT.format(seed=seed, runs=runs))
+    def write_code(self, bugs):
+        source = SYSTEM.format(bugs=sorted(bugs - self.of_server)).replace("tin.py", self.adapter)
+        source = source.replace(" in BUGS", " in BUGS + tin_server.BUGS")
+        Path(self.adapter).write_text(f"import tin_server\n{source}")
+        self.server.write_text(f"BUGS = {sorted(bugs & self.of_server)}")
+        importlib.invalidate_caches()
+        importlib.reload(importlib.import_module("tin_server"))
+
+    def night(self, seed, runs=RUNS, *, commits=True):
+        self.write_code(self.bugs)
+        Path("night.toml").write_text(NIGHT.format(seed=seed, runs=runs, adapter=self.adapter))
+        if commits:
+            commit()
         code, summary = command("campaign", "night.toml", "--allow=.", "--jobs=1", "--json")
         shown = bugs_shown(summary)
         assert shown <= self.bugs, "the night tested other code than today's"
+        assert summary["campaign"] != self.campaign or self.tested == self.bugs, "it resumed other code"
+        self.tested = set(self.bugs)
         assert code != 0 or shown <= set(self.marks.values()), summary["reason"]
         self.count(code, summary, shown)
         self.campaign = summary["campaign"]
+        self.changes = {found["id"]: found["change"] for found in summary["findings"]}
         self.failing = {
             found["id"]: BUG_OF_KIND[found["kind"]] for found in summary["findings"] if found["wanting"]
         }
@@ -189,9 +242,69 @@ class Week(RuleBasedStateMachine):
         self.bugs.add(data.draw(st.sampled_from(sorted(self.fixed - self.bugs))))
         self.night(seed)
 
+    @rule(bug=st.sampled_from(BUGS), seed=SEEDS)
+    def edit_without_a_commit(self, bug, seed):
+        self.bugs ^= {bug}
+        self.fixed |= {bug} - self.bugs
+        self.night(seed, commits=False)
+
+    @rule(bug=st.sampled_from(BUGS), seed=SEEDS)
+    def rebuild_the_server(self, bug, seed):
+        self.of_server.add(bug)
+        self.edit_without_a_commit(bug, seed)
+
+    @precondition(lambda self: self.adapter == "tin.py")
+    @rule(seed=SEEDS)
+    def rename_the_adapter(self, seed):
+        self.adapter = Path(self.adapter).rename("adapter.py").name
+        self.write_code(self.bugs)
+        before = len(read_nights(Path("store")))
+        command("findings", "replay", "--allow=.")
+        assert {night.change for night in read_nights(Path("store"))[before:]} <= {"not replayed"}
+        self.night(seed)
+
+    def marked_bugs_of_repository(self):
+        return sorted(set(self.marks.values()) & (self.bugs - self.of_server))
+
+    @precondition(marked_bugs_of_repository)
+    @rule(data=st.data(), seed=SEEDS)
+    def merge_a_branch(self, data, seed):
+        self.merge_the_fix_of(data.draw(st.sampled_from(self.marked_bugs_of_repository())), seed)
+
+    def merge_the_fix_of(self, bug, seed):
+        """The fix waits on its branch for one night."""
+        mended = [finding for finding in self.marks if self.marks[finding] == bug]
+        commit()
+        git("switch", "--force-create", "mend")
+        self.write_code(self.bugs - {bug})
+        commit()
+        for finding in mended:
+            assert command("findings", "fixed", finding, "--by=HEAD")[0] == 0
+            del self.marks[finding]
+        git("switch", "main")
+        self.night(seed)
+        assert "returned" not in map(self.changes.get, mended), "no code with the fix has failed"
+        git("merge", "--no-edit", "mend")
+        self.bugs.remove(bug)
+        self.fixed.add(bug)
+        self.night(seed)
+
+    @precondition(lambda self: self.marks)
+    @rule(seed=SEEDS)
+    def lose_the_store(self, seed):
+        shutil.rmtree("store")
+        self.marks = {}
+        self.campaign = ""
+        self.night(seed)
+
     @precondition(lambda self: not self.was_interrupted)
-    @rule(after=st.integers(1, RUNS - 1), added=st.sets(st.sampled_from(BUGS), max_size=1), seed=SEEDS)
-    def interrupt_and_resume_a_night(self, after, added, seed):
+    @rule(
+        after=st.integers(1, RUNS - 1),
+        added=st.sets(st.sampled_from(BUGS), max_size=1),
+        in_server=st.booleans(),
+        seed=SEEDS,
+    )
+    def interrupt_and_resume_a_night(self, after, added, in_server, seed):
         def interrupt(_line, runs, **_counts):
             if runs >= after:
                 raise KeyboardInterrupt
@@ -200,16 +313,16 @@ class Week(RuleBasedStateMachine):
         with pytest.MonkeyPatch.context() as patch:
             patch.setattr(CampaignLine, "campaign", interrupt)
             assert self.night(seed) != 0
+        self.of_server |= added if in_server else set()
         self.bugs |= added
-        self.night(seed)
+        self.night(seed, commits=False)
 
 
 @pytest.mark.slow
 @pytest.mark.timeout(900)
-def test_a_mark_makes_a_night_green_until_its_bug_has_company_or_has_returned(tmp_path, monkeypatch):
+def test_a_mark_makes_a_night_green_until_its_bug_has_company_or_has_returned(folder):
     """Unlike the drawn weeks, this one has the processes and the thoroughness of a user's nights."""
-    monkeypatch.chdir(tmp_path)
-    week = Week(tmp_path, Counter())
+    week = Week(folder, Counter())
     codes = []
     for bugs in ({"forgets"}, {"forgets"}, {"forgets", "hangs"}, set(), {"forgets"}):
         week.bugs = bugs
@@ -219,16 +332,29 @@ def test_a_mark_makes_a_night_green_until_its_bug_has_company_or_has_returned(tm
     assert codes == [1, 0, 1, 0, 1]
 
 
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+def test_no_night_is_wrong_in_a_week_with_each_kind_of_change(folder, monkeypatch):
+    make_nights_short(monkeypatch)
+    week = Week(folder, Counter())
+    week.begin_with_a_marked_bug("forgets", seed=0)
+    assert week.marks
+    week.rename_the_adapter(seed=0)
+    week.merge_the_fix_of("forgets", seed=0)
+    week.interrupt_and_resume_a_night(after=2, added={"forgets"}, in_server=True, seed=0)
+    assert "returned" in week.changes.values()
+    week.lose_the_store(seed=0)
+
+
 @pytest.mark.nightly
 @pytest.mark.timeout(WEEKS * 120)
-def test_no_drawn_week_has_a_wrong_green_night(tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
+def test_no_drawn_week_has_a_wrong_green_night(folder, monkeypatch):
     make_nights_short(monkeypatch)
     seen = Counter()
     # Shrinking would live through hundreds of weeks, and seven days are a short story anyway.
     drawn = settings(max_examples=WEEKS, stateful_step_count=DAYS, phases=[Phase.generate])
     try:
-        run_state_machine_as_test(lambda: Week(tmp_path, seen), settings=drawn)
+        run_state_machine_as_test(lambda: Week(folder, seen), settings=drawn)
     finally:
         print(*(f"{count:5} {event}" for event, count in seen.most_common()), sep="\n")  # noqa: T201  for -rP
     assert seen["green with a marked bug"], "the weeks have tested nothing"

@@ -250,7 +250,7 @@ def test_the_job_of_a_system_has_fixed_seeds_on_a_push_and_remembers_at_night(pr
 
 @pytest.mark.nightly
 @pytest.mark.cluster
-def test_a_real_finding_is_never_called_gone_but_not_seen_in_some_tries(tmp_path):
+def test_a_known_real_finding_is_gone_after_its_fix_and_fails_the_night_when_it_is_back(tmp_path):
     desk = Desk(tmp_path / "project", tmp_path / "home")
     system = write_system(desk.folder, "file")
     test = f'system = "{system}"\non = "local"\nfaults = "kill"\ntime-limit = 5\nrate = 40\n'
@@ -259,7 +259,10 @@ def test_a_real_finding_is_never_called_gone_but_not_seen_in_some_tries(tmp_path
     assert "  new: " in desk.type("campaign", "night.toml", "--allow", ".", codes=[1])
     assert ": still failing. " in desk.type("findings", "replay", codes=[1])
     assert "Seen in 1 of 1 run (" in desk.type("findings")
+    for finding in json.loads(desk.type("findings", "--json"))["findings"]:
+        desk.type("findings", "known", finding["id"], "--until", "2999-01-01")
     write_system(desk.folder, "file", DURABLE)
     printed = desk.type("campaign", "night.toml", "--allow", ".", codes=[0, 2])  # 2 on a starved machine
-    assert re.search(r"Earlier findings: \d+ not seen in [123] tr", " ".join(printed.split())), printed
-    assert "gone" not in printed
+    assert re.search(r"Earlier findings: \d+ gone", " ".join(printed.split())), printed
+    write_system(desk.folder, "file")
+    assert ": returned. " in desk.type("findings", "replay", "--allow", ".", codes=[1])

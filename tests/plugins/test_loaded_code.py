@@ -6,7 +6,6 @@ import sys
 
 import pytest
 
-from splitbrain.campaign.code import code_digest
 from splitbrain.campaign.execute import keep_record, open_campaign
 from splitbrain.campaign.runs import Runs
 from splitbrain.errors import HarnessError, UsageError
@@ -14,6 +13,7 @@ from splitbrain.plugins import registry
 from splitbrain.plugins.loaded_code import one_version
 from splitbrain.search.generate.cases import survey, surveyed
 from splitbrain.search.generate.space import Limits
+from splitbrain.spec.code_identity import identify
 from splitbrain.testing import simulate
 
 PACKAGE = """
@@ -69,9 +69,9 @@ def test_a_package_that_is_named_by_its_path_is_loaded_anew_only_after_an_edit(t
 def test_a_command_keeps_the_version_that_it_began_with_and_its_digest(tmp_path):
     with one_version():
         plugin = registry.find("systems", write_pot(tmp_path, 1))
-        digest = code_digest([plugin.file])
+        identity = identify([plugin.value])
         assert registry.find("systems", write_pot(tmp_path, 0)).value is plugin.value
-        assert code_digest([plugin.file]) == digest
+        assert identify([plugin.value]) == identity
 
 
 @pytest.mark.parametrize("was_tested", [True, False])
@@ -107,7 +107,7 @@ def test_a_worker_that_loads_other_code_than_its_campaign_refuses(tmp_path):
     plan = tmp_path / "night.toml"
     plan.write_text(f'runs = 9\n[[tests]]\nsystem = "{write_pot(tmp_path, 1)}"\n')
     opened = open_campaign(plan, tmp_path / "store", dt.datetime.now(dt.UTC))
-    runs = Runs(opened.tests, 0, opened.record.revisions, tmp_path, code=opened.record.code)
+    runs = Runs(opened.tests, 0, opened.record.revisions, tmp_path, code=opened.record.tested)
     write_pot(tmp_path, 0)
     with one_version(), pytest.raises(HarnessError, match="edited during the campaign"):
         runs.prepare()

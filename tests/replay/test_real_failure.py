@@ -15,13 +15,17 @@ from splitbrain.agent.servers.imported import imported_files
 from splitbrain.backends.events import DiskPoint
 from splitbrain.errors import UsageError
 from splitbrain.faults.plan import Plan, PlannedFault, Trigger
+from splitbrain.findings.catalog import findings_of_store
+from splitbrain.main import main
 from splitbrain.plugins import allowed_code, registry
 from splitbrain.replay.moved_calls import Aims
 from splitbrain.replay.real_failure import Rate, passes_needed, repeat_failure
 from splitbrain.replay.simulated_run import keep_case
+from splitbrain.spec.code_identity import identify
 from splitbrain.spec.record import stored_record, write_record
 from splitbrain.store.directory import RunDirectory
 from splitbrain.verdict import Gate, Verdict
+from tests.campaign.test_weeks import make_nights_short
 from tests.campaign.tin import failing_cases, write_tin
 from tests.servers.test_runs import plan, splitbrain
 
@@ -176,6 +180,22 @@ def stored(tmp_path):
     return keep_case(case, tmp_path / "store", datetime.now(UTC))
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize(("is_renamed", "state"), [(False, "gone"), (True, "new")])
+def test_only_a_replay_of_todays_code_is_recorded_with_its_finding(
+    stored, tmp_path, monkeypatch, is_renamed, state
+):
+    make_nights_short(monkeypatch)
+    monkeypatch.chdir(tmp_path)
+    write_tin(tmp_path)
+    if is_renamed:
+        (tmp_path / "tin.py").rename("other.py")
+        assert main(["findings", "replay", "--allow=."]) == 2
+    assert main(["replay", str(stored[1].path / "replay.json"), "--allow=."]) == is_renamed
+    (finding,) = findings_of_store(tmp_path / "store")
+    assert (finding.state, any(night.is_failing for night in finding.nights)) == (state, False)
+
+
 @pytest.mark.parametrize(("bugs", "is_told"), [(["forgets"], True), ([], False)])
 def test_a_replay_says_before_its_runs_that_it_sees_no_change(stored, tmp_path, bugs, is_told):
     said = []
@@ -184,6 +204,8 @@ def test_a_replay_says_before_its_runs_that_it_sees_no_change(stored, tmp_path, 
         said.append("a run")
         return stored
 
+    tested = identify([registry.find("systems", write_tin(tmp_path, "forgets")).value])
+    write_record(stored[1], replace(stored_record(stored[1]), tested=tested))
     system = registry.find("systems", write_tin(tmp_path, *bugs)).value
     repeat_failure(stored[1], run_again, said.append, system=system)
     assert any("`ship`" in sentence for sentence in said[: said.index("a run")]) is is_told

@@ -13,6 +13,7 @@ from splitbrain.findings.fingerprint import fingerprint
 from splitbrain.findings.index import Index
 from splitbrain.findings.known import known_findings
 from splitbrain.findings.marks import REMARKS, change_remark
+from splitbrain.findings.nights import Night, record_nights
 from splitbrain.main import main
 from splitbrain.plugins import registry
 from splitbrain.plugins.revisions import commit_of, revision_of
@@ -310,3 +311,40 @@ def test_a_run_with_only_known_findings_is_no_error_of_a_job(store, capsys):
     assert [line.split()[0] for line in capsys.readouterr().out.splitlines()] == ["::error", "::notice"]
     assert main(["runs", "--store", str(store.path), "--format", "junit"]) == 0
     assert 'failures="1"' in capsys.readouterr().out
+
+
+@pytest.mark.needs("git")
+@pytest.mark.parametrize("how", ["declared", "replayed"])
+@pytest.mark.parametrize("merge", [["--no-edit"], ["--squash"]])
+def test_a_finding_returns_only_in_code_that_has_the_fix_of_a_branch(store, how, merge):
+    def git(*words):
+        identity = ("-c", "user.name=n", "-c", "user.email=e")
+        subprocess.run(["git", *identity, *words], cwd=store.path.parent, check=True, capture_output=True)
+
+    def commit(file, text):
+        (store.path.parent / file).write_text(text)
+        git("add", file)
+        git("commit", "--message", text)
+        return commit_of("HEAD", store.path)
+
+    git("init", "--initial-branch", "main")
+    store.run("raft/run-01", STALE, revision=commit("db.c", "broken"))
+    (found,) = store.findings()
+    git("switch", "--create", "mend")
+    fix, at = commit("db.c", "mended"), dt.datetime(2026, 12, 2, tzinfo=dt.UTC)
+    if how == "declared":
+        change_remark(store.path, found.id, fixed_by=fix, fixed_at=at)
+    else:
+        change_remark(store.path, found.id, known_until=dt.date.max)
+        record_nights(
+            store.path, [Night(finding=found.id, started=at.isoformat(), revision=fix, change="gone")]
+        )
+    git("switch", "main")
+    store.run("raft/run-03", STALE, revision=commit("NOTES", "notes"))
+    states = [store.findings()[0].state]
+    git("merge", *merge, "mend")
+    commit("NOTES", "merged")
+    states.append(store.findings()[0].state)
+    store.run("raft/run-04", STALE, revision=commit("db.c", "broken"))
+    states.append(store.findings()[0].state)
+    assert states == (["new", "fixed", "returned"] if how == "declared" else ["known", "gone", "returned"])

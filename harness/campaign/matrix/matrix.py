@@ -8,21 +8,20 @@ Controls are needed because a tool that failed every run would also find every b
 from __future__ import annotations
 
 from contextlib import AbstractContextManager
-from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
 from ...backends.capabilities import is_simulated
 from ...plugins import registry
-from ...plugins.source_files import is_ours, source_of
+from ...spec.code_identity import identify
 from ...support.typed_json import from_json
-from ..code import code_digest
 from ..journal_file import JournalFile, read_lines
 from .searches import BugSearchResult, Search
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Sequence
+    from pathlib import Path
 
     from .targets import Target
 
@@ -85,7 +84,7 @@ class Results(AbstractContextManager["Results"]):
         if path is None:
             return
         classes = [registry.find("systems", name).value for name in systems]
-        code = code_digest(Path(source_of(each)) for each in classes if not is_ours(each))
+        code = identify(classes, only_loaded=True, with_splitbrain=True).digest
         for place, document in read_lines(path):
             if document.pop("code", None) == code:
                 self.add(from_json(BugSearchResult, document, place.rstrip(",")))

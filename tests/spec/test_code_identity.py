@@ -1,0 +1,169 @@
+"""The identity of the code under test follows each change of that code, and nothing else."""
+
+import datetime as dt
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+from msgspec.structs import replace
+
+from splitbrain.backends.events import ServerProgram
+from splitbrain.campaign.code import ProgramsOfRuns, from_worker
+from splitbrain.campaign.execute import keep_record, open_campaign
+from splitbrain.campaign.journal import CampaignJournal
+from splitbrain.plugins import registry
+from splitbrain.spec.code_identity import CodeIdentity, add_programs, difference, identify
+from splitbrain.store.run_journals import RunResult
+
+pytestmark = pytest.mark.needs("git")
+NOW = dt.datetime(2027, 1, 1, tzinfo=dt.UTC)
+ADAPTER = """
+from splitbrain.systems.kv.system import KvSystem
+
+
+class Mine(KvSystem):
+    name = "mine"
+
+    def unused(self):
+        import outer_library
+"""
+FILES = {
+    "project/tests/adapter.py": ADAPTER,
+    "project/night.toml": 'runs = 9\n[[tests]]\nsystem = "./tests/adapter.py:Mine"\non = "local"\n',
+    "project/server/main.c": "int main;",
+    "project/.gitignore": "build/\n",
+    "site-packages/outer_library.py": "import inner",
+    "site-packages/inner/__init__.py": "",
+    "site-packages/inner-1.dist-info/METADATA": "Name: inner\nVersion: 1\nRequires-Dist: base\n",
+    "site-packages/base-1.dist-info/METADATA": "Name: base\nVersion: 1\n",
+    "installed/bin/db": "the first build",
+}
+
+
+def write(folder, files):
+    for name, text in files.items():
+        (folder / name).parent.mkdir(parents=True, exist_ok=True)
+        (folder / name).write_text(text)
+
+
+def git(*words):
+    subprocess.run(
+        ["git", "-c", "user.name=n", "-c", "user.email=e", *words], check=True, capture_output=True
+    )
+
+
+@pytest.fixture
+def system(tmp_path, monkeypatch):
+    write(tmp_path, FILES)
+    monkeypatch.chdir(tmp_path / "project")
+    monkeypatch.syspath_prepend(tmp_path / "site-packages")
+    monkeypatch.setattr(sys, "path", ["", *sys.path])
+    git("init")
+    git("add", ".")
+    git("commit", "--message", "first")
+    return registry.find("systems", "./tests/adapter.py:Mine").value
+
+
+@pytest.mark.parametrize(
+    ("file", "part"),
+    [
+        ("project/server/main.c", "the project's folder server"),
+        ("project/new.go", "the project's file new.go"),
+        ("site-packages/outer_library.py", "the library outer_library"),
+        ("site-packages/inner/more.py", "the library inner"),
+        ("site-packages/base-1.dist-info/RECORD", "the library base"),
+        ("site-packages/inner/fast.cpython-311-x86_64-linux-gnu.so", ""),
+        ("project/build/generated.c", ""),
+        ("project/night.log", ""),
+        ("project/output", ""),
+        ("project/splitbrain.xml", ""),
+        ("project/splitbrain-findings.toml", ""),
+        ("project/old store/mine/1/code/adapter.py", ""),
+        ("project/tests/__pycache__/adapter.cpython-311-pytest-9.2.0.pyc", ""),
+    ],
+)
+def test_a_change_is_named_by_its_part_and_an_output_is_no_change(system, tmp_path, file, part):
+    write(tmp_path, {"project/old store/mine/1/run.json": "{}"})
+    before = identify([system])
+    write(tmp_path, {file: 'import inner; """\nbase.py,sha256=other"""'})
+    assert difference(before, identify([system])) == part
+
+
+def test_committing_an_edit_changes_nothing_and_deleting_a_file_does(system):
+    write(Path(), {"server/main.c": "edited", "server/new.c": ""})
+    edited = identify([system])
+    git("add", ".")
+    git("commit", "--message", "second")
+    assert identify([system]) == edited
+    Path("server/new.c").unlink()
+    assert difference(edited, identify([system])) == "the project's folder server"
+
+
+def test_a_worker_needs_no_checkout(system):
+    here = identify([system])
+    Path(".git").rename("no git")
+    assert difference(here, identify([system])) == ""
+
+
+def run_of(system, program, *, on_hosts=False):
+    """Return the line of a campaign's run whose node executed a program."""
+    digest = subprocess.run(["sha256sum", program], check=True, capture_output=True, text=True).stdout[:64]
+    ran = ServerProgram("n1", str(program), executed={str(program.resolve()): digest})
+    programs = add_programs(CodeIdentity(), system, [ran], {}, on_hosts=on_hosts).programs
+    return RunResult(number=0, system="mine", started="", programs=programs)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("change", "why"),
+    [
+        ("true", ""),
+        ("echo second > bin/db", "the program {}/bin/db"),
+        ("echo second > bin/db2; ln -sf db2 bin/python3", "the program {}/bin/python3"),
+        ("mkdir lib/python3.11/site-packages/db-2.dist-info; cd lib/*/*/db*; touch RECORD", "site-packages"),
+    ],
+)
+def test_a_campaign_is_resumed_only_with_the_programs_that_its_nodes_ran(system, tmp_path, change, why):
+    installed = tmp_path / "installed"
+    (installed / "lib/python3.11/site-packages").mkdir(parents=True)
+    write(installed, {"bin/python3.11": "an interpreter"})
+    (installed / "bin/python3").symlink_to("python3.11")
+    first = open_campaign(Path("night.toml"), Path("store"), NOW)
+    keep_record(first)
+    with CampaignJournal(first.folder) as journal:
+        journal.append(run_of(system, installed / "bin/db"))
+        journal.append(run_of(system, installed / "bin/python3"))
+    subprocess.run(change, shell=True, check=True, cwd=installed)
+    again = open_campaign(Path("night.toml"), Path("store"), NOW)
+    assert (again.goes_on, why.format(installed) in again.remark) == (not why, True), again.remark
+
+
+def test_a_campaign_of_an_earlier_release_is_not_resumed(system):
+    first = open_campaign(Path("night.toml"), Path("store"), NOW)
+    keep_record(first._replace(record=replace(first.record, tested=None)))
+    assert "an earlier release began it" in open_campaign(Path("night.toml"), Path("store"), NOW).remark
+
+
+def test_another_build_on_a_host_shows_in_the_first_run_after_it(system, tmp_path):
+    tests = open_campaign(Path("night.toml"), Path("store"), NOW).tests
+    program = tmp_path / "installed/bin/db"
+    first = run_of(system, program, on_hosts=True)
+    program.write_text("the second build")
+    second = run_of(system, program, on_hosts=True)
+    earlier = ProgramsOfRuns(tests, [first])
+    assert (earlier.changed_here(), earlier.changed_in(first)) == ("", "")
+    assert earlier.changed_in(second) == f"the program {program} on n1"
+    assert ProgramsOfRuns(tests, [first, second]).changed_here()
+
+
+@pytest.mark.parametrize(("name", "is_stale"), [("db", False), ("db.py", True)])
+def test_a_worker_may_have_compiled_its_own_server_but_not_have_other_source(
+    system, tmp_path, name, is_stale
+):
+    test, *_ = open_campaign(Path("night.toml"), Path("store"), NOW).tests
+    (tmp_path / name).write_text("the worker's")
+    there = run_of(system, tmp_path / name)
+    (tmp_path / name).write_text("ours")
+    run, stale = from_worker(there, test)
+    assert (run.programs, bool(stale)) == ({}, is_stale)
