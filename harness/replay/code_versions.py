@@ -51,7 +51,8 @@ def _is_unrecorded(record: RunRecord) -> bool:
 def _what_releases_knew(record: RunRecord) -> CodeIdentity:
     """Return the little that every record says of its code. Up to 0.11.0, a run had no identity."""
     programs = {}
-    for program in record.outcome.programs if record.outcome else ():
+    ran = record.outcome.programs if record.outcome else ()
+    for program in ran:
         facts = {"version": program.version, "image": program.image, "digest": program.digest}
         for name, value in (facts | program.executed).items():
             if value:

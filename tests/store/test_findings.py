@@ -331,7 +331,8 @@ def test_a_finding_returns_only_in_code_that_has_the_fix_of_a_branch(store, how,
     store.run("raft/run-01", STALE, revision=commit("db.c", "broken"))
     (found,) = store.findings()
     git("switch", "--create", "mend")
-    fix, at = commit("db.c", "mended"), dt.datetime(2026, 12, 2, tzinfo=dt.UTC)
+    fix = commit("db.c", "mended")
+    at = dt.datetime(2026, 12, 2, tzinfo=dt.UTC)
     if how == "declared":
         change_remark(store.path, found.id, fixed_by=fix, fixed_at=at)
     else:
