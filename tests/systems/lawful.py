@@ -7,7 +7,7 @@ from splitbrain.systems.multipaxos import MultiPaxos, Server
 from splitbrain.systems.raft import RaftSystem
 from splitbrain.systems.raft.node import RaftNode
 from splitbrain.systems.two_phase_commit import TwoPhaseCommit
-from splitbrain.systems.two_phase_commit.participant import Participant, Prepared
+from splitbrain.systems.two_phase_commit.participant import Participant
 
 
 def with_node(system, role, node):
@@ -51,21 +51,12 @@ class EagerProposer(Server):
         without_waiting(self, "prepare")  # no acceptor promises one ballot twice
 
 
-class ReadOnlyVoter(Participant):
-    """Votes without writing if the whole share only reads, and doesn't wait to acknowledge an abort."""
+class EagerRefuser(Participant):
+    """Votes no, and acknowledges an abort, without waiting for its disk: abort is presumed."""
 
-    def started(self):
-        self.note("restored", in_doubt=list(self.prepared))  # a crash ends the doubt of a reader
-
-    def on_prepare(self, src, txn, key, actions):
-        self.only_reads = all(f == "r" for _, f, _, _ in actions)
-        super().on_prepare(src, txn, key, actions)
-
-    def prepare(self, txn, values, results):
-        if self.only_reads:
-            self.wrote_prepared(txn, *Prepared(values, results))
-        else:
-            super().prepare(txn, values, results)
+    def refuse_to_prepare(self, coordinator, txn):
+        super().refuse_to_prepare(coordinator, txn)
+        without_waiting(self, "vote")
 
     def on_decision(self, src, txn, outcome):
         super().on_decision(src, txn, outcome)
@@ -75,4 +66,4 @@ class ReadOnlyVoter(Participant):
 
 EagerRaft = with_node(RaftSystem, "server", EagerServer)
 EagerMultiPaxos = with_node(MultiPaxos, "server", EagerProposer)
-ReadOnlyCommit = with_node(TwoPhaseCommit, "participant", ReadOnlyVoter)
+EagerCommit = with_node(TwoPhaseCommit, "participant", EagerRefuser)

@@ -245,7 +245,7 @@ def test_the_commit_of_figure_8_is_not_final():
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("name", ["EagerRaft", "EagerMultiPaxos", "ReadOnlyCommit"])
+@pytest.mark.parametrize("name", ["EagerRaft", "EagerMultiPaxos", "EagerCommit"])
 def test_a_lawful_optimisation_is_not_convicted(name):
     system = f"tests.systems.lawful:{name}"
     run = Task(system, (), Limits(), surveyed(system, (), Limits()).vocabulary).prepare()

@@ -8,7 +8,9 @@ from msgspec import structs
 
 from splitbrain.conclusion.summary import conclude_runs
 from splitbrain.runner.prepare import RunOptions, prepare, prepare_again
+from splitbrain.search.real.dead_nodes import with_dead_node, without_dead_node
 from splitbrain.search.real.dense import DenseCases, has_dense_cases
+from splitbrain.search.real.generate import CaseGenerator
 from splitbrain.search.real.random_cases import RandomCases
 from splitbrain.search.real.search import Budget, Progress, RealSearch
 from splitbrain.search.real.space import open_space
@@ -143,3 +145,12 @@ def test_an_outage_of_a_harsh_case_is_settled_with_the_usual_settings(tmp_path):
     tally = search.run(lambda _: False).tally
     assert [run.is_harsh for run in tally.suspicions[seed].follow_ups] == [True, False]
     assert "A harsh case failed" in conclude_runs(tally).reason
+
+
+def test_a_real_search_leaves_a_node_dead_at_the_end_of_a_case():
+    space = open_space(RunOptions("multipaxos"))
+    case = CaseGenerator(space, 0).fresh()
+    ended = with_dead_node(space, case, 1)
+    assert ended.plan(space).faults[-1].fault == "crash-stop"
+    assert with_dead_node(space, case, 0) == without_dead_node(space, ended) == case
+    assert not open_space(RunOptions("multipaxos", faults=("kill",))).final
