@@ -128,9 +128,11 @@ class Actions:
 
     def _booted(self, host: Host, incarnation: int) -> None:
         self._processes.return_from(host, incarnation)
-        error = None if host.node is not None else f"{host.name} did not come up, or its log is corrupt."
+        # A crash point may have struck this start. That is a fault of its own, and restarts the node too.
+        has_started = host.node is not None or host.returning
+        error = None if has_started else f"{host.name} did not come up, or its log is corrupt."
         for ticket in self._starts.pop(host.name, []):
-            self._done(ticket, {"pid": host.pid if error is None else None}, error)
+            self._done(ticket, {"pid": host.pid if has_started else None}, error)
 
     def _do_Pause(self, action: base.Pause, _ticket: int) -> Mapping[str, Any]:  # noqa: N802  as above
         host = self._hosts[action.node]
