@@ -144,7 +144,10 @@ class Evidence(Document, frozen=True, kw_only=True):
     errors: object = None
     refused: tuple[str, ...] | None = None
     """The functions that were not served; none are listed if that holds for all."""
+    last_success: int = 0
+    """Of an outage of the whole system: when any node last served."""
     # Of a stall: the operations in `waiting` were not served from `began` to `ended`, for at least `bound`.
+    # Other outages may have an `ended` too.
     waiting: object = UNSET
     bound: object = UNSET
     began: int = field(default=0, name="from")

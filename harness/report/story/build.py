@@ -6,7 +6,8 @@ event that a node reports about itself. `tell` takes these steps:
 
 1. It makes rows of the witness, or of an outage's last successes and first failures.
 2. It chooses the span. That begins shortly before those rows, or with the last fault around them, and ends
-when the violation shows (`moment`). An outage goes on, so its story ends a little later.
+when the violation shows (`moment`). An outage goes on, and so does a transaction in doubt. Their stories have
+the faults up to their end, and what followed the nearest of those.
 3. It adds the nearest faults, the changes of leader, and the notes of that span.
 4. It fills the remaining rows with log lines (`node_logs.most_telling`). The closest to the failure are those
 that name its key and one of its values, and then those that the blamed node wrote during the wrong answer.
@@ -154,11 +155,19 @@ def tell(
     outage = _rows_of_outage(evidence, moment, recorded)
     evidence_rows = [*outage, *_rows_of_witness(witness, moment)] or [Row(moment, "", title, "witness")]
     evidence_began = min(evidence_rows).time
-    nearby_faults = _faults_around(witness, context, evidence_began, moment)
+    is_outage = bool(outage) or violation.kind == "LIVE"
+    if is_outage:
+        ended = evidence.ended / SECOND or (recorded.ended if recorded else moment)
+        nearby_faults = _faults_of_outage(context, min(evidence_began, moment), ended)
+    else:
+        ended = moment
+        nearby_faults = _faults_around(witness, context, evidence_began, moment)
     shown_faults = sorted(nearby_faults, key=lambda fault: _distance(fault, evidence_rows))[:MAX_FAULTS]
-    span = _choose_span(witness, evidence_began, moment, shown_faults, is_outage=bool(outage))
+    span = _choose_span(witness, evidence_began, moment, shown_faults, is_outage=is_outage)
 
-    rows = [*evidence_rows, *_fault_rows(shown_faults, span.last)]
+    rows = [*evidence_rows, *_fault_rows(shown_faults, max(span.last, ended))]
+    if evidence.ended:
+        rows.append(Row(ended, "", "the last request that shows the outage ends", "witness"))
     # A deposed leader learns of that a moment after its wrong answer.
     rows += _leaders_between(leaders, span.first, span.last + LEAD_SECONDS)
     if recorded is not None:
@@ -211,7 +220,9 @@ def _choose_span(
     seconds_before = LEAD_SECONDS if shows_operations else LEAD_SECONDS_WITHOUT_OPERATIONS
     seconds_after = OUTAGE_SECONDS if is_outage else LAG_SECONDS
     last_fault_began = max((fault.began for fault in faults), default=inf)
-    return _Span(first=min(evidence_began - seconds_before, last_fault_began), last=moment + seconds_after)
+    last_change = max([moment, *(fault.ended or fault.began for fault in faults if is_outage)])
+    first = min(evidence_began - seconds_before, last_fault_began)
+    return _Span(first=first, last=last_change + seconds_after)
 
 
 def _rows_of_outage(evidence: Evidence, moment: float, recorded: Recorded | None) -> list[Row]:
@@ -223,13 +234,17 @@ def _rows_of_outage(evidence: Evidence, moment: float, recorded: Recorded | None
 
 
 def _faults_around(witness: WitnessView, context: Context, began: float, moment: float) -> list[FaultWindow]:
-    """Return the faults around a witness, and those around the span from `began` to `moment`.
-
-    The two can differ: an outage's story begins with the last success, which may be long before its witness.
-    """
+    """Return the faults around a witness, and those around the span from `began` to `moment`."""
     every = [FaultWindow.of(fault) for fault in context.faults or ()]
     of_span = faults_around([WitnessEvent("", time=min(began, moment), end_time=moment)], every)
     return list(dict.fromkeys([*witness.closest_faults, *of_span]))
+
+
+def _faults_of_outage(context: Context, began: float, ended: float) -> list[FaultWindow]:
+    """Return the last fault that began before an outage, and those that were on during it."""
+    every = [FaultWindow.of(fault) for fault in context.faults or ()]
+    earlier = sorted((fault for fault in every if fault.began <= began), key=attrgetter("began"))
+    return list(dict.fromkeys([*earlier[-1:], *(fault for fault in every if fault.is_on(began, ended))]))
 
 
 def _fault_rows(faults: Sequence[FaultWindow], last: float) -> Iterator[Row]:

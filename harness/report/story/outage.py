@@ -59,6 +59,8 @@ def outage_rows(history: Path, evidence: Evidence, moment: float) -> list[Row]:
     for sent, answer in _attempts(history, evidence):
         node = answer.node or sent.node
         ended = answer.time / SECOND
+        if answer.time < evidence.last_success:  # followers may have refused all along
+            continue
         if not was_served(answer.type, answer.error):
             error = answer.error if isinstance(answer.error, str) else as_json(answer.error)
             text = f"first failure: {sent.f}, sent at {clock(sent.time / SECOND)}, ends with {error}"
@@ -70,7 +72,10 @@ def outage_rows(history: Path, evidence: Evidence, moment: float) -> list[Row]:
             failures.pop(node, None)
     # The nodes that failed first are kept. Operations whose node is not known ("") come last.
     failing = sorted(failures, key=lambda node: (node == "", failures[node]))[:MAX_NODES]
-    return [row for node in failing for row in (successes.get(node), failures[node]) if row is not None]
+    rows = [row for node in failing for row in (successes.get(node), failures[node]) if row is not None]
+    # The node that served last may have been asked no more.
+    last = (row for row in successes.values() if row.time == evidence.last_success / SECOND)
+    return [*rows, *(row for row in last if row not in rows)]
 
 
 def _attempts(history: Path, evidence: Evidence) -> Iterator[tuple[_Entry, _Entry]]:

@@ -46,6 +46,7 @@ NOT_SHOWN = (
     "key",
     "holds",
     "commonest_error",
+    "last_success",
 )
 POSITIONS = "An operation's position is the index of its invocation in the history, counted from 0."
 
