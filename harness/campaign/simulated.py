@@ -31,6 +31,7 @@ JOURNALED = (
     "repeated",
     "functions",
     "excused_outage",
+    "cleared_outage",
     "workload",
     "faults",
     "kinds",

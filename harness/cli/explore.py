@@ -268,7 +268,7 @@ def _worth_keeping(campaign: SearchResult) -> set[int]:
         for name in (*found.findings, *found.kinds):
             first.setdefault(name, found.seed)
     # A run that was lost to an error of ours would only raise it again.
-    undecided = [seed for seed, why in campaign.undecided.items() if Cause.HARNESS_ERROR not in why.causes]
+    undecided = [seed for seed, why in campaign.undecided.items() if why.causes != (Cause.HARNESS_ERROR,)]
     return {*first.values(), *undecided[:MAX_UNDECIDED_KEPT]}
 
 

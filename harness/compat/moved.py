@@ -278,22 +278,19 @@ MOVED = {
     "judging.programs": "maelstrom.measurements",
     "judging.remarks.endpoints": "running.remarks",
     "judging.remarks.idle_time": "idle.remarks",
-    "judging.rules.availability:LATE": "judging.rules.after_faults:LATE",
+    "judging.rules.after_faults": "judging.rules.availability",
     "judging.rules.availability:gate_with": "judging.rules.gaps:gate_with",
-    "judging.rules.availability:remarks_on_late_recoveries": (
-        "judging.rules.after_faults:remarks_on_late_recoveries"
-    ),
-    "judging.rules.availability:remarks_on_slower_recoveries": (
-        "judging.rules.after_faults:remarks_on_slower_recoveries"
-    ),
     "judging.rules.commands": "running.rules",
+    "judging.rules.during_faults": "judging.rules.availability",
     "judging.rules.exits:judge_staying_up": "judging.rules.staying_up:judge_staying_up",
     "judging.rules.exits:stay_up_time": "judging.rules.staying_up:stay_up_time",
     "judging.rules.service:calm_spans": "judging.rules.roles:calm_spans",
     "judging.rules.service:holders_of_a_role": "judging.rules.roles:holders_of_a_role",
     "judging.rules.service:most_at_once": "judging.rules.roles:most_at_once",
-    "judging.rules.service:owes_service": "judging.rules.service:must_serve",
+    "judging.rules.service:owes_service": "judging.rules.timeline:must_serve",
     "judging.rules.service:serving_at_once": "judging.rules.roles:serving_at_once",
+    "judging.rules.stalls": "judging.rules.missed_claims judging.rules.cut_off",
+    "judging.rules.successes": "judging.rules.missed_claims",
     "judging.rules.timeline:OwedSpan": "judging.rules.timeline:SpanToServe",
     "judging.rules.timeline:owed_now": "judging.rules.timeline:span_to_serve_now",
     "judging.rules.timeline:owed_spans": "judging.rules.timeline:spans_to_serve",

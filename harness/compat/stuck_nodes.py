@@ -22,8 +22,8 @@ from splitbrain.histories import build_history
 from ..judging.gather import attempt_of
 from ..judging.rules.attempts import FOREVER, NEVER_REFUSED, Attempt, Attempts
 from ..judging.rules.facts import Span
+from ..judging.rules.lapses import has_lasted
 from ..judging.rules.roles import most_at_once
-from ..judging.rules.service import has_lasted
 from ..judging.rules.thresholds import MIN_REFUSALS, simulated_patience
 from ..spec.reach import Reach
 

@@ -6,6 +6,8 @@ from collections import Counter, defaultdict
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, NamedTuple, Self
 
+from msgspec.structs import replace
+
 from ..compat.verdicts import old_causes
 from ..findings.outages import outage_id
 from ..verdict import Cause
@@ -102,6 +104,9 @@ class Tally:
                 self.undecided.pop(run.seed, None)
         elif run.repeated and has_outage(run):
             self.suspicions[run.seed] = Suspicion(run)
+        elif run.cleared_outage:  # a simulated case has one result for itself and its follow-ups
+            first = replace(run, verdict="unknown", reason=run.cleared_outage, causes=(Cause.DID_NOT_SERVE,))
+            self.suspicions[run.seed] = Suspicion(first, [run])
 
     @property
     def open_suspicions(self) -> list[Suspicion]:

@@ -175,9 +175,11 @@ def facts_of(run: FinishedRun) -> Facts:
         claims["timing"] = ASKED_BY_THE_CLOCK
     homes = Homes(spec, resolved, outcome.ending.moves)
     origins = _read_origins(run) if homes.are_named else []
+    attempts = Attempts(_read_attempts(run.history, homes, origins, is_old=not run.outcome.nodes))
     return Facts(
         **claims,
-        attempts=Attempts(_read_attempts(run.history, homes, origins, is_old=not run.outcome.nodes)),
+        attempts=attempts,
+        unasked=_unasked_nodes(run, attempts, outcome.ending.final),
         now=outcome.ended,
         faults=outcome.faults,
         injected=injection_times(outcome.faults, run.history),
@@ -188,6 +190,17 @@ def facts_of(run: FinishedRun) -> Facts:
         has_served_beside=run.second_run.served_beside,
         errors=[*outcome.remarks, *run.history.notes],
     )
+
+
+def _unasked_nodes(run: FinishedRun, attempts: Attempts, final: int | None) -> list[str]:
+    """Return the nodes that had no client until `final`. There are none if clients go to other nodes too."""
+    until = FOREVER if final is None else final
+    first_requests = {node: next(iter(track)).invoked for node, track in attempts.by_node.items()}
+    unasked = [node for node in run.resolved.served(run.spec) if first_requests.get(node, FOREVER) >= until]
+    origins = _read_origins(run) if unasked else []
+    ended = (attempt for attempt in attempts.all if 0 <= attempt.completion < len(origins))
+    has_moved = any(origins[attempt.completion].node not in ("", attempt.node) for attempt in ended)
+    return [] if has_moved else unasked
 
 
 def _ends_of_jobs(notes: Mapping[str, Sequence[NodeNote]]) -> dict[str, list[int]]:

@@ -19,7 +19,7 @@ from .remarks.final_reads import unless_one_node_was_read
 from .rules.exits import crashes
 from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
-from .second_runs import with_other_outage, without_slow_answers
+from .second_runs import with_doubts_of_repeat, without_slow_answers
 from .total_stalls import check_total_stalls
 from .words import check_words
 
@@ -34,11 +34,11 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     checked = check_clients(run.resolved, run.history, timeout=timeout, max_memory_mb=max_memory_mb)
     facts = facts_of(run)
     recorded = for_checkers(run, facts)
-    only_slow = run.second_run.only_slow  # the names of the checks that passed with more patient clients
+    only_slow = (*run.second_run.only_slow, *run.second_run.not_asked)  # the checks whose outage is withdrawn
     checked += check_nodes(run.resolved, recorded)
     checked += without_slow_answers(check_total_stalls(facts, recorded, run.outcome.waits), only_slow)
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
-    checks = with_other_outage(without_slow_answers(judgement.checks, only_slow), run.second_run)
+    checks = with_doubts_of_repeat(without_slow_answers(judgement.checks, only_slow), run.second_run)
     # Elements that only one node was seen to lack are reported as missing, and not as lost. Runs from before
     # 0.8.0 have no `mix`. They keep the old kind of violation, so that their findings keep their IDs.
     if run.spec.mix is not UNSET:

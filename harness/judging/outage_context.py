@@ -13,12 +13,15 @@ A *gate* is a sanity check. The check `recovery` is about nodes that don't serve
 
 from __future__ import annotations
 
+from itertools import chain
 from typing import TYPE_CHECKING, Any
 
 from ..verdict import GATE_CAUSES, Cause
+from .rules.availability import DURING
 from .rules.counted_attempts import back_at, counted_in
 from .rules.facts import Facts, Span
 from .rules.judgement import RESTING_ON_SILENCE
+from .rules.missed_claims import missed_claims
 from .rules.rates import spans_with_a_rise
 from .rules.timeline import spans_to_serve
 
@@ -49,11 +52,17 @@ def outage_context(judgement: Judgement, *, interrupted: bool) -> dict[str, Any]
 def faults_with_an_outage(judgement: Judgement) -> list[list[str]]:
     """Return the ids of each set of faults under which the system served less than it claims."""
     during = [list(span.faults) for span in spans_with_a_rise(judgement.facts) if span.faults]
-    for gate in judgement.gates:
-        if gate.gate == "served-during-faults":
-            named = {fault for faults in during for fault in faults}
-            during += [[fault] for fault in gate.observed.get("missing", ()) if fault not in named]
+    if any(gate.gate == DURING and not gate.held for gate in judgement.gates):
+        for missed in missed_claims(judgement.facts):
+            if missed.during and not missed.is_allowed and list(missed.during) not in during:
+                during.append(list(missed.during))
     return during
+
+
+def first_trouble(facts: Facts) -> int | None:
+    """Return the time from which the first lapse or rise counts, or None if the run has neither."""
+    lapses = (missed.lapse.failures[0].invoked for missed in missed_claims(facts))
+    return min(chain(lapses, (span.changed for span in spans_with_a_rise(facts))), default=None)
 
 
 def _were_refused_at_once(facts: Facts) -> bool:

@@ -38,8 +38,12 @@ class SecondRun(Struct, frozen=True, kw_only=True):
     """Whether a real run without faults served on the same machine meanwhile."""
     only_slow: tuple[str, ...] = ()
     """The checks that passed when a simulated run was repeated with patient clients."""
+    not_asked: tuple[str, ...] = ()
+    """The checks of which that repeat showed nothing, since it did not send what had failed."""
     other_outage: str = ""
     """A sentence on an outage that the patient clients met all the same, whether or not they proved it."""
+    other_failure: str = ""
+    """A sentence on a wrong answer that they got, or on a crash."""
 
     def keep(self, directory: RunDirectory) -> None:
         """Store it with the run that it is about."""
@@ -63,19 +67,33 @@ def without_slow_answers(checks: Sequence[CheckResult], only_slow: Collection[st
     ]
 
 
-def with_other_outage(checks: Sequence[CheckResult], second_run: SecondRun) -> list[CheckResult]:
-    """Leave the check of recovery undecided if patient clients met another outage.
+def with_doubts_of_repeat(checks: Sequence[CheckResult], second_run: SecondRun) -> list[CheckResult]:
+    """Leave the check of recovery undecided unless the repeat with patient clients has passed.
 
     The rules report only a run's first outage, so a slow one may hide a real one. The repeat has shown that,
     but in a history that is not stored, so this run can't prove it.
     """
     has_violation = any(check.checker == RECOVERY and check.valid is False for check in checks)
-    if has_violation or not second_run.other_outage:
+    reason = _why_repeat_did_not_pass(second_run)
+    if has_violation or not reason:
         return list(checks)
-    reason = (
-        "Some operations only timed out because the system was slow. But when the run was repeated with "
-        f"clients that waited for longer, it had another outage: {second_run.other_outage} To prove it, "
-        "set --operation-timeout just above the time that the slow answers take."
-    )
     undecided = CheckResult(RECOVERY, "unknown", "operations", reason, cause=Cause.DID_NOT_SERVE)
     return [*(check for check in checks if check.checker != RECOVERY), undecided]
+
+
+def _why_repeat_did_not_pass(second_run: SecondRun) -> str:
+    repeated = "when the run was repeated with clients that waited for longer"
+    if second_run.other_failure:
+        return f"Some operations timed out, and {repeated}, it failed: {second_run.other_failure}"
+    if second_run.not_asked:
+        return (
+            f"Some operations kept timing out, but the system may only be slow: {repeated}, none of those "
+            "was sent in time. To find out, raise --operation-timeout."
+        )
+    if second_run.other_outage:
+        return (
+            f"Some operations only timed out because the system was slow. But {repeated}, it had another "
+            f"outage: {second_run.other_outage} To prove it, set --operation-timeout just above the time "
+            "that the slow answers take."
+        )
+    return ""

@@ -24,16 +24,17 @@ from operator import attrgetter
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.liveness import HealthySpan, check_liveness
+from splitbrain.checkers.result import CheckResult
 
 from ..spec.reach import Reach
 from .rules.default_claims import stalls_with_default_named
+from .rules.excuses import unasked_leader
 from .rules.healthy_spans import healthy_spans, membership_changes
+from .rules.objections import Doubt, unless
 from .rules.timeline import claimed_reach
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
-
-    from splitbrain.checkers.result import CheckResult
 
     from .checks import RecordedRun
     from .rules.facts import Facts
@@ -50,6 +51,8 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
         spans = _healthy_spans(facts, _combine(run.excused_reach, claimed_reach(facts)))
         lost_requests = _lost_with_their_node(facts, run)
         result = check_liveness(spans, run.history, facts.patience, waits, lost=lost_requests)
+    if result.violations and isinstance(doubt := unless(unasked_leader(facts), result.violations[0]), Doubt):
+        return [CheckResult(result.checker, "unknown", result.method, doubt.sentence, cause=doubt.cause)]
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]
 
 

@@ -34,6 +34,7 @@ from ..conclusion.tally import Tally
 from ..faults.plan import Plan
 from ..judging.outage_context import CHECKS_OF_SERVICE
 from ..judging.rules.objections import Doubt
+from ..judging.rules.waiting import has_shown_service
 from ..judging.second_runs import SAME_OUTAGE
 from ..simulation.check_case import Assessment, assess
 from ..simulation.run_result import functions_of
@@ -94,6 +95,12 @@ class Regression:
     @property
     def sentence(self) -> str:
         """A sentence about the search's result, or "" if no search was needed."""
+        if self.shown.same and self.result == "not reached":
+            return (
+                "The run went exactly as it did when it failed, and it can no longer decide the check that "
+                "failed then. If `recovery` was raised, the run is too short for that: use "
+                "`splitbrain explore`."
+            )
         if self.shown.same or (self.runs == 1 and self.result == "reproduced"):
             return ""
         if self.result == "reproduced":
@@ -203,9 +210,11 @@ def _holds(replayed: Replay, assessment: Assessment) -> bool:
     """Return whether the checks that once failed now pass. Others may be undecided in a shrunk run."""
     passed = {check.checker for check in assessment.checks if check.valid is True}
     if replayed.expect.checks:
-        # The checks of service are listed only if they object.
+        # The checks of service are listed only if they object, which a run may have been too short for.
         listed = {check.checker for check in assessment.checks}
-        silent = {*CHECKS_OF_SERVICE} - listed
+        judgement = assessment.judgement
+        could_object = judgement is not None and has_shown_service(judgement.facts)
+        silent = {*CHECKS_OF_SERVICE} - listed if could_object else set()
         # That of liveness needs a long wait, and a run that is served again ends without one.
         silent |= {check for check, other in SAME_OUTAGE.items() if other in silent} - listed
         return (passed | silent).issuperset(replayed.expect.checks)

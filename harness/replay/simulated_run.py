@@ -27,14 +27,14 @@ from ..judging.judge import judge, keep_verdict
 from ..judging.live_check import LiveChecker
 from ..runner.prepare import Prepared, prepare_again
 from ..runner.run import begin_record, first_crash, interrupts
-from ..simulation.check_case import CHECK_TIMEOUT
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_traces
-from ..simulation.patient_clients import repeat_patiently
+from ..simulation.patient_clients import CHECK_TIMEOUT, repeat_patiently
 from ..simulation.programs import check_simulable_programs, with_hash_seed
 from ..simulation.simulate import Lines, SimulatedOutcome, simulate
 from ..spec.reach import Reach
 from ..spec.record import RunRecord, finish
 from ..spec.resolve import resolve
+from ..store.directory import withdraw
 from ..store.recognise import REPLAY as REPLAY  # noqa: PLC0414  it was released here
 from ..support.slow_steps import slow_step
 from .file import write_replay
@@ -91,7 +91,11 @@ def execute_simulated(
 
         divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1], here=here)
     stopped = found[0] if found else first_crash(outcomes[0].exits) if fail_fast else None
-    verdict = _keep(directory, written, outcomes[0], stopped, divergence)
+    verdict, failing_repeat = _keep(directory, written, outcomes[0], stopped, divergence)
+    if failing_repeat and verdict.valid is not False:
+        withdraw(directory)
+        repeat = dataclasses.replace(prepared, spec=failing_repeat)
+        return execute_simulated(repeat, store, started, watch, fail_fast=fail_fast)
     if verdict.valid is False and divergence is None:
         with slow_step("writing the replay file"):
             write_replay(directory.path / REPLAY, recorded(case)[0])
@@ -112,7 +116,8 @@ def keep_case(
     prepared = dataclasses.replace(prepare_again(replayed.case), repeats=repeats)
     directory, written = begin_record(prepared, store, started)
     write_replay(directory.path / REPLAY, replayed)
-    return _keep(directory, written, outcome), directory
+    verdict, _ = _keep(directory, written, outcome)
+    return verdict, directory
 
 
 def _violation_detected(prepared: Prepared, found: list[str]) -> Callable[[Lines, Mapping[str, Any]], bool]:
@@ -165,8 +170,11 @@ def _keep(
     outcome: SimulatedOutcome,
     stopped: str | None = None,
     divergence: Divergence | None = None,
-) -> Verdict:
-    """Write the files of a simulated run and complete its record, and then judge it from those."""
+) -> tuple[Verdict, RunSpec | None]:
+    """Write the files of a simulated run and complete its record, and then judge it from those.
+
+    If it was repeated with patient clients, who got a wrong answer or met a crash, also return that case.
+    """
     with slow_step("storing the run"):
         write_files(directory, outcome)
     reach = tuple(
@@ -185,7 +193,10 @@ def _keep(
     verdict = judge(directory)
     # A check may have failed only because clients gave up too soon. If a repeat shows that, store it with
     # the run, and judge again.
-    if verdict.valid is False and (repeat := repeat_patiently(outcome, resolve(record.spec), verdict.checks)):
-        repeat.keep(directory)
+    repeat = (
+        repeat_patiently(outcome, resolve(record.spec), verdict.checks) if verdict.valid is False else None
+    )
+    if repeat:
+        repeat.second_run.keep(directory)
         verdict = judge(directory)
-    return keep_verdict(directory, verdict)
+    return keep_verdict(directory, verdict), repeat.failing_case if repeat else None

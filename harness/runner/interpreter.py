@@ -244,6 +244,12 @@ class Interpreter:
         """Let the threads go on as new processes on the same nodes. None may be busy."""
         return [Retire(name) for name in self._sessions.renew()]
 
+    def time_out(self, invocation: Invocation, now: int) -> None:
+        """Bring the deadline of an open operation forward, so that the next `advance` ends it."""
+        session = self._sessions.of(invocation.process)
+        session.deadline = now
+        self._timer_at = min(self._timer_at, now)
+
     def abandon(self, now: int) -> list[Action]:
         """Begin no new operations and end the open ones as info.
 

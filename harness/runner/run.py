@@ -58,12 +58,16 @@ from .deployment import cluster_for, source_of_launches
 from .driver import Driver
 from .every_kind import with_every_kind
 from .fact_recorder import FactRecorder
+from .final_operations import FinalOperations
 from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
+from .ongoing_run import OngoingRun
 from .open_files import make_room_for
 from .saved_folders import drop_fetched_data, keep_what_matters, write_starts
+from .script_driver import ScriptDriver
 from .stalled_clients import StalledClients
 from .starvation import RealMachine
+from .waits import Waits
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -206,7 +210,7 @@ class _Session:
         self._history = Journal(directory.history)
         self._faults = Journal(directory.faults)
         self._helpers = contextlib.ExitStack()
-        self._driver: Driver | None = None
+        self._run: OngoingRun | None = None
 
     def start_nodes(self) -> None:
         """Start the cluster. Raises UsageError if its nodes run other code than the user means to test."""
@@ -221,19 +225,22 @@ class _Session:
         workload = self._resolved.workload_for(self._spec)
         recorder = self._make_recorder(workload)
         phases = self._make_phases(workload, recorder, watch)
-        self._driver = Driver(
+        self._run = run = OngoingRun(
             phases,
             recorder,
             self.backend.records,
             self._spec,
             workload,
             machine=RealMachine(phases),
-            idle=parts.IdleTime(phases, self.backend) if self.backend.skipper else None,
             violation=self._violation,
         )
+        waits = Waits(run, parts.IdleTime(phases, self.backend) if self.backend.skipper else None)
         if self._trials:
             self._trials.drive(phases, workload)
-        ending = self._driver.drive()
+            run.record(warm=0)
+            ending = Driver(run, waits).finish(FinalOperations(run, waits))
+        else:
+            ending = (Driver if self._spec.operations is None else ScriptDriver)(run, waits).drive()
         course = phases.course()
         stopped = self._reason_to_stop()
         nodes = deepcopy(tuple(self.backend.records.values()))  # before the tear-down ends them
@@ -346,7 +353,7 @@ class _Session:
         """With `fail_fast`, return the first crash or violation as a sentence."""
         if not self._fail_fast:
             return None
-        return self._driver.crash.summary if self._driver and self._driver.crash else self._violation()
+        return self._run.crash.summary if self._run and self._run.crash else self._violation()
 
 
 def _abort_error(directory: RunDirectory, error: OSError) -> Exception:

@@ -1,7 +1,12 @@
 """What clients do differently once their operations have timed out for as long as a recovery may take.
 
 A node that seems silent may only be slower than our timeout, or may hang on one kind of operation. Before the
-judge blames it, some clients have waited for longer, and it has been sent more than reads.
+judge blames it, some clients have waited for longer, and it has been sent more than reads. If those clients
+are answered, all stay patient for as long as answers come late.
+
+A *thorough* run tries harder: its clients wait for up to twice the time of a recovery, and also if only some
+operations time out. Every run is thorough but the brief simulated cases of a search, which are repeated
+instead (`simulation/follow_up.py`), and those that an earlier release has stored.
 """
 
 from __future__ import annotations
@@ -11,13 +16,15 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
+from ..backends.capabilities import is_simulated
 from ..faults.occurrence import Phase
 from ..generators.base import EXHAUSTED, Answer, Context, Generator, Invocation, Liftable, Wrapper
 from ..generators.timing import Paced
 from ..judging.gather import only_reads
 from ..judging.rules.attempts import READS
-from ..judging.rules.service import has_lasted
-from ..judging.rules.thresholds import MIN_REFUSALS, SETTLE
+from ..judging.rules.lapses import has_lasted
+from ..judging.rules.thresholds import MIN_REFUSALS, PATIENCE_FACTOR, SETTLE
+from .fresh_clients import FreshClients
 
 if TYPE_CHECKING:
     from ..faults.nemesis import Nemesis
@@ -39,8 +46,12 @@ class StalledClients:
         self._attempts = attempts
         self._timeout = round(spec.operation_timeout * SECOND)
         self._recovery = round(resolved.system.recovery * SECOND)
+        self._is_thorough = not is_simulated(spec.on) or bool(spec.adaptive_clients and not spec.brief)
+        slowest_answer = self._recovery * (PATIENCE_FACTOR - 1 if self._is_thorough else 1)
+        self._patience = max(slowest_answer, LEAST_PATIENCE_FACTOR * self._timeout)
         # The owner of a running system has chosen how long we may hold its connections.
-        self._may_wait = self._timeout < self._recovery and not (spec.endpoints or spec.plan.trials)
+        self._may_wait = self._timeout < slowest_answer and not (spec.endpoints or spec.plan.trials)
+        self._fresh_clients = FreshClients(spec, resolved, attempts)
         self._may_skip_reads = resolved.workload.__module__.startswith("splitbrain.workloads.")
         self._next_wait = self._patient_until = 0
         self.wants_writes = False
@@ -56,6 +67,8 @@ class StalledClients:
 
         def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             self.look(now, interpreter, has_faults=bool(nemesis.status.in_phase(Phase.ON, Phase.ENDING)))
+            if phase != "final":
+                self._fresh_clients.look(now, interpreter, nemesis.status.last_change)
             watch(phase, now, interpreter, nemesis)
 
         return both
@@ -71,22 +84,35 @@ class StalledClients:
         self.wants_writes = any(all(each.kind in READS for each in failures) for failures in hanging)
         if not self._may_wait:
             return
-        patience = max(self._recovery, LEAST_PATIENCE_FACTOR * self._timeout)
+        patience = self._patience
         if has_faults:  # a client that waited out a fault would miss the recovery
             self._next_wait = now + self._recovery
             self._patient_until = 0
-        elif self._patient_until and self._answers_late():
+        elif self._patient_until and self._answers_late(now):
             self._patient_until = now + self._timeout
-        elif hanging and now >= self._next_wait:
+        elif now >= self._next_wait and (hanging or self._keep_timing_out(now)):
             # Each client gets one long wait. The proof of an outage needs many short ones.
             self._patient_until = now + self._timeout
             self._next_wait = now + 2 * patience
         interpreter.timeout = patience if now < self._patient_until else self._timeout
 
-    def _answers_late(self) -> bool:
-        """Return whether some node's last answer reached only a patient client. Then all stay patient."""
-        answers = (track.last_served() for track in self._attempts.by_node.values())
-        return any(answer and answer.ended - answer.invoked > self._timeout for answer in answers)
+    def _keep_timing_out(self, now: int) -> bool:
+        """Return whether some operations have been timing out, at nodes that serve others."""
+        if not self._is_thorough:
+            return False
+        for track in self._attempts.by_node.values():
+            recent = track.within(now - self._recovery - 2 * self._timeout, now)
+            timeouts = [each for each in recent if each.status == "info" and not each.is_prompt]
+            if has_lasted(timeouts, self._recovery) and track.first_served(timeouts[0].invoked):
+                return True
+        return False
+
+    def _answers_late(self, now: int) -> bool:
+        """Return whether a node's last answer, or in a thorough run any recent one, needed patience."""
+        answers = [track.last_served() for track in self._attempts.by_node.values()]
+        if self._is_thorough:
+            answers += (each for each in self._attempts.all.within(now - self._patience, now) if each.served)
+        return any(answer and answer.duration > self._timeout for answer in answers)
 
 
 @dataclass(frozen=True, slots=True)

@@ -141,10 +141,12 @@ class Task:
 def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
     """Return the first result with a new violation, or else with an open outage, or with a known violation.
 
-    Otherwise `first` stands for all, so it gets the longest of their excused outages.
+    Otherwise one with a cleared outage, or `first`, stands for all. So it gets the longest of their excused
+    outages.
     """
     known = None
     suspicious = None
+    cleared = None
     outages = []
     for run in chain([first], further):
         if run.excused_outage:
@@ -156,7 +158,9 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
             known = known or run
         if has_outage(run):
             suspicious = suspicious or run
-    return suspicious or known or replace(first, excused_outage=max(outages, default=None))
+        if run.cleared_outage:
+            cleared = cleared or run
+    return suspicious or known or replace(cleared or first, excused_outage=max(outages, default=None))
 
 
 def case_of(space: Space, run: RunResult) -> RunSpec:
@@ -214,6 +218,8 @@ def summarise(
         run = replace(run, verdict="unknown", repeated=False)
     if run.verdict == "invalid":
         run = replace(run, findings=findings_in(decisive), bugs=case.bugs).with_doubts(assessment.doubts)
+    elif run.verdict == "valid" and assessment.cleared and not assessment.is_explained:
+        run = replace(run, cleared_outage=assessment.cleared)
     elif run.verdict == "valid" and assessment.cleared:
         # It counts as lasting the whole run, so that a pass names it before one that a fault explains.
         sentence = f"{assessment.cleared} A longer run with the same faults passed."

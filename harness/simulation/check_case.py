@@ -18,17 +18,16 @@ from ..judging.judge_run import judge_run
 from ..judging.outage_context import has_outage, is_about_service
 from ..store.run_journals import OUTAGE_KINDS
 from ..verdict import GATE_CAUSES, Cause, Gate, conclude, ordered_violations
-from .patient_clients import repeat_patiently
+from .patient_clients import CHECK_TIMEOUT, repeat_patiently
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from ..judging.rules.judgement import Judgement
     from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
     from .simulate import SimulatedOutcome
 
-CHECK_TIMEOUT = 5.0
-"""Time limit in seconds for checking a simulated run. Most take milliseconds, and runs are cheap."""
 POOLED_GATES = ("operations-completed",)
 """A tiny case may have no write at all, so this is asked of all runs together."""
 
@@ -47,6 +46,10 @@ class Assessment:
     """The failed sanity checks on service. Empty for a case that lists its operations: those are too few."""
     cleared: str = ""
     """The `outage` that the run had before a follow-up passed."""
+    is_explained: bool = False
+    """Whether that outage came from the case itself, such as its short timeouts."""
+    failing_repeat: RunSpec | None = None
+    """The case of a repeat with patient clients, if that had a wrong answer or a crash."""
 
     @property
     def valid(self) -> Valid:
@@ -57,8 +60,8 @@ class Assessment:
     def outage(self) -> str:
         """A sentence on an outage that was not proved. "" if there is none, or a violation explains it."""
         judgement = self.judgement
-        is_explained = not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds)
-        if judgement is None or is_explained:
+        has_its_violation = not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds)
+        if judgement is None or has_its_violation:
             return ""
         checks = [check for check in self.checks if check.valid is not False]
         if not has_outage(replace(judgement, checks=checks, gates=[*self.failed_gates]), interrupted=False):
@@ -74,10 +77,10 @@ class Assessment:
                 doubts.setdefault(str(check.cause or Cause.NOT_CHECKED), check.reason)
         return doubts
 
-    def without_outage(self) -> Assessment:
+    def without_outage(self, *, is_explained: bool) -> Assessment:
         """Return what is left when a follow-up has cleared the outage."""
         checks = [check for check in self.checks if not is_about_service(check)]
-        return replace(self, checks=checks, failed_gates=(), cleared=self.outage)
+        return replace(self, checks=checks, failed_gates=(), cleared=self.outage, is_explained=is_explained)
 
     @property
     def violations(self) -> list[Violation]:
@@ -103,12 +106,17 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
     """Judge a run. If it had an outage that clients with longer timeouts don't see, judge it without that."""
     run = outcome.as_finished(resolved)
     judgement = judge_run(run, timeout=CHECK_TIMEOUT)
-    if second_run := repeat_patiently(outcome, resolved, judgement.checks):
-        judgement = judge_run(replace(run, second_run=second_run), timeout=CHECK_TIMEOUT)
+    if repeat := repeat_patiently(outcome, resolved, judgement.checks):
+        judgement = judge_run(replace(run, second_run=repeat.second_run), timeout=CHECK_TIMEOUT)
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
     # `GATE_CAUSES` lists the sanity checks that fail for other reasons than an outage.
     failed_gates = [
         gate for gate in judgement.gates if not gate.held and gate.gate not in (*GATE_CAUSES, *POOLED_GATES)
     ]
     is_script = outcome.case.operations is not None
-    return Assessment([*aborted, *judgement.checks], judgement, () if is_script else failed_gates)
+    return Assessment(
+        [*aborted, *judgement.checks],
+        judgement,
+        () if is_script else failed_gates,
+        failing_repeat=repeat.failing_case if repeat else None,
+    )

@@ -17,7 +17,11 @@ by the first row that fits:
     recovered by itself    any other                           the first run, with its outage cleared
 
 A simulation has no busy machine, so a run that never recovered did so by the system's own doing. The
-exception is a case with short timeouts that passes with the usual ones, which counts as recovered.
+exception is a case with short timeouts that passes with the usual ones. That also explains its outage, as do
+standbys that only the follow-up could recognise. Any other cleared outage counts as one of a real search does
+(`conclusion/suspicions.py`).
+
+If a repeat with patient clients has had a wrong answer or a crash, that repeat is the follow-up.
 """
 
 from __future__ import annotations
@@ -32,9 +36,12 @@ from splitbrain.systems.contract import SECOND
 
 from ..backends.sim.environment import USUAL
 from ..faults.plan import PlannedFault
-from ..judging.outage_context import faults_with_an_outage
+from ..judging.outage_context import faults_with_an_outage, first_trouble
+from ..judging.rules.missed_claims import missed_claims
+from ..judging.rules.roles import standbys_of, unasked_leaders
 from ..judging.rules.thresholds import simulated_patience
 from ..runner.longer_faults import MAX_FOLLOW_UPS, SLACK_SECONDS, lengthened
+from ..runner.loop import PROGRESS_INTERVAL
 from ..runner.pacing import delayed
 from ..runner.prepare import DEFAULT_OPERATION_TIMEOUT
 from ..spec.resolve import Resolved, resolve
@@ -94,21 +101,38 @@ def settle(
         return last if has_new_violation and is_known(first) else first
     if not _has_repeated(last.outcome, outcome):
         return first
-    has_never_recovered = outcome.ending.stuck and not _passes_with_usual_timeout(outcome, resolved)
-    if has_never_recovered:
+    was_impatient = _passes_with_usual_timeout(first, resolved)
+    if outcome.ending.stuck and not was_impatient:
         return first
-    return first._replace(assessment=first.assessment.without_outage())
+    is_explained = was_impatient or _has_blamed_standbys(first, last)
+    return first._replace(assessment=first.assessment.without_outage(is_explained=is_explained))
 
 
-def _passes_with_usual_timeout(outcome: SimulatedOutcome, resolved: Resolved) -> bool:
-    """Return whether a run passes if its clients get the usual timeout once it should serve again."""
-    case = outcome.case
-    healed = outcome.ending.healed
-    usual = as_on_processes(case, resolved.system).operation_timeout
-    if usual == case.operation_timeout or healed is None or not outcome.is_repeatable:
+def _has_blamed_standbys(first: JudgedRun, last: JudgedRun) -> bool:
+    """Return whether a run only lacked the time or the clients to see that some nodes always refuse."""
+    if first.assessment.judgement is None or last.assessment.judgement is None:
         return False
-    recovered = healed + round(resolved.system.recovery * SECOND)
-    again = with_patient_clients(case, resolved, timeout=round(usual * SECOND), since=recovered)
+    facts = first.assessment.judgement.facts
+    calm = last.assessment.judgement.facts
+    has_standbys = any(standbys_of(calm, kind) for kind in calm.tracks)
+    return has_standbys and (bool(unasked_leaders(facts)) or not missed_claims(facts))
+
+
+def _passes_with_usual_timeout(run: JudgedRun, resolved: Resolved) -> bool:
+    """Return whether a run passes if its clients get the usual timeout once it should serve again."""
+    outcome = run.outcome
+    case = outcome.case
+    usual = as_on_processes(case, resolved.system).operation_timeout
+    judgement = run.assessment.judgement
+    if usual == case.operation_timeout or judgement is None or not outcome.is_repeatable:
+        return False
+    facts = judgement.facts
+    if outcome.ending.stuck:  # an earlier change could keep the run from getting stuck at all
+        since = (outcome.ending.healed or 0) + facts.recovery
+    else:
+        since = max(0, (first_trouble(facts) or 0) - PROGRESS_INTERVAL)
+    patient = with_patient_clients(case, timeout=round(usual * SECOND), since=since)
+    again = simulate(patient, resolved)
     assessment = assess(resolved, again)
     return not (again.cut_short or assessment.doubts or assessment.kinds)
 
@@ -133,6 +157,10 @@ def follow_up(resolved: Resolved, run: JudgedRun) -> RunSpec | None:
     """Return the case that can settle the outage of a run, or None if no other case would tell more."""
     case = run.outcome.case
     judgement = run.assessment.judgement
+    if case.later_timeout:  # it is the last resort
+        return None
+    if run.assessment.failing_repeat:
+        return run.assessment.failing_repeat
     can_be_lengthened = case.operations is None and run.number < MAX_FOLLOW_UPS
     if judgement is None or not can_be_lengthened:
         return None

@@ -12,135 +12,194 @@ For example, a system claims to recover in 2 s, so its *patience* is 6 s. An out
     by 16 s      they must have succeeded
 
 If nothing at all was served in the outage, one success is enough. If only some nodes, kinds of operation or
-keys failed, all such operations that begin from 12.2 s to 14.2 s must succeed.
+keys failed, all such operations that begin from 12.2 s to 14.2 s must succeed. If the repeat sends none then,
+it shows nothing, and the outage is only a doubt, unless patient clients fail too, later or earlier.
 
-A slow outage may hide a real one, such as that of a node which hangs later. So the repeat is judged to its
-end. If it proves a crash or an outage, or ends with a node or a key that does not serve, the run can't pass
-(`judging/second_runs.py`).
+Before a run is cleared, it is repeated once more, with clients that are patient from its first timeouts on.
+All repeats are judged in full. If one has a wrong answer or a crash, it takes the place of the run. If one
+has another outage, or the last has any doubt, the run can't pass (`judging/second_runs.py`).
 """
 
 from __future__ import annotations
 
+from enum import Enum, auto
+from functools import cache
 from itertools import chain
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from msgspec.structs import replace
 
 from splitbrain.checkers.liveness import CHECKER as LIVENESS
 from splitbrain.systems.contract import SECOND
 
 from ..judging.gather import facts_of
 from ..judging.judge_run import judge_run
-from ..judging.outage_context import CHECKS_OF_SERVICE
+from ..judging.outage_context import CHECKS_OF_SERVICE, GATES_OF_SERVICE, first_trouble
 from ..judging.rules.attempts import FOREVER
-from ..judging.rules.judgement import CRASH_CHECK
 from ..judging.rules.keys import judge_keys
 from ..judging.rules.objections import Doubt
 from ..judging.rules.service import judge_service
-from ..judging.rules.thresholds import PATIENCE_FACTOR, simulated_patience
+from ..judging.rules.thresholds import simulated_patience
 from ..judging.second_runs import SecondRun
 from ..runner.loop import PROGRESS_INTERVAL
+from ..spec.run_spec import LaterTimeout
+from ..verdict import conclude
 from .simulate import simulate
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Iterator, Mapping, Sequence
 
     from splitbrain.checkers.result import CheckResult, Violation
 
-    from ..faults.nemesis import Nemesis
     from ..judging.finished_run import FinishedRun
     from ..judging.rules.attempts import Attempt
-    from ..runner.interpreter import Interpreter
+    from ..judging.rules.facts import Facts
+    from ..judging.rules.judgement import Judgement
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
     from .simulate import SimulatedOutcome
 
 CHECKS_OF_OUTAGES = (LIVENESS, *CHECKS_OF_SERVICE)
-CHECK_TIMEOUT = 1.0
-"""Seconds for the check of a repeat's history, of which nothing is used."""
+CHECK_TIMEOUT = 5.0
+"""Time limit in seconds for checking a simulated run. Most take milliseconds, and runs are cheap."""
+
+
+class Finding(Enum):
+    """What patient clients show about an outage."""
+
+    ONLY_SLOW = auto()
+    NOT_ASKED = auto()
+    STANDS = auto()
+
+
+class Repeat(NamedTuple):
+    """What is to be stored with a run that was repeated."""
+
+    second_run: SecondRun
+    failing_case: RunSpec | None = None
+    """The case of a repeat that has a wrong answer or a crash."""
 
 
 def repeat_patiently(
     outcome: SimulatedOutcome, resolved: Resolved, checks: Sequence[CheckResult]
-) -> SecondRun | None:
-    """Return what patient clients show about a run's outages, or None if no check failed only by slowness."""
-    slow_checks = only_slow(outcome, resolved, checks)
-    if not slow_checks:
-        return None
-    stalls = [stall for check in checks if check.checker in slow_checks for stall in check.violations]
-    repeat = _repeat_outage(outcome.case, resolved, began=min(map(_start_of, stalls)))
-    return SecondRun(only_slow=slow_checks, other_outage=_find_outage(repeat))
-
-
-def only_slow(
-    outcome: SimulatedOutcome, resolved: Resolved, checks: Sequence[CheckResult]
-) -> tuple[str, ...]:
-    """Return the names of the checks that failed only because clients gave up too soon."""
-    if not outcome.is_repeatable:
-        return ()
-    return tuple(
-        check.checker
-        for check in checks
-        if check.checker in CHECKS_OF_OUTAGES and check.violations
-        if all(_is_answered_late(outcome.case, resolved, stall) for stall in check.violations)
-    )
-
-
-def with_patient_clients(case: RunSpec, resolved: Resolved, *, timeout: int, since: int) -> SimulatedOutcome:
-    """Repeat a case exactly until some time, and give its clients another timeout from then on."""
-
-    def watch(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-        del phase, nemesis
-        if now >= since:
-            interpreter.timeout = timeout
-
-    return simulate(case, resolved, watch=watch)
-
-
-def _start_of(stall: Violation) -> int:
-    """Return when an outage began. A total stall calls that `from`, and any other outage `time`."""
-    began: int = stall.evidence.get("from", stall.evidence.get("time"))
-    return began
-
-
-def _repeat_outage(case: RunSpec, resolved: Resolved, began: int) -> FinishedRun:
-    """Repeat a case with clients that become patient once an outage has lasted as long as a recovery may."""
+) -> Repeat | None:
+    """Return what patient clients show about a run's outages, or None if all of those stand."""
+    failed = [check for check in checks if check.checker in CHECKS_OF_OUTAGES and check.violations]
     patience = simulated_patience(resolved.system.recovery)
-    patient_from = began + patience // PATIENCE_FACTOR
-    return with_patient_clients(case, resolved, timeout=patience, since=patient_from).as_finished(resolved)
+    # A longer timeout can't help clients that were patient already.
+    if not (failed and outcome.is_repeatable) or outcome.case.operation_timeout * SECOND >= patience:
+        return None
+    facts = facts_of(outcome.as_finished(resolved))
+
+    @cache
+    def repeat_since(since: int) -> FinishedRun:
+        case = with_patient_clients(outcome.case, timeout=patience, since=since)
+        return simulate(case, resolved).as_finished(resolved)
+
+    def before_first_timeout(stall: Violation) -> int:
+        timeout = round(outcome.case.operation_timeout * SECOND)
+        return max(0, _start_of(facts, stall) - timeout - PROGRESS_INTERVAL)
+
+    def findings_on(check: CheckResult) -> Iterator[Finding]:
+        for stall in check.violations:
+            since = _start_of(facts, stall) + facts.recovery
+            yield _examine(repeat_since, stall, since, earlier=before_first_timeout(stall))
+
+    withdrawn = [check for check in failed if Finding.STANDS not in findings_on(check)]
+    if not withdrawn:
+        return None
+    not_asked = tuple(check.checker for check in withdrawn if Finding.NOT_ASKED in findings_on(check))
+    only_slow = tuple(check.checker for check in withdrawn if check.checker not in not_asked)
+    stalls = [stall for check in withdrawn for stall in check.violations]
+    earlier_repeats = map(
+        repeat_since, sorted({_start_of(facts, stall) + facts.recovery for stall in stalls})
+    )
+    # Those still have the timeouts with which each outage began, so a further repeat has none of them.
+    since = min(map(before_first_timeout, stalls))
+    if (trouble := first_trouble(facts)) is not None:
+        since = min(since, max(0, trouble - PROGRESS_INTERVAL))
+    second_run = SecondRun(only_slow=only_slow, not_asked=not_asked)
+    return _judge_repeats([*earlier_repeats], repeat_since(since), second_run)
 
 
-def _find_outage(run: FinishedRun) -> str:
-    """Return a sentence on a crash or an outage that a repeat proves or ends in, or "" if there is none."""
-    judgement = judge_run(run, timeout=CHECK_TIMEOUT)
-    for check in judgement.checks:
-        if check.checker in (CRASH_CHECK, *CHECKS_OF_OUTAGES) and check.violations:
-            return check.violations[0].summary
-    # The rules on stalls and rates are left out. They would doubt the time before the clients became patient.
+def _judge_repeats(earlier: Sequence[FinishedRun], last: FinishedRun, second_run: SecondRun) -> Repeat:
+    """Add to `second_run` what is wrong with the repeats. Only the `last` is patient throughout."""
+    for repeat in (*earlier, last):
+        judgement = judge_run(repeat, timeout=CHECK_TIMEOUT)
+        others = (check for check in judgement.checks if check.checker not in CHECKS_OF_OUTAGES)
+        if wrong := next((check for check in others if check.violations), None):
+            return Repeat(replace(second_run, other_failure=wrong.reason), repeat.spec)
+        if not second_run.other_outage:
+            objection = _first_objection(judgement, is_patient_throughout=repeat is last)
+            second_run = replace(second_run, other_outage=objection)
+    return Repeat(second_run)
+
+
+def with_patient_clients(case: RunSpec, *, timeout: int, since: int) -> RunSpec:
+    """Return a case that is the same until some time, and whose clients have another timeout from then on."""
+    if case.later_timeout:
+        since = min(since, case.later_timeout.since)
+    return replace(case, later_timeout=LaterTimeout(since, timeout))
+
+
+def _start_of(facts: Facts, stall: Violation) -> int:
+    """Return since when an outage counts. One that began under a fault may count only from its end."""
+    if "from" in stall.evidence:  # a certificate begins where the nodes were healthy
+        return int(stall.evidence["from"])
+    began = int(stall.evidence["time"])
+    long_spans = (span for span in facts.quiet if span.end - max(span.start, began) >= facts.patience)
+    span = None if "during" in stall.evidence else next(long_spans, None)
+    return began if span is None else max(began, span.start)
+
+
+def _first_objection(judgement: Judgement, *, is_patient_throughout: bool) -> str:
+    """Return a sentence on why a repeat doesn't pass, or "" if it does.
+
+    Lapses and rates would doubt the time before its clients became patient, so they count only if there is
+    none.
+    """
+    checks = [check for check in judgement.checks if check.violations or is_patient_throughout]
+    gates = [gate for gate in judgement.gates if gate.gate in GATES_OF_SERVICE and is_patient_throughout]
+    if not (all(check.valid is True for check in checks) and all(gate.held for gate in gates)):
+        return conclude(checks, gates=gates).reason
     objections = chain(judge_service(judgement.facts), judge_keys(judgement.facts))
     return next((objection.sentence for objection in objections if isinstance(objection, Doubt)), "")
 
 
-def _is_answered_late(case: RunSpec, resolved: Resolved, stall: Violation) -> bool:
-    """Return whether patient clients get the answers whose lack is the violation."""
-    evidence = stall.evidence
-    patience = simulated_patience(resolved.system.recovery)
-    # A longer timeout can't help clients that were patient already, or a worker that ends no jobs (IDLE).
-    if case.operation_timeout * SECOND >= patience or stall.kind == "IDLE":
-        return False
-    began = _start_of(stall)
-    recovery = patience // PATIENCE_FACTOR
-    patient_from = began + recovery
+def _examine(
+    repeat_since: Callable[[int], FinishedRun], stall: Violation, since: int, *, earlier: int
+) -> Finding:
+    """Return what clients show that are patient from `since` on, or else from the time `earlier`."""
+    if stall.kind == "IDLE":  # no client waits for a worker
+        return Finding.STANDS
+    finding = _finding_of(repeat_since(since), stall.evidence, since)
+    # Clients that are patient earlier may avoid the outage altogether, so they can only confirm it.
+    if (
+        finding is Finding.NOT_ASKED
+        and _finding_of(repeat_since(earlier), stall.evidence, earlier) is Finding.STANDS
+    ):
+        return Finding.STANDS
+    return finding
+
+
+def _finding_of(repeat: FinishedRun, evidence: Mapping[str, Any], patient_from: int) -> Finding:
+    """Return whether the patient clients of a repeat got the answers whose lack is a violation."""
+    facts = facts_of(repeat)
+    deadline = patient_from + facts.patience - facts.recovery
 
     def is_answered(attempt: Attempt) -> bool:
-        return attempt.status == "ok" and attempt.ended <= began + patience
+        return attempt.status == "ok" and attempt.ended <= deadline
 
-    attempts = facts_of(_repeat_outage(case, resolved, began)).attempts.all
     if "from" in evidence:  # nothing at all was served, so one answer refutes that
-        return any(map(is_answered, attempts.invoked_during(patient_from, FOREVER)))
-    # The watcher is called a few times a second, so the first of these clients may not be patient yet.
+        is_served = any(map(is_answered, facts.attempts.all.invoked_during(patient_from, FOREVER)))
+        return Finding.ONLY_SLOW if is_served else Finding.STANDS
+    # The timeout is set a few times a second, so the first of these clients may not be patient yet.
     all_patient_from = patient_from + PROGRESS_INTERVAL
-    tried = attempts.invoked_during(all_patient_from, all_patient_from + recovery)
+    tried = facts.attempts.all.invoked_during(all_patient_from, FOREVER)
     concerned = [attempt for attempt in tried if _is_concerned(attempt, evidence)]
-    return bool(concerned) and all(map(is_answered, concerned))
+    if in_time := [attempt for attempt in concerned if attempt.invoked <= all_patient_from + facts.recovery]:
+        return Finding.ONLY_SLOW if all(map(is_answered, in_time)) else Finding.STANDS
+    return Finding.STANDS if concerned and concerned[0].status != "ok" else Finding.NOT_ASKED
 
 
 def _is_concerned(attempt: Attempt, evidence: Mapping[str, Any]) -> bool:

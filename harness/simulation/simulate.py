@@ -35,8 +35,11 @@ from ..runner.driver import Driver
 from ..runner.every_kind import with_every_kind
 from ..runner.fact_recorder import FactRecorder
 from ..runner.loop import Phases, Watcher, interpreter_for, nemesis_for
+from ..runner.ongoing_run import OngoingRun
+from ..runner.script_driver import ScriptDriver
 from ..runner.stalled_clients import StalledClients
 from ..runner.starvation import Machine
+from ..runner.waits import Waits
 from ..spec.reach import Reach
 from ..spec.record import Outcome as RunOutcome
 from ..spec.run_spec import RunSpec, settled_at
@@ -270,6 +273,8 @@ class Session:
 
         def on_progress(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             watch(phase, now, interpreter, nemesis)
+            if (later := self._case.later_timeout) and now >= later.since:
+                interpreter.timeout = later.timeout
             self._load.pass_on(world.notes)
             if enough is not None and not self._is_enough:
                 self._is_enough = enough(self._history, world.notes)
@@ -288,8 +293,10 @@ class Session:
             lines = self._history.lines
             self._ending = OldPhases(phases, case, self._resolved, workload, lines, world.reach).drive()
         else:
-            nodes = world.processes.records
-            self._ending = Driver(phases, self._recorder, nodes, case, workload, machine=Machine()).drive()
+            run = OngoingRun(
+                phases, self._recorder, world.processes.records, case, workload, machine=Machine()
+            )
+            self._ending = (Driver if case.operations is None else ScriptDriver)(run, Waits(run)).drive()
         self._course = phases.course()
 
     def _build_loop(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:

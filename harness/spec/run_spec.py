@@ -67,6 +67,13 @@ class Burst(Struct, frozen=True, array_like=True):
     interval: Positive
 
 
+class LaterTimeout(Struct, frozen=True, array_like=True):
+    """The operations that begin from `since` on have this `timeout`."""
+
+    since: Count
+    timeout: Positive
+
+
 class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """A run.
 
@@ -93,6 +100,12 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     bursts: tuple[Burst, ...] | UnsetType = UNSET
     """Periods with another rate. Left out of files if unset."""
     operation_timeout: Annotated[float, Meta(gt=0)] = 1.0
+    later_timeout: LaterTimeout | UnsetType = UNSET
+    """Replaces `operation_timeout` from some time on, in a simulated repeat. Left out of files if unset."""
+    adaptive_clients: bool | UnsetType = UNSET
+    """Whether clients ask anew in a recovery, and get patient with a slow system
+    (`runner/stalled_clients.py`). A simulated case from before 0.12.0 does less of that, and so keeps its
+    trace."""
     patience: Annotated[float, Meta(ge=0, le=3600)] = 9.0
     seed: Count = 0
     promises: tuple[str, ...] = ()

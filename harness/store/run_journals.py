@@ -143,6 +143,8 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Its remarks that the verdict on many runs has to repeat, as on two leaders in one term."""
     excused_outage: tuple[float, str] | None = None
     """The seconds of the longest outage of a run that passed, and a sentence on why it was excused."""
+    cleared_outage: str = ""
+    """A sentence on an unexplained outage of a simulated run, which its follow-up did not have."""
     runs: int = 1
 
     def with_verdict(self, verdict: Mapping[str, Any], *findings: str) -> Self:

@@ -17,7 +17,7 @@ from splitbrain.faults.random_plan import (
     draw_plan,
 )
 from splitbrain.faults.targets import Cluster
-from splitbrain.judging.rules.timeline import stretches
+from splitbrain.judging.rules.timeline import timeline_of
 from splitbrain.plugins.registry import find
 from splitbrain.plugins.registry import names as registered
 from splitbrain.support.typed_json import from_json, to_json
@@ -26,6 +26,7 @@ from splitbrain.systems.raft import RaftSystem
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Role, members_of
 from splitbrain.systems.two_phase_commit import TwoPhaseCommit
+from tests.judging.stories import facts
 
 SECOND = 1_000_000_000
 LEFT_OUT = ("move-shards", "crash-stop")
@@ -248,12 +249,11 @@ def test_random_plans_bite_and_heal_on_a_cluster_that_elects_leaders(stage, size
         assert scene.whole
         for record in scene.nemesis.status.records:
             assert (record.took_effect, record.has_ended, record.error) == (True, True, None), (seed, record)
-        every = stretches(
-            scene.nemesis.status.records, scene.cluster.clock + 4 * SECOND, cluster(size).members, RaftSystem
-        )
-        held = [each for each in every if each.claimed and each.end - each.start > 3e9]
-        assert any(not each.active for each in held)
-        assert size < 3 or any(each.active for each in held)
+        story = {"faults": scene.nemesis.status.records, "now": scene.cluster.clock / SECOND + 4}
+        every = timeline_of(facts(system=RaftSystem, members=cluster(size).members, **story))
+        held = [each for each in every if each.is_claimed and each.end - each.start > 3e9]
+        assert any(not each.faults for each in held)
+        assert size < 3 or any(each.faults for each in held)
 
 
 @pytest.mark.parametrize(("duration", "kinds", "long_ones"), [(30, 1, 1), (45, 3, 1), (20, 3, 0), (12, 1, 0)])

@@ -1,5 +1,4 @@
 from random import Random
-from types import SimpleNamespace
 from typing import ClassVar
 
 import pytest
@@ -7,13 +6,11 @@ import pytest
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
 from splitbrain.judging.gather import attempt_of
-from splitbrain.judging.rules.after_faults import remarks_on_slower_recoveries, remarks_on_untimed_recoveries
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track, unseen
-from splitbrain.judging.rules.during_faults import remarks_on_slowed_service
+from splitbrain.judging.rules.availability import remarks_on_slower_recoveries
 from splitbrain.judging.rules.facts import Facts
 from splitbrain.judging.rules.gaps import remarks_on_gaps
 from splitbrain.judging.rules.sanity_checks import sanity_checks
-from splitbrain.remarks import Alarm, Caveat
 from splitbrain.report.sanity_checks import observed_text
 from splitbrain.systems.contract import BaseNode
 from splitbrain.systems.errors import ABORT, TEMPORARILY_UNAVAILABLE, refusal
@@ -78,21 +75,22 @@ def operations(
     return build_history([line for _, line in sorted(lines, key=lambda each: each[0])])
 
 
-def gates(history=None, records=None, notes=NOTES, system=Available, remarks=(), aimed=()):
+def facts_of(history=None, records=None, system=Available, remarks=(), aimed=()):
     history = operations() if history is None else history
-    records = [record()] if records is None else records
-    facts = Facts(
+    return Facts(
         system=system,
         members=system.members(),
         functions=Registers.functions,
         attempts=Attempts(attempt_of(operation, "n1") for operation in history),
         now=FOREVER,
-        faults=records,
+        faults=[record()] if records is None else records,
         errors=remarks,
         aimed_series=aimed,
     )
-    found = sanity_checks(facts, notes)
-    return {gate.gate: gate for gate in found}
+
+
+def gates(history=None, records=None, notes=NOTES, **more):
+    return {gate.gate: gate for gate in sanity_checks(facts_of(history, records, **more), notes)}
 
 
 def failed(**arguments):
@@ -417,8 +415,8 @@ def test_one_recovery_in_a_hundred_may_be_late(starts, missing):
 @pytest.mark.parametrize(("start", "is_told"), [(305.5, False), (605.5, True)])
 def test_a_claim_that_is_missed_only_late_in_a_long_run_points_to_growing_data(start, is_told):
     kills = [*a_hundred_kills(), record("last", 603, 605.5)]
-    found = gates(operations(614, outcome=silent_between(start, start + 5)), kills)
-    facts = Facts(system=Available, members=(), functions=(), attempts=Attempts(), now=FOREVER, faults=kills)
+    facts = facts_of(operations(614, outcome=silent_between(start, start + 5)), kills)
+    found = {gate.gate: gate for gate in sanity_checks(facts, NOTES)}
     assert not found["served-after-faults"].held
     assert any(remarks_on_slower_recoveries(facts, [*found.values()])) is is_told
 
@@ -645,7 +643,9 @@ def test_a_late_recovery_from_one_fault_is_not_made_good_by_that_from_the_next()
     found = gates(history, [record("a", 1, 2), record("b", 8, 9)])
     assert found["served-after-faults"].observed == {
         "asked": 2,
-        "missing": {"a": ["any operation within 2 s"]},
+        "seconds": 2.85,
+        "recovery": 2.0,
+        "missing": {"a": ["any operation"]},
     }
 
 
@@ -662,21 +662,13 @@ def after_a_wait(*, waiting="info", first_new="ok", sent_at=7.0):
     return gates(build_history(lines))["served-after-faults"]
 
 
-def test_a_recovery_during_which_all_clients_wait_for_lost_requests_passes_and_is_named():
-    gate = after_a_wait()
-    assert gate.held
-    (remark,) = remarks_on_untimed_recoveries(SimpleNamespace(system=Available), [gate])
-    assert remark.startswith("The run does not show whether the system recovered within 2 s from k: ")
-    assert isinstance(remark, Caveat)  # so a pass never hides it
-
-
 @pytest.mark.parametrize(
     "difference",
-    [{"waiting": "ok"}, {"first_new": "info"}, {"sent_at": 8.5}],
-    ids=["the answer came late", "the next request failed", "it was sent after the fault"],
+    [{}, {"waiting": "ok"}, {"first_new": "info"}, {"sent_at": 8.5}],
+    ids=["it was lost", "the answer came late", "the next request failed", "it was sent after the fault"],
 )
-def test_waiting_is_no_excuse_if_anything_shows_a_slow_recovery(difference):
-    assert after_a_wait(**difference).observed["missing"] == {"k": ["any operation within 2 s"]}
+def test_a_recovery_during_which_all_clients_wait_is_no_pass(difference):
+    assert after_a_wait(**difference).observed["missing"] == {"k": ["any operation"]}
 
 
 def test_a_fault_that_something_else_ended_is_not_made_good_by_another_of_its_kind():
@@ -687,9 +679,10 @@ def test_a_fault_that_something_else_ended_is_not_made_good_by_another_of_its_ki
     }
 
 
-def under_lossy_links(*, silent, lasts=1.0, strained=(("n1", "n2"),), idle=(0, 0)):
+def under_lossy_links(*, silent):
     """Return the check of three faults of 4 s each, if so many of them let no operation succeed."""
     starts = (2, 10, 18)
+    strained = (("n1", "n2"),)
     faults = [
         record(f"l{start}", start, start + 4, lost=(), fault="lossy", impaired=strained, strained=strained)
         for start in starts
@@ -698,26 +691,10 @@ def under_lossy_links(*, silent, lasts=1.0, strained=(("n1", "n2"),), idle=(0, 0
     def outcome(_f, at):
         return "info" if any(start - 0.5 <= at < start + 4 for start in starts[:silent]) else "ok"
 
-    history = operations(until=28, outcome=outcome, lasts=lasts, idle=idle)
+    history = operations(until=28, outcome=outcome, lasts=1.0)
     return gates(history, faults)["served-during-faults"]
 
 
-def test_timeouts_under_one_of_three_lossy_links_pass_and_are_named():
-    gate = under_lossy_links(silent=1)
-    assert gate.held
-    (remark,) = remarks_on_slowed_service([gate])
-    assert remark.startswith("Requests kept timing out under l2, ")
-    assert isinstance(remark, Alarm)  # so a pass never hides it, and a campaign repeats it
-
-
-def test_a_lossy_link_under_which_nobody_asked_does_not_speak_for_the_system():
-    assert list(under_lossy_links(silent=1, idle=(16, 23)).observed["missing"]) == ["l2"]
-
-
-@pytest.mark.parametrize(
-    "difference",
-    [{"silent": 2}, {"silent": 1, "lasts": 0.01}, {"silent": 1, "strained": ()}],
-    ids=["under most of them", "refused at once", "no link was slow or lossy"],
-)
-def test_bad_links_excuse_nothing_else(difference):
-    assert "l2" in under_lossy_links(**difference).observed["missing"]
+@pytest.mark.parametrize(("silent", "missing"), [(0, []), (1, ["l2"]), (2, ["l2", "l10"])])
+def test_service_under_other_lossy_links_makes_up_for_no_lapse(silent, missing):
+    assert list(under_lossy_links(silent=silent).observed.get("missing", ())) == missing

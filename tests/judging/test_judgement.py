@@ -195,14 +195,12 @@ def test_a_miss_is_found_after_a_fault_that_never_began_but_not_among_strikes_at
     assert misses(facts(**early, strikes_messages=True)) == {}
 
 
-def test_the_sanity_checks_count_aborts_and_name_a_late_recovery_first():
+def test_the_sanity_checks_count_aborts_and_name_a_silence_once_for_all_kinds():
     aborts = asked("n1", 20, 25, "fail", error=CONFLICT)
     gates = {gate.gate: gate.observed for gate in verdict(facts(SOUND, aborts)).gates}
     assert gates["served-while-healthy"]["aborted"] == len(aborts)
     silent = failed_gates(facts(asked("n1", 0, 5), asked("n1", 5, 15, "fail")))
-    assert silent["served-after-faults"]["missing"] == {
-        "kill-5": ["any operation within 4 s", "read", "write"]
-    }
+    assert silent["served-after-faults"]["missing"] == {"kill-5": ["any operation"]}
 
 
 @pytest.mark.parametrize(

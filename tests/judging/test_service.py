@@ -44,6 +44,7 @@ def test_a_node_that_never_serves_again_is_named_although_others_serve():
     )
     assert violation.evidence == {
         "time": ns(6.5),
+        "to": ns(36),
         "nodes": ["n2"],
         "refused": [],
         "errors": "120 times: refused",

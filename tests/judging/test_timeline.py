@@ -1,7 +1,7 @@
 """The time axis: which faults were on when."""
 
 from splitbrain.faults.occurrence import FaultRecord
-from splitbrain.judging.rules.timeline import absences, disturbances, stretches
+from splitbrain.judging.rules.timeline import absences, disturbances, timeline_of
 from splitbrain.systems.raft import RaftSystem
 from tests.judging.stories import facts, fault
 
@@ -15,19 +15,19 @@ def killed(*nodes, began=1, ended=2, cleared=3):
 
 
 def cut(*records, end=5):
-    return stretches(records, end * SECOND, RaftSystem.members(), RaftSystem)
+    return timeline_of(facts(system=RaftSystem, members=RaftSystem.members(), faults=records, now=end))
 
 
 def test_a_fault_counts_as_on_until_it_is_cleared():
     found = [
-        (each.start // SECOND, each.end // SECOND, each.claimed) for each in cut(killed("n1", "n2", "n3"))
+        (each.start // SECOND, each.end // SECOND, each.is_claimed) for each in cut(killed("n1", "n2", "n3"))
     ]
     assert found == [(0, 1, True), (1, 2, False), (2, 3, False), (3, 5, True)]
-    assert [sorted(each.active) for each in cut(killed("n1"))] == [[], ["k"], ["k"], []]
+    assert [sorted(each.faults) for each in cut(killed("n1"))] == [[], ["k"], ["k"], []]
 
 
 def test_a_fault_that_was_never_cleared_lasts_to_the_end():
-    assert cut(killed("n1", ended=None, cleared=None))[-1].active == {"k"}
+    assert cut(killed("n1", ended=None, cleared=None))[-1].faults == ("k",)
 
 
 def test_faults_that_overlap_disturb_together():
@@ -48,7 +48,7 @@ def test_no_stretch_goes_past_the_end():
 def test_the_others_have_to_serve_while_the_links_of_one_node_are_slow():
     links = tuple(("n1", f"n{number}") for number in range(2, 6))
     slow = FaultRecord("s", "slow", impaired=links, strained=links, began=SECOND)
-    assert [each.claimed for each in cut(slow)] == [True, True]
+    assert [each.is_claimed for each in cut(slow)] == [True, True]
 
 
 def test_a_node_is_absent_while_it_waits_at_a_trigger_for_its_fault_to_begin():

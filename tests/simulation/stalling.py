@@ -148,6 +148,19 @@ class SlowAndUpset(SlowAndBroken):
     roles = {"replica": Role(UpsetByPatience, 3)}
 
 
+class WrongWhenSlow(SlowOrBroken):
+    def answer(self, request, value):
+        is_slow_read = request.type == "read" and 2 < self.age < self.settings["slow_until"]
+        super().answer(request, -1 if is_slow_read else value)
+
+
+class SlowAndWrong(SlowAndBroken):
+    """Its slow reads return what nobody wrote, which only a patient client sees."""
+
+    name = "slow-and-wrong"
+    roles = {"replica": Role(WrongWhenSlow, 3)}
+
+
 class Unanimous(Replica):
     def enough(self, asked):
         if asked.question == "store" and asked.request.type == "write":

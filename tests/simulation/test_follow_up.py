@@ -12,7 +12,6 @@ from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.follow_up import nth_follow_up, settle
-from splitbrain.simulation.patient_clients import with_patient_clients
 from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.systems.contract import SECOND
@@ -71,12 +70,11 @@ def test_a_correct_system_has_no_follow_up():
     assert (first.kinds, first.doubts, settled.number) == ((), {}, 0)
 
 
-def test_a_follow_up_that_passes_clears_an_outage_of_impatient_clients():
+def test_a_run_whose_own_patient_clients_are_answered_needs_no_follow_up():
     case = short_case(f"{STALLING}:Lagging", "lag=0.4", duration=4.0, operation_timeout=0.25)
     first, settled = judged(case)
-    assert "did-not-serve" in first.doubts
-    assert (settled.number, settled.assessment.kinds, settled.assessment.doubts) == (0, (), {})
-    assert settled.assessment.cleared == first.outage
+    assert any(attempt.status == "info" for attempt in first.judgement.facts.attempts.all)
+    assert (first.kinds, first.doubts, settled.number, settled.assessment.cleared) == ((), {}, 0, "")
 
 
 @pytest.mark.parametrize(("lag", "is_cleared"), [(0.4, True), (600, False)])
@@ -87,15 +85,17 @@ def test_an_outage_that_never_ended_is_cleared_only_if_the_same_run_serves_usual
     first, settled = judged(case)
     assert settled.outcome.ending.stuck
     assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
-    assert bool(settled.assessment.cleared) is is_cleared
+    assert settled.assessment.cleared == (first.outage if is_cleared else "")
+    assert settled.assessment.is_explained is is_cleared
     assert ("did-not-serve" in settled.assessment.doubts) is not is_cleared
 
 
 def test_a_repeat_that_was_not_decided_clears_no_outage(monkeypatch):
-    def undecided(*arguments, **keywords):
-        return dataclasses.replace(with_patient_clients(*arguments, **keywords), aborted="too many events")
+    def undecided(case, resolved):
+        outcome = simulate(case, resolved)
+        return dataclasses.replace(outcome, aborted="too many events") if case.later_timeout else outcome
 
-    monkeypatch.setattr("splitbrain.simulation.follow_up.with_patient_clients", undecided)
+    monkeypatch.setattr("splitbrain.simulation.follow_up.simulate", undecided)
     kill = PlannedFault("kill-1", "kill", 0.1, at=0.05)
     system = f"{STALLING}:ShakenByEarlyRestart"
     _, settled = judged(short_case(system, "lag=0.4", faults=(kill,), duration=0.15, operation_timeout=0.25))

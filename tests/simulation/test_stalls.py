@@ -1,17 +1,21 @@
 """A simulated run blames a node that is stuck, and none that is only slower than its clients' timeout."""
 
+import dataclasses
 from datetime import UTC, datetime
 from pathlib import Path
 
 import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
 
 from splitbrain.judging import judge
 from splitbrain.judging.remarks import ranking
 from splitbrain.judging.second_runs import second_run_of
-from splitbrain.replay.simulated_run import keep_case
+from splitbrain.replay.simulated_run import execute_simulated, keep_case
 from splitbrain.report.verdict import render_verdict
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.follow_up import settle
 from splitbrain.simulation.run_result import result_of
 from splitbrain.simulation.simulate import simulate
 
@@ -56,10 +60,25 @@ def test_a_slow_system_with_the_usual_time_to_recover_passes(tmp_path):
     assert verdict.valid is True
 
 
-def test_a_slow_period_does_not_pass_if_a_node_crashes_under_patient_clients(tmp_path):
-    in_search, verdict = judged_with("slow_until=7", tmp_path, system="SlowAndUpset")
-    assert in_search.valid == verdict.valid == "unknown"
-    assert "the session has expired" in verdict.reason
+def with_impatient_clients(system, *settings):
+    """Return a run whose clients keep their timeout, so that only a repeat has patient ones."""
+    run = prepared(system, 14, settings=settings, operation_timeout=1)
+    return dataclasses.replace(run, spec=replace(run.spec, adaptive_clients=UNSET))
+
+
+@pytest.mark.parametrize(
+    ("system", "kind"),
+    [("SlowAndUpset", "CRASH"), ("SlowAndWrong", "LIN")],
+    ids=["a crash", "a wrong answer"],
+)
+def test_what_only_patient_clients_meet_fails_a_run_and_a_search(system, kind, tmp_path):
+    run = with_impatient_clients(system, "slow_until=7")
+    outcome = simulate(run.spec, run.resolved)
+    assert assess(run.resolved, outcome).valid == "unknown"
+    assert settle(run.resolved, outcome).assessment.kinds[0] == kind
+    verdict, directory = execute_simulated(run, tmp_path, datetime.now(UTC), lambda *_: None)
+    assert verdict.violations[0].kind == judge.judge(directory).violations[0].kind == kind
+    assert [each.name for each in directory.path.parent.iterdir() if each != directory.path] == ["latest"]
 
 
 @pytest.mark.parametrize("how", ["refuses=false", "refuses=true"])

@@ -1,19 +1,19 @@
 """Names the longest outage of a run that passed, and why it did not count against the system.
 
-An outage is a time between two successes in which several attempts failed. If the longest one exceeded the
-system's `recovery`, a reader will wonder about the pass. So this module finds the faults that were on for
-most of it, and the part of the system's claim that they fell outside of. For example: "The longest outage
-lasted 5.2 s, from 10.0 s on. It was excused because too few nodes were up and connected under kill-1."
+An outage is a lapse of the whole system (`rules/lapses.py`) in which several attempts failed. If the longest
+one exceeded the system's `recovery`, a reader will wonder about the pass. So this module finds the faults
+that were on for most of it, and the part of the system's claim that they fell outside of. For example: "The
+longest outage lasted 5.2 s, from 10.0 s on. It was excused because too few nodes were up and connected under
+kill-1."
 
-A *stretch* is a period in which the same faults are `active`. It is `claimed` if the system claims to serve
+A *stretch* is a period in which the same faults are on. It is *claimed* if the system claims to serve
 under those. A `Reach` says which nodes are silent and which links impaired. Its `strained` links are slow or
 lossy, but not cut.
 """
 
 from __future__ import annotations
 
-from bisect import bisect_left
-from itertools import pairwise
+from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.values import listed
@@ -22,14 +22,14 @@ from splitbrain.systems.system import claims_service_during_faults
 
 from ...backends.base import CLIENTS
 from ..gather import SLOW_WORLD
-from ..rules.facts import Span
 from ..rules.healthy_spans import Serving
+from ..rules.lapses import Lapse, lapses_of_system
 from ..rules.objections import seconds
 from ..rules.thresholds import MIN_REFUSALS
-from ..rules.timeline import absences, disturbed_by, stretches
+from ..rules.timeline import Stretch, absences, disturbed_by, timeline_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Sequence
 
     from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
@@ -40,57 +40,41 @@ if TYPE_CHECKING:
 
 def excused_outage(facts: Facts) -> dict[str, Any] | None:
     """Return the `seconds` of the longest outage and a `sentence` on it, if it was longer than `recovery`."""
-    attempts = ((attempt.invoked, attempt.ended, attempt.status == "ok") for attempt in facts.attempts.all)
-    outage = _longest_outage(attempts, facts.now, facts.recovery) if facts.had_faults else None
+    if not facts.had_faults:
+        return None
+    lapses = lapses_of_system(
+        None, list(facts.attempts.all), Stretch(0, facts.now), longer_than=facts.recovery
+    )
+    outages = [lapse for lapse in lapses if len(lapse.failures) >= MIN_REFUSALS]
+    outage = max(outages, key=attrgetter("length"), default=None)
     if outage is None:
         return None
     length, sentence = _describe_outage(outage, _find_reason(facts, outage))
     return {"seconds": length, "sentence": sentence}
 
 
-def _describe_outage(outage: Span, reason: str) -> tuple[float, str]:
-    length = outage.end - outage.start
+def _describe_outage(outage: Lapse, reason: str) -> tuple[float, str]:
+    length = outage.length
     when = f"{seconds(length)}, from {seconds(outage.start)} on"
     return round(length / SECOND, 3), f"The longest outage lasted {when}. It was excused because {reason}."
 
 
-def _longest_outage(attempts: Iterable[tuple[int, int, bool]], now: int, recovery: int) -> Span | None:
-    """Return the longest time without a success, from the first attempt that failed in it.
-
-    An attempt is the time of its invocation, that of its end, and whether it succeeded.
-    """
-    by_start = sorted(attempts)
-    starts = [invoked for invoked, _, _ in by_start]
-    successes = sorted(ended for _, ended, is_ok in by_start if is_ok)
-    outages = []
-    for start, end in pairwise([0, *successes, now]):
-        if end - start > recovery:
-            waiting = by_start[bisect_left(starts, start) : bisect_left(starts, end)]
-            failed = [invoked for invoked, _, is_ok in waiting if not is_ok]
-            if len(failed) >= MIN_REFUSALS:
-                outages.append(Span(failed[0], min(end, max(ended for _, ended, _ in waiting))))
-    long_ones = [outage for outage in outages if outage.end - outage.start > recovery]
-    return max(long_ones, key=lambda outage: outage.end - outage.start, default=None)
-
-
-def _find_reason(facts: Facts, outage: Span) -> str:
+def _find_reason(facts: Facts, outage: Lapse) -> str:
     """Say why the system did not have to serve in the greatest part of an outage."""
     if facts.is_safety_only:
         return "the run tested only safety, under a load or settings that the system need not keep up with"
     system = facts.system
     faults = [*facts.disturbances, *absences(facts)]  # an absence is a node that is down without a fault
-    during = [
-        stretch
-        for stretch in stretches(faults, outage.end, facts.members, system)
-        if stretch.end > outage.start
-    ]
-    unclaimed = [stretch for stretch in during if not stretch.claimed and stretch.active]
+    during = [each for each in timeline_of(facts) if each.end > outage.start and each.start < outage.end]
+    unclaimed = [stretch for stretch in during if not stretch.is_claimed and stretch.faults]
     if not unclaimed:
         if len(during) > 1:  # some fault began or ended during the outage
             return f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends"
-        return "it ended by itself, too soon to be a violation"
-    longest = max(unclaimed, key=lambda stretch: stretch.end - max(stretch.start, outage.start))
-    active = [fault for fault in faults if fault.id in longest.active]
+        return "the requests of that time were too few, or too impatient, to show that the system was down"
+    longest = max(
+        unclaimed, key=lambda stretch: min(stretch.end, outage.end) - max(stretch.start, outage.start)
+    )
+    active = [fault for fault in faults if fault.id in longest.faults]
     if any(fault.fault == SLOW_WORLD for fault in active):
         return f"{system.name} need not serve while the simulated network or disks are slow or lossy"
     under = f"under {listed([fault.id for fault in active])}"

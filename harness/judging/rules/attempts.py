@@ -79,9 +79,13 @@ class Attempt(Struct, frozen=True, kw_only=True, gc=False):
         return READ_ONLY_TXN if self.only_reads else self.f
 
     @property
+    def duration(self) -> int:
+        return self.ended - self.invoked
+
+    @property
     def is_prompt(self) -> bool:
         """Whether it ended too soon to have timed out."""
-        return self.ended - self.invoked < PROMPT
+        return self.duration < PROMPT
 
 
 def was_served(status: str, error: Any) -> bool:
@@ -97,6 +101,8 @@ class Track:
         self._served = list(filter(_SERVED, self._attempts))
         self._ends: list[int] = []
         """The attempts' end times, sorted. Only a finished run needs them, so `open_during` fills this in."""
+        self._longest = (0, 0)
+        """For how many attempts `under_way` has found the longest duration, and that duration."""
         self.last_end: int = max(map(_ENDED, self._attempts), default=-1)
 
     def add(self, attempt: Attempt) -> None:
@@ -118,6 +124,9 @@ class Track:
     def __iter__(self) -> Iterator[Attempt]:
         return iter(self._attempts)
 
+    def __reversed__(self) -> Iterator[Attempt]:
+        return reversed(self._attempts)
+
     def invoked_during(self, start: int, end: int) -> list[Attempt]:
         """Return the attempts that began in a span."""
         first = bisect_left(self._attempts, start, key=_INVOKED)
@@ -134,6 +143,15 @@ class Track:
         begun_by_the_end = bisect_right(self._attempts, end, key=_INVOKED)
         ended_before_the_start = bisect_left(self._ends, start)
         return begun_by_the_end - ended_before_the_start
+
+    def under_way(self, start: int, end: int) -> list[Attempt]:
+        """Return the attempts that began in a span, and the earlier ones that ended after its start."""
+        if self._longest[0] < len(self._attempts):
+            ended = (attempt for attempt in self._attempts if attempt.ended < FOREVER)
+            longest = max((attempt.ended - attempt.invoked for attempt in ended), default=0)
+            self._longest = (len(self._attempts), longest)
+        _, longest = self._longest
+        return [attempt for attempt in self.invoked_during(start - longest, end) if attempt.ended > start]
 
     def succeeded_during(self, start: int, end: int) -> int:
         """Count the attempts that began and were ok within a span."""

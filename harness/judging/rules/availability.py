@@ -1,45 +1,115 @@
 """The three sanity checks that compare what was served with what the system claims.
 
-    during_faults    each kind of operation was ok under each fault (`during_faults.py`)
-    after_faults     something was ok soon after each fault, and each kind later on (`after_faults.py`)
+    during_faults    no claim was missed while a fault was on (`missed_claims.py`)
+    after_faults     none was missed in the recovery from a fault
     while_healthy    most operations were served while no fault was on
 
 The claim is that of the whole system, so nodes are pooled here; `service.py` and `rates.py` look at each
 node. A *stretch* is a period in which the same faults are on. It is *testable* if the system claims to serve
-in it, and it is long enough for a recovery.
+in it, and it is long enough for a recovery. A kind of operation that had no success in a testable stretch,
+but no long lapse either, was hardly tested there. A pass names it (`gaps.py`).
 
-Each check returns a `Gate`: whether it held, and what it observed. An `Attempt` is one operation of a client.
-It is *served* if it was ok, or if the system answered by aborting it. Times are nanoseconds.
+Each check returns a `Gate`: whether it held, and what it observed. Times are nanoseconds.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from bisect import bisect_left
+from collections import defaultdict
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any
+
+from splitbrain.checkers.values import listed
+from splitbrain.systems.contract import SECOND
 
 from ...verdict import Gate
-from .after_faults import check_after_faults, time_to_recover
 from .attempts import FOREVER, Attempt
-from .during_faults import check_during_faults
 from .facts import Facts, Span
-from .successes import Successes
-from .thresholds import IN_FLIGHT, MIN_REFUSALS
+from .gaps import gate_with, with_gaps
+from .missed_claims import MissedClaim, missed_claims, testable_stretches
+from .objections import seconds
+from .thresholds import FAULTS_FOR_A_LATE_RECOVERY, IN_FLIGHT, MIN_REFUSALS
+from .timeline import Stretch, timeline_of
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
+
+DURING = "served-during-faults"
+AFTER = "served-after-faults"
+LATE = "late after"
+"""The key under which a check lists the faults whose late recovery was allowed."""
 
 
 class Availability:
-    """The three checks of one run, which share one count of its successes."""
+    """The three checks of one run."""
 
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
-        self._successes = Successes(facts)
+        self._testable = testable_stretches(facts)
 
     def during_faults(self) -> Gate:
-        return check_during_faults(self._successes)
+        """A system that claims too little can't fail this check, so it also counts the claims."""
+        facts = self._facts
+        ends = {fault.id: fault.ended for fault in facts.faults if None not in (fault.began, fault.ended)}
+
+        def by_fault(stretches: Iterable[Stretch]) -> dict[str, list[Stretch]]:
+            while_on = defaultdict(list)
+            for stretch in stretches:
+                for fault in stretch.faults:
+                    if stretch.end <= (ends.get(fault) or 0):
+                        while_on[fault].append(stretch)
+            return while_on
+
+        tested = by_fault(self._testable)
+        claimed = by_fault(stretch for stretch in timeline_of(facts) if stretch.is_claimed)
+        counts = {"asked": sum(map(len, tested.values())), "claimed": len(claimed), "of": len(ends)}
+        return self._check(DURING, counts, attrgetter("during"), tested)
 
     def after_faults(self) -> Gate:
-        return check_after_faults(self._successes)
+        """A fault's recovery is tested in the first testable stretch after it."""
+        tested = {}
+        for fault in self._facts.faults:
+            cleared = FOREVER if fault.cleared is None else fault.cleared
+            following = bisect_left(self._testable, cleared, key=attrgetter("start"))
+            if stretches := self._testable[following : following + 1]:
+                tested[fault.id] = stretches
+        return self._check(AFTER, {"asked": len(tested)}, attrgetter("after"), tested)
+
+    def _check(
+        self,
+        name: str,
+        counts: Mapping[str, int],
+        faults_of: Callable[[MissedClaim], Sequence[str]],
+        tested: Mapping[str, Sequence[Stretch]],
+    ) -> Gate:
+        """Return a check that lists by fault the kinds of operation that lapsed, and the longest lapse."""
+        observed: dict[str, Any] = dict(counts)
+        missing = defaultdict[str, dict[str, None]](dict)
+        late: dict[str, None] = {}
+        longest = 0
+        for missed in missed_claims(self._facts):
+            if missed.is_allowed:
+                late |= dict.fromkeys(faults_of(missed)[-1:])
+                continue
+            for fault in faults_of(missed):
+                missing[fault][missed.lapse.kind or "any operation"] = None
+                longest = max(longest, missed.lapse.length)
+        if late:
+            observed[LATE] = list(late)
+        if missing:
+            observed |= {"seconds": round(longest / SECOND, 3), "recovery": self._facts.system.recovery}
+        gate = gate_with(name, observed, {fault: list(kinds) for fault, kinds in missing.items()})
+        return with_gaps(gate, {fault: self._never_ok(stretches) for fault, stretches in tested.items()})
+
+    def _never_ok(self, stretches: Sequence[Stretch]) -> set[str]:
+        """Return the functions that lack a success in one of some stretches."""
+        tracks = self._facts.attempts.by_function
+        return {
+            f
+            for f in self._facts.functions
+            for stretch in stretches
+            if not tracks[f].succeeded_during(stretch.start, stretch.end)
+        }
 
     def while_healthy(self) -> Gate:
         """Check that most operations were served without a fault: what hardly serves is hardly tested.
@@ -47,20 +117,17 @@ class Availability:
         An aborted operation counts as served if others were ok. A run too short for the claim to recover (a
         cluster has to elect a leader first) is asked as a whole.
         """
-        quiet = [stretch for stretch in self._successes.stretches if not stretch.active]
-        spans = []
-        testable = [stretch for stretch in quiet if stretch in self._successes.counts]
-        for start, end, *_ in testable:
-            grace = time_to_recover(self._facts) if start > 0 else self._facts.recovery
-            spans.append(Span(start + grace, end))
-        had_no_faults = quiet == self._successes.stretches
-        if not spans and had_no_faults:
-            spans = [Span(0, FOREVER)]
-        gate = self._check_mostly_served(spans)
-        if gate.held:
+        facts = self._facts
+        spans = [
+            Span(stretch.start + (facts.time_to_recover if stretch.start else facts.recovery), stretch.end)
+            for stretch in self._testable
+            if not stretch.faults
+        ]
+        fault_starts = {stretch.start for stretch in timeline_of(facts) if stretch.faults}
+        gate = self._check_mostly_served(spans or ([] if fault_starts else [Span(0, FOREVER)]))
+        if gate.held or not spans:
             return gate
         # What is sent just before a fault is hit by it, and may be all that a short span has.
-        fault_starts = {stretch.start for stretch in self._successes.stretches if stretch.active}
         shortened = [Span(start, end - IN_FLIGHT if end in fault_starts else end) for start, end in spans]
         return self._check_mostly_served(shortened)
 
@@ -79,3 +146,26 @@ class Availability:
             serving = [attempts for attempts in by_node if any(attempt.served for attempt in attempts)]
             for attempts in serving or by_node:
                 yield from attempts
+
+
+def remarks_on_late_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[str]:
+    """Name the recoveries that a long run has passed although they were late."""
+    checks = (gate for gate in gates if gate.gate in (DURING, AFTER))
+    if late := [fault for gate in checks for fault in gate.observed.get(LATE, ())]:
+        yield (
+            f"The system took longer than the {facts.system.recovery:g} s that it claims to recover from "
+            f"{listed(late)}. Among {len(facts.faults):,} faults, that may be chance."
+        )
+
+
+def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[str]:
+    """Give the usual cause if a long run began to miss its claim only after many faults."""
+    if any(gate.gate == AFTER and not gate.held for gate in gates):
+        first = min(missed.stretch.start for missed in missed_claims(facts) if missed.after)
+        in_time = sum(fault.cleared is not None and fault.cleared < first for fault in facts.faults)
+        if in_time >= FAULTS_FOR_A_LATE_RECOVERY:
+            yield (
+                f"The system first missed its claim to recover at {seconds(first)}, after {in_time:,} "
+                "faults. If a restart has more to read as the run goes on, let the servers compact their "
+                "data, or raise `recovery`."
+            )

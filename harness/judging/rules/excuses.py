@@ -7,7 +7,7 @@ blame. An `Excuse` turns a violation into a doubt, which makes the run unknown.
     excuse_for_errors       requests failed: was that the doing of the adapter (the user's client code) or of
                             the harness, or were they rightful aborts?
     excuse_for_silence      nodes don't serve: was the machine starved, is a fault still on, did a node stay
-                            down, or had a fault harmed one?
+                            down, had a fault harmed one, or had the leader no client?
     excuse_for_crash_loop   a node keeps exiting: much the same questions as for silence
 
 A *harm* is what a fault did to a node's disk or membership. A node may stop, or refuse to serve, when its
@@ -26,6 +26,7 @@ splitbrain. Times are nanoseconds since the run began.
 from __future__ import annotations
 
 from enum import Enum
+from itertools import chain
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
@@ -35,10 +36,11 @@ from ...verdict import Cause
 from .attempts import FOREVER, Attempt
 from .facts import Span, once_for_facts
 from .objections import Excuse
+from .roles import unasked_leaders
 from .thresholds import MIN_ABORTS, PARTS_OF_AN_OUTAGE, SETTLE
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Mapping, Sequence
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from ...backends.lives import Life, NodeRecord
     from .facts import Facts
@@ -263,7 +265,17 @@ def excuse_for_silence(
     """
     if (excuse := starvation(facts)) and _may_be_slowness(facts, refusals):
         return excuse
+    if refusals and (excuse := unasked_leader(facts)):
+        return excuse
     return _excuse_other_than_starvation(facts, last_worked, nodes)
+
+
+def unasked_leader(facts: Facts) -> Excuse | None:
+    """Return the excuse that the node which serves may have had no client."""
+    if unasked := unasked_leaders(facts):
+        why = f"no client asked {listed(unasked, 'or')}, which may have been the leader; raise --concurrency"
+        return Excuse(Cause.DID_NOT_SERVE, why)
+    return None
 
 
 def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | None:
@@ -280,8 +292,8 @@ def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | Non
 
 def _excuse_other_than_starvation(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
     """Return any excuse for silence other than a starved machine."""
-    if facts.errors or _may_have_a_fault_on(facts):
-        return Excuse(Cause.HARNESS_ERROR, "the run itself had errors")
+    if error := next(chain(facts.errors, _unfinished_faults(facts)), None):
+        return Excuse(Cause.HARNESS_ERROR, f"the run itself had an error ({str(error).removesuffix('.')})")
     if down := sorted(name for name, node in facts.nodes.items() if node.is_down and name not in nodes):
         return Excuse(Cause.DID_NOT_SERVE, f"{listed(down)} stayed down")
     return _excuse_of_faults(facts, last_worked, nodes)
@@ -308,11 +320,11 @@ def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) ->
     return None
 
 
-def _may_have_a_fault_on(facts: Facts) -> bool:
+def _unfinished_faults(facts: Facts) -> Iterator[str]:
+    """Yield the error of each fault that may still be on."""
     for fault in facts.faults:
         # Maintenance fails on a system that is down, and leaves nothing behind.
         is_maintenance = any(action["action"] == "Maintain" for action in fault.evidence)
         is_unfinished = fault.error or fault.has_ended is False
         if fault.began is not None and is_unfinished and not is_maintenance:
-            return True
-    return False
+            yield f"{fault.id}: {fault.error or 'its end could not be confirmed'}"

@@ -94,6 +94,8 @@ class Facts:
     """The extra time to recover that `--skip-idle` grants. The run skips it while all nodes sleep."""
     must_converge: Collection[str] = ()
     """Nodes that have to answer a final read, whatever they did before."""
+    unasked: Collection[str] = ()
+    """Nodes that had no client before the final operations, if all clients stayed with their nodes."""
     strikes_messages: bool = False
     """Whether the run is a sweep: each fault was aimed at a message of its node, so that node was at work."""
     reads_keys_back: bool = True
@@ -138,6 +140,11 @@ class Facts:
     def recovery(self) -> int:
         """The time within which the system claims to serve after a fault."""
         return round(self.system.recovery * SECOND)
+
+    @property
+    def time_to_recover(self) -> int:
+        """The time that it has for that in this run: `recovery`, and what `--skip-idle` grants."""
+        return self.recovery + self.skip_idle
 
     @property
     def patience(self) -> int:

@@ -21,23 +21,19 @@ from splitbrain.checkers.result import CheckResult, Violation
 
 from ... import parts
 from ...verdict import Cause, Gate
-from .after_faults import (
-    remarks_on_late_recoveries,
-    remarks_on_slower_recoveries,
-    remarks_on_untimed_recoveries,
-)
+from .availability import remarks_on_late_recoveries, remarks_on_slower_recoveries
+from .cut_off import judge_cut_off
 from .default_claims import remarks_on_default_claims
-from .during_faults import remarks_on_slowed_service
 from .excuses import NOT_SKIPPED, excuse_for_silence
 from .exits import judge_exits
 from .gaps import remarks_on_gaps
 from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
+from .missed_claims import judge_stalls
 from .objections import Doubt, Objection, unless
 from .rates import judge_rates, remarks_on_excused_failures
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
-from .stalls import judge_cut_off, judge_stalls
 from .staying_up import judge_staying_up, stay_up_time
 from .workers import judge_workers
 
@@ -115,8 +111,6 @@ def _collect_remarks(
     if passes and not interrupted:  # in an interrupted run, failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
         remarks += remarks_on_late_recoveries(facts, gates)
-        remarks += remarks_on_untimed_recoveries(facts, gates)
-        remarks += remarks_on_slowed_service(gates)
         remarks += remarks_on_gaps(gates, facts.faults)
     return remarks
 

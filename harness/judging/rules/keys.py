@@ -32,10 +32,11 @@ from splitbrain.checkers.values import listed, name_of_key
 from ...verdict import Cause, Gate
 from .attempts import FOREVER, READS, WRITES, Attempt, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
+from .lapses import has_lasted
 from .objections import Doubt, Excuse, Objection, seconds, unless
 from .roles import holders_of_a_role, most_at_once
-from .service import has_lasted, must_serve
 from .thresholds import MIN_REFUSALS
+from .timeline import must_serve
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -66,6 +67,12 @@ def _judge_keys(facts: Facts) -> Iterator[Objection]:
         last_attempts = _last_attempts_on_keys(facts.attempts.all.within(*facts.after_faults))
         objections = _judge_last_attempts(facts, last_attempts)
         yield from (objection for objection in objections if isinstance(objection, Violation))
+
+
+def ends_with_a_refused_key(facts: Facts) -> bool:
+    """Return whether the last attempts on some key failed after the faults, however few they were."""
+    attempts = facts.attempts.all.within(*facts.after_faults) if facts.after_faults else ()
+    return any(_judge_last_attempts(facts, _last_attempts_on_keys(attempts)))
 
 
 def _last_attempts_on_keys(attempts: Sequence[Attempt]) -> list[Attempt]:

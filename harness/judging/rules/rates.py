@@ -48,7 +48,6 @@ from .default_claims import with_default_named
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import Facts, Span, once_for_facts
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .service import must_serve
 from .shares import Share, chance_of_rise
 from .thresholds import (
     ATTEMPTS_AFTER_A_RETURN,
@@ -65,7 +64,7 @@ from .thresholds import (
     UNEXPLAINED_SHARE,
     USUAL_REFUSALS,
 )
-from .timeline import SpanToServe, span_to_serve_now, spans_to_serve
+from .timeline import SpanToServe, must_serve, span_to_serve_now, spans_to_serve
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Sequence

@@ -14,6 +14,7 @@ from itertools import groupby
 from typing import TYPE_CHECKING
 
 from .facts import Facts, Span, once_for_facts
+from .thresholds import IN_FLIGHT
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
@@ -102,6 +103,30 @@ def standbys_of(facts: Facts, kind: str) -> set[str]:
         for node, track in facts.tracks[kind].items()
     }
     refusing = {node for node, attempts in before.items() if attempts and not attempts[-1].served}
+    refusing.update(node for node in before if _has_only_kept_waiting(facts, node))
     if not refusing:
         return set()
     return refusing | {node for node, attempts in before.items() if not attempts}
+
+
+def _has_only_kept_waiting(facts: Facts, node: str) -> bool:
+    """Return whether a node had served nothing when the faults began, but had long kept a client waiting.
+
+    A client that retries at a follower fails only when its time is up, and meanwhile sends nothing else.
+    """
+    start, end = facts.before_faults
+    track = facts.attempts.by_node[node]
+    if track.last_served(end):
+        return False
+    return any(not attempt.is_prompt for attempt in track.invoked_during(start, end - IN_FLIGHT))
+
+
+def unasked_leaders(facts: Facts) -> list[str]:
+    """Return the nodes that no client asked, if only one node serves at a time and any of them may be it."""
+    if not facts.unasked:
+        return []
+    has_one_leader = all(serving_at_once(facts, kind) <= 1 for kind in facts.tracks)
+    has_served = facts.attempts.all.last_served() is not None
+    has_standbys = has_served and any(standbys_of(facts, kind) for kind in facts.tracks)
+    has_roles = bool(facts.system.leaders) or has_standbys
+    return sorted(set(facts.unasked) - facts.gone()) if has_one_leader and has_roles else []

@@ -9,9 +9,9 @@ kind of operation as have served it at the same time (`roles.py`). With three no
     n1 serves, n2 and n3 stand by    all refuse                       an outage of the system
     n1 and n2 serve, n3 isn't asked  n3 refuses                       a doubt: n3 may be a standby
 
-At the end of each span without faults, `outages` sorts the nodes into those that serve and those that refuse.
-It then asks whether that is an outage, whether it is proved, and which nodes are to blame. `objection_to`
-words the result, and looks for an excuse.
+At the end of each span without faults, `outages` reads from the table of lapses (`lapses.py`) which nodes
+refuse. It then asks whether that is an outage, whether it is proved, and which nodes are to blame.
+`objection_to` words the result, and looks for an excuse.
 
 A history can't refute "eventually", and a silent node may be a slow one. So an outage is a violation only
 when clients have asked, without a fault, for longer than `Facts.patience`. Until then it is an *open doubt*:
@@ -34,16 +34,16 @@ from typing import TYPE_CHECKING
 
 from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed
-from splitbrain.systems.system import claims_service_with
 
 from ...verdict import Cause
 from .attempts import FOREVER, NEVER_REFUSED, READS, Attempt, Track, commonest_errors, errors_as_evidence
 from .default_claims import with_default_named
 from .excuses import excuse_for_errors, excuse_for_silence
 from .facts import HEALTH, Facts, Span
+from .lapses import Lapse, has_lasted, last_lapses_of_nodes
 from .objections import Doubt, Excuse, Objection, seconds, unless
 from .roles import all_have_served_at_once, serving_at_once, standbys_of
-from .thresholds import MIN_REFUSALS
+from .timeline import must_serve
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
@@ -56,7 +56,7 @@ class Outage:
     """Too few nodes serve a `kind` of operation. It `is_proved` once they have had all their time."""
 
     kind: str
-    refusals: Mapping[str, Sequence[Attempt]]
+    lapses: Mapping[str, Lapse]
     """By node, for those that are to blame."""
     is_total: bool
     is_proved: bool
@@ -94,7 +94,7 @@ def _outage_at_the_end(facts: Facts, ending: Ending) -> list[Objection]:
         found = [
             outage
             for outage in found
-            if any(has_lasted(refusals, facts.recovery) for refusals in outage.refusals.values())
+            if any(has_lasted(lapse.failures, facts.recovery) for lapse in outage.lapses.values())
         ]
     return [objection_to(facts, facts.after_faults, found)] if found else []
 
@@ -110,13 +110,6 @@ def outages(facts: Facts, quiet: Span, since: int, *, allows_hiccups: bool = Tru
     return [outage for outage in found if outage is not None]
 
 
-def must_serve(facts: Facts) -> bool:
-    """Return whether the system claims to serve with the nodes that have not stopped for good."""
-    gone = facts.gone()
-    running = frozenset(member.name for member in facts.members) - gone
-    return facts.claims_to_serve and (not gone or claims_service_with(facts.system, facts.members, running))
-
-
 def running_tracks(facts: Facts, kind: str, until: int = FOREVER) -> dict[str, Track]:
     """Return the tracks of a kind, without those of nodes that were gone by then. `exits.py` judges exits."""
     gone = facts.gone(until).union(name for name, node in facts.nodes.items() if node.has_finished)
@@ -124,21 +117,21 @@ def running_tracks(facts: Facts, kind: str, until: int = FOREVER) -> dict[str, T
 
 
 def _split_nodes(
-    facts: Facts, tracks: Mapping[str, Track], quiet: Span, since: int, *, allows_hiccups: bool
-) -> tuple[set[str], dict[str, list[Attempt]]]:
-    """Return the nodes that serve at the end of a span, and the last failures of each one that refuses."""
+    facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups: bool
+) -> tuple[set[str], dict[str, Lapse]]:
+    """Return the nodes that serve at the end of a span, and the lapse of each one that refuses."""
+    tracks = running_tracks(facts, kind, quiet.end)
+    lapses = last_lapses_of_nodes(kind, tracks, quiet)
     serving = set()
-    refusing = {}
-    for node, track in sorted(tracks.items()):
-        refusals = track.last_refusals(*quiet)
+    for node, track in tracks.items():
         last_success = track.last_served(quiet.end)
-        is_hiccup = allows_hiccups and not has_lasted(refusals, facts.recovery)
         has_served_since = last_success is not None and last_success.invoked >= since
-        if has_served_since and (is_hiccup or not refusals):
+        has_stopped = node in lapses and (
+            not allows_hiccups or has_lasted(lapses[node].failures, facts.recovery)
+        )
+        if has_served_since and not has_stopped:
             serving.add(node)
-        elif refusals:
-            refusing[node] = refusals
-    return serving, refusing
+    return serving, {node: lapse for node, lapse in lapses.items() if node not in serving}
 
 
 def _find_outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hiccups: bool) -> Outage | None:
@@ -146,7 +139,7 @@ def _find_outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hic
     tracks = running_tracks(facts, kind, quiet.end)
     if not any(track.last_served(quiet.end) for track in facts.tracks[kind].values()):
         return None  # an operation that never worked points to the adapter, not to a failed recovery
-    serving, refusing = _split_nodes(facts, tracks, quiet, since, allows_hiccups=allows_hiccups)
+    serving, refusing = _split_nodes(facts, kind, quiet, since, allows_hiccups=allows_hiccups)
     if not refusing:
         return None
     standbys = standbys_of(facts, kind)
@@ -158,8 +151,8 @@ def _find_outage(facts: Facts, kind: str, quiet: Span, since: int, *, allows_hic
     counts_from = quiet.start + facts.skip_idle  # the time that `--skip-idle` grants uses up no patience
     overdue = [
         node
-        for node, refusals in refusing.items()
-        if has_lasted(refusals, _patience(facts, kind, node, others_serve=bool(serving)), counts_from)
+        for node, lapse in refusing.items()
+        if has_lasted(lapse.failures, _patience(facts, kind, node, others_serve=bool(serving)), counts_from)
     ]
     # While some nodes serve, those that stood by before are not to blame.
     blamed = [node for node in refusing if node not in standbys] if serving else []
@@ -210,12 +203,6 @@ def able_to_serve(tracks: Mapping[str, Track], nodes: Collection[str], until: in
     return able or list(nodes)
 
 
-def has_lasted(refusals: Sequence[Attempt], duration: int, since: int = 0) -> bool:
-    """Return whether clients kept asking in vain for that long, from some time on."""
-    refusals = [attempt for attempt in refusals if attempt.invoked >= since]
-    return len(refusals) >= MIN_REFUSALS and refusals[-1].ended - refusals[0].invoked >= duration
-
-
 # From outages to an objection.
 
 
@@ -228,7 +215,7 @@ class _JointOutage:
     kinds: list[str]
     refusals: list[Attempt]
     last_success: int
-    """When these nodes last served one of these kinds."""
+    """When one of these kinds was last served: by these nodes, or by any if none serves now."""
     is_of_every_kind: bool
     """Whether the nodes have served no other kind of operation since, either."""
 
@@ -236,12 +223,16 @@ class _JointOutage:
 def _join_outages(facts: Facts, quiet: Span, found: Sequence[Outage]) -> _JointOutage:
     """Join kinds that stopped together. They are proved milliseconds apart, but belong in one sentence."""
     worst = max(found, key=lambda outage: (outage.is_proved, outage.kind in NEVER_REFUSED, outage.is_total))
-    nodes = sorted(worst.refusals)
-    on_these_nodes = [outage for outage in found if outage.refusals.keys() >= set(nodes)]
+    nodes = sorted(worst.lapses)
+    on_these_nodes = [outage for outage in found if outage.lapses.keys() >= set(nodes)]
     kinds = sorted(outage.kind for outage in on_these_nodes)
-    refusals = [attempt for outage in on_these_nodes for node in nodes for attempt in outage.refusals[node]]
+    lapses = [outage.lapses[node] for outage in on_these_nodes for node in nodes]
+    refusals = [attempt for lapse in lapses for attempt in lapse.failures]
     first_refusal = min(attempt.invoked for attempt in refusals)
-    last_success = _last_success([facts.tracks[kind][node] for kind in kinds for node in nodes], quiet.end)
+    # An outage of the system begins at its last success, also if the node that had it is dead by now.
+    servers = list(facts.attempts.by_node) if worst.is_total else nodes
+    tracks = [track for kind in kinds for node, track in facts.tracks[kind].items() if node in servers]
+    last_success = _last_success(tracks, quiet.end)
     last_success_of_any_kind = _last_success([facts.attempts.by_node[node] for node in nodes], quiet.end)
     is_of_every_kind = last_success_of_any_kind <= max(first_refusal, last_success)
     return _JointOutage(worst, nodes, kinds, refusals, last_success, is_of_every_kind)
@@ -261,6 +252,8 @@ def objection_to(facts: Facts, quiet: Span, found: Sequence[Outage]) -> Objectio
         )
     evidence = {
         "time": _date_outage(facts, outage, quiet),
+        "to": max(attempt.ended for attempt in outage.refusals),
+        **({"last_success": outage.last_success} if outage.worst.is_total else {}),
         "nodes": outage.nodes,
         "refused": [] if outage.is_of_every_kind else outage.kinds,
         **errors_as_evidence(commonest_errors(attempt.error for attempt in outage.refusals)),
@@ -284,8 +277,8 @@ def _date_outage(facts: Facts, outage: _JointOutage, quiet: Span) -> int:
     That attempt may be older than the span, since the fault before it may have begun the outage.
     """
     tracks = [facts.tracks[outage.worst.kind][node] for node in outage.nodes]
-    first_failure = min(track.last_refusals(0, quiet.end)[0].ended for track in tracks)
-    return max(outage.last_success, first_failure)
+    ends = (attempt.ended for track in tracks for attempt in track.last_refusals(0, quiet.end))
+    return min((end for end in ends if end >= outage.last_success), default=outage.last_success)
 
 
 def _find_excuse(facts: Facts, outage: _JointOutage, what: str) -> Excuse | None:
@@ -305,7 +298,7 @@ def _find_excuse(facts: Facts, outage: _JointOutage, what: str) -> Excuse | None
 
 
 def _write_headline(facts: Facts, outage: Outage, what: str) -> str:
-    nodes = listed(sorted(outage.refusals))
+    nodes = listed(sorted(outage.lapses))
     if outage.kind == HEALTH:
         return f"{nodes} passed no health check"
     if facts.has_load_command:

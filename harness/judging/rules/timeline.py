@@ -1,22 +1,21 @@
-"""The timeline of a run: when faults were active.
+"""The timeline of a run: when the system claims to serve, and how certainly.
 
-A fault has three times: it is fully on from `began` to `ended`, and is fully undone at `cleared`. A *stretch*
-is the time between two such changes, so the same nodes and links are disturbed throughout. A system claims to
-recover within some seconds of each change. That claim is checked in stretches that are at least as long, if
-the system claims to serve with the remaining nodes.
+A fault changes the cluster when its injection starts, when it is fully on (`began`), when its undoing starts
+(`ended`) and when that is complete (`cleared`). A *stretch* is the time between two changes, so the same
+nodes and links are disturbed throughout. A system claims to recover within some seconds of each change.
 
-`stretches` cuts a whole run up in this way, for the sanity checks. `spans_to_serve` is stricter, since a
-violation may rest on it: it keeps only stretches under faults that the system tolerates, and takes the time
-for a recovery off their start. Both derive a `Reach` from the active faults, which says what nodes are silent
-and what links are impaired, and ask `healthy_spans.Serving` whether enough nodes are left.
+Service is *claimed* in a stretch if the nodes that are up and connected are enough (`healthy_spans.Serving`).
+A run can't pass if the system doesn't serve then. But a violation needs more: the claim must be *certain*.
+For that the system has to tolerate all the faults, none of them may be ending, and the nodes must still be
+enough without those whose links are slow or lossy.
 
 For example, three nodes claim to recover in 2 s. n1 is killed at 10 s, started at 20 s and back at 21 s:
 
-    stretch       span to serve
-    0 to 10 s     none: this is the baseline
-    10 to 20 s    12 to 20 s, through n2 and n3
-    20 to 21 s    none: the fault is ending
-    from 21 s     from 23 s, through all nodes
+    stretch       service            a violation may rest on
+    0 to 10 s     claimed            nothing: this is the baseline, with which the rest is compared
+    10 to 20 s    certain            12 to 20 s, through n2 and n3
+    20 to 21 s    claimed            nothing: the fault is ending
+    from 21 s     certain            from 23 s, through all nodes
 """
 
 from __future__ import annotations
@@ -28,7 +27,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from msgspec.structs import replace
 
-from splitbrain.systems.system import claims_service_during_faults
+from splitbrain.systems.system import claims_service_during_faults, claims_service_with
 
 from ...faults.claims import implied_weather
 from ...faults.occurrence import FaultRecord
@@ -39,19 +38,18 @@ from .healthy_spans import Serving
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from splitbrain.systems.contract import Member
-    from splitbrain.systems.system import System
-
     from .facts import Facts
 
 
 class Stretch(NamedTuple):
-    """A period from `start` to `end` (nanoseconds), its `active` faults, and whether service is claimed."""
+    """A period from `start` to `end`, and the ids of the `faults` that are on throughout."""
 
     start: int
     end: int
-    active: frozenset[str]
-    claimed: bool
+    faults: tuple[str, ...] = ()
+    is_claimed: bool = False
+    certain_nodes: frozenset[str] | None = None
+    """The nodes that must serve, or None if the claim is not certain."""
 
 
 class SpanToServe(NamedTuple):
@@ -64,72 +62,108 @@ class SpanToServe(NamedTuple):
     faults: tuple[str, ...]
 
 
+def must_serve(facts: Facts) -> bool:
+    """Return whether the system claims to serve with the nodes that have not stopped for good."""
+    gone = facts.gone()
+    running = frozenset(member.name for member in facts.members) - gone
+    return facts.claims_to_serve and (not gone or claims_service_with(facts.system, facts.members, running))
+
+
+@once_for_facts
+def timeline_of(facts: Facts) -> list[Stretch]:
+    """Cut a run into stretches, up to its final operations."""
+    return list(_stretches(facts, facts.disturbances, since=0))
+
+
 @once_for_facts
 def spans_to_serve(facts: Facts) -> list[SpanToServe]:
-    """Return the stretches of a run after its first fault in which the system claims to serve.
+    """Return the certain stretches after the first fault, each without the time for a recovery.
 
-    Each `start` is the time for a recovery after the change, so it may lie beyond the `end`.
+    So a span's `start` may lie beyond its `end`.
     """
-    return _spans_to_serve(facts, facts.disturbances, facts.quiet[0].end)
+    if not facts.had_faults:
+        return []
+    after_baseline = (stretch for stretch in timeline_of(facts) if stretch.start >= facts.quiet[0].end)
+    return [span for stretch in after_baseline if (span := _span_to_serve(facts, stretch))]
 
 
 def span_to_serve_now(facts: Facts) -> SpanToServe | None:
-    """Return the last of the `spans_to_serve` if it has no fault, and still lasts."""
-    if facts.after_faults is None:
+    """Return the last of the `spans_to_serve` if it has no fault and still lasts, without cutting all."""
+    if facts.after_faults is None or not facts.had_faults:
         return None
-    spans = _spans_to_serve(facts, (), facts.after_faults.start)
-    return spans[-1] if spans and not spans[-1].faults and spans[-1].end >= facts.now else None
+    stretches = list(_stretches(facts, (), since=facts.after_faults.start))
+    if not stretches or stretches[-1].faults or stretches[-1].end < facts.now:
+        return None
+    return _span_to_serve(facts, stretches[-1])
 
 
-def _spans_to_serve(facts: Facts, faults: Sequence[FaultRecord], since: int) -> list[SpanToServe]:
-    """Return the spans from one change on. `faults` has at least those that were on since then."""
-    if not facts.had_faults:
-        return []
+def _span_to_serve(facts: Facts, stretch: Stretch) -> SpanToServe | None:
+    if stretch.certain_nodes is None:
+        return None
+    recovered = stretch.start + facts.time_to_recover
+    return SpanToServe(stretch.start, recovered, stretch.end, stretch.certain_nodes, stretch.faults)
+
+
+def _stretches(facts: Facts, faults: Sequence[FaultRecord], *, since: int) -> Iterator[Stretch]:
+    """Yield the stretches from one change on. `faults` has at least those that were on since then."""
     end = facts.now if facts.ending.final is None else facts.ending.final
-    records = [_with_full_extent(facts, fault) for fault in faults]
-    records += absences(facts, with_restarts=True)
-    times = {since, *_times_of_changes(records)}
+    records = [replace(fault, began=facts.injection_of(fault)) for fault in faults]
+    records += absences(facts)
+    times = {since, *_times_of_changes([*faults, *records])}
     changes = sorted(time for time in times if since <= time < end)
-    serving = Serving(facts.members, facts.system)
-    tolerated = facts.system.tolerated() if records else ()
-    # A fault such as maintenance names no silent node and no impaired link.
-    of_unknown_effect = {fault.id for fault in faults if not (fault.silent or fault.impaired)}
+    claims = _Claims(facts)
+    periods = pairwise([*changes, end])
+    for (start, stop), active in zip(periods, _active_faults(records, changes), strict=True):
+        yield Stretch(
+            start,
+            stop,
+            tuple(fault.id for fault in active),
+            claims.is_claimed(active, start),
+            claims.certain_nodes(active, start, stop),
+        )
 
-    def is_claimed_under(fault: FaultRecord, time: int) -> bool:
-        is_being_undone = fault.ended is not None and fault.ended <= time
-        return fault.fault in tolerated and not is_being_undone and _claims_service_under(facts, fault)
 
-    spans = []
-    for changed, stop, active in _cut_at_changes(records, changes, end):
-        if not all(is_claimed_under(fault, changed) for fault in active):
-            continue
-        reach = _silence_dead_nodes(disturbed_by(active, changed), facts.dead)
-        serving_sets = serving.sets(reach)
+class _Claims:
+    """Says what a system claims while some faults are `active`."""
+
+    def __init__(self, facts: Facts) -> None:
+        self._facts = facts
+        self._serving = Serving(facts.members, facts.system)
+
+    def is_claimed(self, active: Sequence[FaultRecord], time: int) -> bool:
+        system = self._facts.system
+        if active:
+            for_safety_only = implied_weather(system)  # loss, delay or slow disks, which it only survives
+            if any(fault.fault in for_safety_only for fault in active):
+                return False
+            if not claims_service_during_faults(system, self._facts.members):
+                return False
+        return bool(self._serving.sets(self._reach(active, time), certain=False))
+
+    def certain_nodes(self, active: Sequence[FaultRecord], start: int, end: int) -> frozenset[str] | None:
+        facts = self._facts
+        at_their_worst = [_with_full_extent(facts, fault) for fault in active]
+        for fault in at_their_worst:
+            is_being_undone = fault.ended is not None and fault.ended <= start
+            if is_being_undone or not _claims_service_under(facts, fault):
+                return None
+        serving_sets = self._serving.sets(self._reach(at_their_worst, start))
         if not serving_sets:
-            continue
+            return None
         # The system may serve with any of these sets, so only the nodes in all of them must serve.
         nodes = frozenset.intersection(*serving_sets)
-        touched = {node for fault in active if fault.id in of_unknown_effect for node in fault.nodes}
-        recovered = changed + facts.recovery
-        nodes |= _nodes_that_keep_their_role(facts, touched, nodes, recovered, stop)
-        fault_ids = tuple(fault.id for fault in active)
-        spans.append(SpanToServe(changed, recovered + facts.skip_idle, stop, nodes, fault_ids))
-    return spans
+        # A fault such as maintenance names no silent node and no impaired link.
+        touched = {node for fault in active if not (fault.silent or fault.impaired) for node in fault.nodes}
+        return nodes | _nodes_that_keep_their_role(facts, touched, nodes, start + facts.recovery, end)
+
+    def _reach(self, active: Sequence[FaultRecord], time: int) -> Reach:
+        return _silence_dead_nodes(disturbed_by(active, time), self._facts.dead)
 
 
 def _times_of_changes(records: Sequence[FaultRecord]) -> set[int]:
     """Return the times at which some fault began, ended or was cleared."""
     times = (time for record in records for time in (record.began, record.ended, record.cleared))
     return {time for time in times if time is not None}
-
-
-def _cut_at_changes(
-    records: Sequence[FaultRecord], changes: Sequence[int], end: int
-) -> Iterator[tuple[int, int, list[FaultRecord]]]:
-    """Yield each of some rising times, with the next one (or `end`) and the faults that are on from then."""
-    periods = pairwise([*changes, end])
-    for (start, stop), active in zip(periods, _active_faults(records, changes), strict=True):
-        yield start, stop, active
 
 
 def _nodes_that_keep_their_role(
@@ -159,8 +193,8 @@ def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:
 
 
 def _claims_service_under(facts: Facts, fault: FaultRecord) -> bool:
-    """Return whether a fault that the system tolerates leaves its claim to serve in force."""
-    if "served-during-faults" in facts.system.skipped_gates:
+    """Return whether a fault certainly leaves the claim to serve in force."""
+    if fault.fault not in facts.system.tolerated() or "served-during-faults" in facts.system.skipped_gates:
         return False
     if not claims_service_during_faults(facts.system, facts.members):
         return False
@@ -169,27 +203,25 @@ def _claims_service_under(facts: Facts, fault: FaultRecord) -> bool:
 
 
 def claimed_reach(facts: Facts) -> list[Reach]:
-    """Return the reachability over time by which `spans_to_serve` goes.
+    """Return the reachability over time by which a claim is certain.
 
     Under a fault that takes the claim to serve away, all nodes count as silent.
     """
     everyone = tuple(member.name for member in facts.members)
-    tolerated = facts.system.tolerated()
     records = []
     for fault in facts.disturbances:
         record = _with_full_extent(facts, fault)
-        is_claimed = fault.fault in tolerated and _claims_service_under(facts, record)
-        records.append(record if is_claimed else replace(record, silent=everyone))
+        records.append(record if _claims_service_under(facts, record) else replace(record, silent=everyone))
     return disturbances(records)
 
 
-def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultRecord]:
+def absences(facts: Facts) -> Iterator[FaultRecord]:
     """Yield the spans in which a node was silent although no fault says so, as if one had held it down."""
     yield from _waits_at_triggers(facts)
     for node in facts.nodes.values():
         up_times = sorted(life.up for life in node.lives if life.up is not None)
         for life in node.lives:
-            if life.left_node_down or (with_restarts and life.restarts):
+            if life.left_node_down or life.restarts:
                 next_up = bisect_right(up_times, life.end)
                 back = up_times[next_up] if next_up < len(up_times) else None
                 yield FaultRecord(
@@ -210,27 +242,6 @@ def _waits_at_triggers(facts: Facts) -> Iterator[FaultRecord]:
             yield FaultRecord(
                 f"trigger of {fault.id}", "trigger", silent=waiting, began=fired, cleared=fault.began
             )
-
-
-def stretches(
-    records: Sequence[FaultRecord], end: int, members: Sequence[Member], system: type[System]
-) -> list[Stretch]:
-    """Cut the run into stretches, up to `end`. Until a fault is cleared it counts as on."""
-    changes = sorted({0, end, *(time for time in _times_of_changes(records) if time < end)})
-    serving = Serving(members, system)
-    for_safety_only = implied_weather(system)  # loss, delay or slow disks under which it need not serve
-    dead = _times_of_death(records)
-    serves_during_faults = claims_service_during_faults(system, members)
-    result = []
-    for start, stop, active in _cut_at_changes(records, changes[:-1], changes[-1]):
-        reach = _silence_dead_nodes(disturbed_by(active, start), dead)
-        has_enough_nodes = bool(serving.sets(reach, certain=False))
-        are_faults_covered = all(
-            serves_during_faults and fault.fault not in for_safety_only for fault in active
-        )
-        fault_ids = frozenset(fault.id for fault in active)
-        result.append(Stretch(start, stop, fault_ids, claimed=has_enough_nodes and are_faults_covered))
-    return result
 
 
 def disturbed_by(records: Sequence[FaultRecord], time: int) -> Reach:

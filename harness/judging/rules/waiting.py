@@ -49,13 +49,14 @@ from ...backends.lives import STEPS_PROTOCOL
 from ...verdict import Cause
 from .attempts import FOREVER, READS
 from .exits import judge_exits
-from .keys import judge_keys
+from .keys import ends_with_a_refused_key, judge_keys
 from .objections import Doubt, Objection
 from .rates import rise_since_last_fault
 from .roles import most_at_once
-from .service import judge_service, must_serve, objection_to, outages, running_tracks
+from .service import judge_service, objection_to, outages, running_tracks
 from .staying_up import judge_staying_up
 from .thresholds import ATTEMPTS_FOR_A_TURN, SETTLE, WAIT_FACTOR
+from .timeline import must_serve
 from .workers import idle_workers
 
 if TYPE_CHECKING:
@@ -280,6 +281,19 @@ def _have_clients_moved_on(facts: Facts, node: str, since: int) -> bool:
 
 
 # The end of a run.
+
+
+def has_shown_service(facts: Facts) -> bool:
+    """Return whether something was served after the faults, and nothing was still failing at the end.
+
+    A run that lists its operations ends with them, and doesn't wait until the rules have their evidence.
+    """
+    span = facts.after_faults
+    if span is None or not facts.attempts.all.first_served(span.start):
+        return False
+    if outages(facts, span, span.start, allows_hiccups=False) or ends_with_a_refused_key(facts):
+        return False
+    return rise_since_last_fault(facts) is None
 
 
 def may_get_worse(facts: Facts) -> bool:

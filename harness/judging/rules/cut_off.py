@@ -1,0 +1,68 @@
+"""Tells of the outages of a run that was interrupted, so that a search can take them up.
+
+Nobody waited for their end, so none is proved. The usual rules are applied, and whatever they find becomes a
+*doubt*, which makes a run unknown (`conclusion/suspicions.py`).
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.values import listed
+
+from ...faults.claims import WEATHER
+from ...verdict import Cause
+from .facts import Facts, Span
+from .keys import judge_keys
+from .missed_claims import judge_stalls
+from .objections import Doubt, seconds
+from .rates import judge_rates
+from .service import outages
+from .staying_up import judge_staying_up
+from .timeline import must_serve
+from .workers import idle_workers
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+
+def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
+    """Yield a doubt for each outage of a run that was interrupted."""
+    if not must_serve(facts):
+        return
+    yield from _find_unfinished_outages(facts)
+    objections = [*judge_rates(facts), *judge_keys(facts), *judge_stalls(facts)]
+    quiet = facts.after_faults
+    if quiet is not None and quiet.end - quiet.start > facts.recovery:
+        objections += judge_staying_up(facts, 0)
+        if idle := idle_workers(facts, quiet.start):
+            yield Doubt(
+                Cause.DID_NOT_SERVE, f"{listed(idle)} had finished no job since {seconds(quiet.start)}."
+            )
+    for objection in objections:
+        yield objection if isinstance(objection, Doubt) else Doubt(Cause.DID_NOT_SERVE, objection.summary)
+
+
+def _find_unfinished_outages(facts: Facts) -> Iterator[Doubt]:
+    """Yield the outages that were going on at the end, and had outlasted a recovery while no fault was on."""
+    # Loss, delay and slow disks (`WEATHER`) don't count as faults here. A system need not serve under them,
+    # but nobody will see whether this one would have come back.
+    harsh_faults = [fault for fault in facts.faults if fault.fault not in WEATHER]
+    spans_without_faults = replace(facts, faults=harsh_faults).quiet
+    whole_run = Span(0, facts.now)
+    for view in facts.with_and_without_aborts:
+        for outage in outages(view, whole_run, since=0):
+            # The outage began when the last of its nodes stopped serving.
+            began = max(lapse.start for lapse in outage.lapses.values())
+            ended = max(lapse.end for lapse in outage.lapses.values())
+            time_without_faults = sum(_overlap(span, Span(began, ended)) for span in spans_without_faults)
+            if time_without_faults > facts.recovery:
+                where = "" if outage.is_total else f" at {listed(sorted(outage.lapses))}"
+                yield Doubt(
+                    Cause.DID_NOT_SERVE, f"No {outage.kind} had succeeded{where} since {seconds(began)}."
+                )
+
+
+def _overlap(one: Span, other: Span) -> int:
+    return max(0, min(one.end, other.end) - max(one.start, other.start))

@@ -1,0 +1,54 @@
+"""Asks anew when clients wait for requests that a fault may have lost.
+
+A lost request is never answered, however soon the system recovers. If the clients' timeout is long, they may
+all wait through the time that the system has to recover, and the run could not tell whether it did. So when
+half of that time has passed without a success, the waiting operations time out early, and their threads go on
+as new clients. This is repeated each quarter of that time. One operation is left to wait, since the system
+may only be slow.
+
+For example, a system claims to recover in 4 s, clients wait for 10 s, and a kill is over at 20 s. If nothing
+has succeeded since, new clients ask at 22 s and at 23 s.
+"""
+
+from __future__ import annotations
+
+from operator import attrgetter
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+if TYPE_CHECKING:
+    from ..judging.rules.attempts import Attempts
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+    from .interpreter import Interpreter
+
+
+class FreshClients:
+    """Watches the `attempts` of a run."""
+
+    def __init__(self, spec: RunSpec, resolved: Resolved, attempts: Attempts) -> None:
+        system = resolved.system
+        self._attempts = attempts
+        self._recovery = round(system.recovery * SECOND)
+        is_recovery_judged = "served-after-faults" not in system.skipped_gates and not spec.plan.safety_only
+        has_usual_load = spec.operations is None and not spec.plan.trials
+        self._is_wanted = bool(spec.adaptive_clients) and is_recovery_judged and has_usual_load
+        self._long_waits_until = 0
+
+    def look(self, now: int, interpreter: Interpreter, changed: int | None) -> None:
+        """Let operations time out, if that is due. A fault last began or ended at the time `changed`."""
+        # Clients with a shorter timeout ask anew by themselves.
+        if 2 * interpreter.timeout > self._recovery:
+            self._long_waits_until = max(self._long_waits_until, now + interpreter.timeout)
+        if not self._is_wanted or changed is None or now >= self._long_waits_until:
+            return
+        is_late_in_recovery = self._recovery // 2 <= now - changed < self._recovery
+        if not is_late_in_recovery or self._attempts.all.first_served(changed):
+            return
+        waiting = sorted(interpreter.open_operations, key=attrgetter("time"))
+        spared = next((operation for operation in waiting if operation.time >= changed), None)
+        for operation in waiting:
+            is_slow_anyway = operation.f in interpreter.longer_timeouts
+            if operation is not spared and not is_slow_anyway and now - operation.time >= self._recovery // 4:
+                interpreter.time_out(operation, now)

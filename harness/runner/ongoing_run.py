@@ -1,0 +1,158 @@
+"""`OngoingRun`: what the phases of a run share, and what is known of it so far.
+
+It hands out the `Facts` for the judge's rules, and keeps the `Ending`, in which the judge later reads when
+each phase began. Whenever a phase waits, `look` watches for crashes. Once the verdict can't change, the run
+is *stopped*, and what remains of it is left out.
+
+While the system is late, the `Machine` is measured, since an outage on an overloaded machine proves nothing.
+`SETTLE` (2 s) is the time that a process gets to show a problem. Times are nanoseconds since the run began.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from splitbrain.checkers.result import Violation
+from splitbrain.systems.contract import SECOND
+
+from ..backends.lives import KILL
+from ..judging.rules import waiting
+from ..judging.rules.thresholds import SETTLE
+from ..spec.ending import Ending
+from .fault_records import FaultRecords
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from ..backends.lives import NodeRecord
+    from ..judging.rules.facts import Facts
+    from ..spec.run_spec import RunSpec
+    from ..workloads.base import Workload
+    from .fact_recorder import FactRecorder
+    from .loop import Phases
+    from .starvation import Machine
+
+LONG_WAIT = 5 * SECOND
+"""During a longer wait the history is checked, since a violation in it makes waiting pointless."""
+WATCH_INTERVAL = SECOND // 2
+"""How often the run looks for crashes."""
+
+HAD_A_VIOLATION = "the run had a violation already"
+
+
+class OngoingRun:
+    """One run, real or simulated.
+
+    `nodes` are the records that the backend keeps up to date. `violation` says what a check of the history
+    has found; the first call starts that.
+    """
+
+    def __init__(
+        self,
+        phases: Phases,
+        recorder: FactRecorder,
+        nodes: Mapping[str, NodeRecord],
+        spec: RunSpec,
+        workload: Workload,
+        *,
+        machine: Machine,
+        violation: Callable[[], str | None] = lambda: None,
+    ) -> None:
+        self.phases = phases
+        self.recorder = recorder
+        self.nodes = nodes
+        self.spec = spec
+        self.workload = workload
+        self.machine = machine
+        self.now = phases.backend.now
+        self.ending = Ending()
+        self.crash: Violation | None = None
+        """The first exit that was a violation."""
+        self.stopped = ""
+        """Why nothing that remains of the run could change its verdict."""
+        self.final_reads_until = 0
+        """Until when final reads go on although the run has stopped. They may show a second bug."""
+        self.may_measure: Callable[[], bool] = lambda: True
+        """Says whether the machine may be measured now. That takes true time."""
+        self._violation = violation
+        self._faults = FaultRecords(phases.nemesis.status)
+        self._next_watch = 0
+        # The last timeout of a run ends a phase without any event, and virtual time would then pass for ever.
+        phases.longest_sleep = min(phases.longest_sleep, WATCH_INTERVAL)
+
+    @property
+    def has_servers(self) -> bool:
+        """Whether some nodes are unmodified programs."""
+        return any(node.is_server for node in self.nodes.values())
+
+    def record(self, **fields: Any) -> None:
+        """Set fields of the run's `Ending`.
+
+        `warm`, `healed`, `final` and `read_back` are the times at which the faults could begin, the system
+        had to serve again, and the last two phases began. `stuck` says that it did not recover, and
+        `insisted` that clients asked until the judge could decide. `cut` says why the final operations were
+        cut short.
+        """
+        self.ending = replace(self.ending, **fields)
+
+    def ending_so_far(self) -> Ending:
+        return replace(self.ending, starved=self.machine.starvation())
+
+    def facts(self) -> Facts:
+        """Return all the facts so far."""
+        return self.recorder.facts(self.now(), self._faults.all(), self.nodes, self.ending_so_far())
+
+    def recent_facts(self) -> Facts:
+        """Return the facts with only the latest faults and processes, which are quick to judge."""
+        nodes = self._faults.recent_lives(self.nodes)
+        return self.recorder.facts(self.now(), self._faults.recent(), nodes, self.ending_so_far())
+
+    def measure_machine(self, now: int) -> None:
+        if self.may_measure():
+            self.machine.measure(now)
+
+    def look(self, now: int) -> bool:
+        """Look for exits, and measure the machine while a node is late. Return whether to stop the run."""
+        if now < self._next_watch or self.stopped:
+            return bool(self.stopped)
+        self._next_watch = now + WATCH_INTERVAL
+        # A *life* is one process of a node, from its start to its end.
+        lives = [life for node in self._faults.recent_lives(self.nodes).values() for life in node.lives]
+        is_slow_to_start = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
+        if is_slow_to_start or self._is_refusing_without_a_fault(now):
+            self.measure_machine(now)
+        has_exits = any(
+            life.child_crashes or (life.ended is not None and life.asked != KILL) for life in lives
+        )
+        if has_exits:
+            fatal_exit = partial(waiting.fatal_exit, since=self._faults.exits_settled_until())
+            # The recent facts are cheap, but may lack an excuse. So all facts have to confirm them.
+            objection = fatal_exit(self.recent_facts()) and fatal_exit(self.facts())
+            if isinstance(objection, Violation):
+                self.crash = objection
+                self.stopped = HAD_A_VIOLATION
+            elif objection is not None:
+                self.stopped = "a node never came up"
+        return bool(self.stopped)
+
+    def _is_refusing_without_a_fault(self, now: int) -> bool:
+        return self.phases.nemesis.status.settled and self.recorder.attempts.has_lapsed(now - SETTLE)
+
+    def is_pointless(self, now: int, waiting_since: int) -> bool:
+        """Return whether to give up a wait, because the run has a violation already."""
+        if now > waiting_since + LONG_WAIT and self._violation() is not None:
+            self.stopped = HAD_A_VIOLATION
+        return self.look(now)
+
+    def give_up(self, healed: int) -> None:
+        """Record that the system did not recover. Final reads may still show that it also lost data."""
+        self.record(stuck=True, healed=healed, insisted=not self.phases.interpreter.done)
+        if not waiting.may_get_worse(self.facts()):
+            self.stopped = "they were left out, because the system did not serve"
+
+    def is_over(self) -> bool:
+        """Return whether the run has stopped, and no time is left for final reads after a crash."""
+        return bool(self.stopped) and self.now() >= self.final_reads_until

@@ -1,0 +1,126 @@
+"""The phase after a run's last fault: the usual operations go on until the system serves again.
+
+It has recovered when each node has served, also on new connections, and has stayed up. A `brief` run waits
+only for what has failed. If a node has crashed, the verdict is settled already. But the others may also have
+lost data, so they get the time to take over before the final reads.
+
+`recovery` is the time within which the system claims to serve again, and `patience` how long it may fail to
+serve before that is a violation. Times are nanoseconds since the run began.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+from ..faults.kinds.process import Kill
+from ..judging.rules import waiting
+from ..judging.rules.staying_up import stay_up_time
+from ..judging.rules.thresholds import SETTLE
+from ..judging.rules.timeline import must_serve
+from ..judging.rules.waiting import Next
+
+if TYPE_CHECKING:
+    from ..judging.rules.facts import Facts
+    from .ongoing_run import OngoingRun
+    from .waits import Waits
+
+
+class Recovery:
+    """The recovery of one run."""
+
+    def __init__(self, run: OngoingRun, waits: Waits) -> None:
+        self._run = run
+        self._waits = waits
+
+    def wait(self, *, has_final_read: bool) -> None:
+        """Go on until the system has recovered or never will, and record which."""
+        if self._run.crash is not None and self._has_survivors():
+            self._await_survivors()
+        elif not self._run.ending.stuck:
+            self._await_recovery(has_final_read=has_final_read)
+
+    def _await_recovery(self, *, has_final_read: bool) -> None:
+        """Wait until the system serves again after the last fault, and record whether it did.
+
+        It waits for the plan's `recovery` time, for a first success, and until the judge says to go on. After
+        faults, the clients may then reconnect, and the judge is asked once more.
+        """
+        phases = self._run.phases
+        plan = self._run.spec.plan
+        began = self._run.now()
+        if not phases.nemesis.status.settled:
+            return
+        self._run.record(healed=began)
+        if plan.faults and not (plan.recovery or self._run.spec.patience):
+            return  # a plan without a recovery phase wants no operation after its faults
+        # A final read may ask a replica for all that was written, and nobody sees when that has caught up.
+        may_hurry = plan.paced and not (has_final_read and len(self._run.spec.members) > 1)
+        pause_ends = began if may_hurry else began + round(plan.recovery * SECOND)
+        self._waits.until("recovery", at_most=pause_ends)
+        self._await_first_success(began)
+        stay_up = stay_up_time(self._run.facts())
+
+        def has_recovered(since: int) -> bool:
+            def question(facts: Facts) -> Next:
+                return waiting.after_faults(
+                    facts, since, stay_up=stay_up, is_asking=not phases.interpreter.done
+                )
+
+            step = self._waits.for_judge("recovery", question)
+            if step is Next.STOP:
+                self._run.give_up(since)
+            elif step is Next.GO_ON:
+                self._run.record(healed=since, insisted=not (phases.interpreter.done or self._run.spec.brief))
+            return step is Next.GO_ON
+
+        if not self._run.facts().had_faults:
+            has_recovered(max(0, self._run.now() - SETTLE))  # it must have served in the last moments
+        elif has_recovered(began) and not self._run.spec.brief:
+            # It must serve now, and not only have served: a node may come back and hang a moment later.
+            self._reconnect()
+            has_recovered(self._run.now())
+
+    def _await_first_success(self, since: int) -> None:
+        """Wait up to the spec's `patience` seconds for an operation to succeed.
+
+        This holds even if the system need not serve, since final reads that fail test nothing.
+        """
+        end = since + round(self._run.spec.patience * SECOND)
+        attempts = self._run.recorder.attempts.all
+        self._waits.until("recovery", lambda: attempts.first_served(since), at_most=end)
+
+    def _has_survivors(self) -> bool:
+        """Return whether the nodes that have not crashed should elect a leader that has all the data."""
+        facts = self._run.facts()
+        fails_over = bool(facts.system.leaders) and Kill.name in facts.system.tolerated()
+        is_healed = self._run.phases.nemesis.status.settled
+        return self._run.has_servers and fails_over and is_healed and must_serve(facts)
+
+    def _await_survivors(self) -> None:
+        """If the other nodes serve in time after a crash, allow the final reads: data may be lost too."""
+        began = self._run.now()
+        recovery = self._run.facts().recovery
+
+        def has_served() -> bool:
+            return self._run.recorder.attempts.all.first_served(began) is not None
+
+        end = began + recovery
+        self._run.phases.phase("recovery", lambda now: has_served() or now >= end, by=(end,))
+        if has_served():
+            self._run.final_reads_until = self._run.now() + self._run.facts().patience
+
+    def _reconnect(self) -> None:
+        """Give each client a new connection, since a server may keep its old ones and accept no more."""
+        phases = self._run.phases
+        facts = self._run.facts()
+        is_worth_it = self._run.has_servers and facts.claims_to_serve and not facts.has_load_command
+        if not (is_worth_it and self._run.workload.may_reconnect()):
+            return
+        interpreter = phases.interpreter
+        interpreter.is_held = True
+        self._waits.until("recovery", lambda: interpreter.is_idle)
+        if interpreter.is_idle:
+            phases.act(interpreter.reconnect())
+        interpreter.is_held = False

@@ -1,0 +1,36 @@
+"""Drives a run that lists its operations, as one that was shrunk from a failure does.
+
+The list has the final operations too. So after the faults there is no phase but to send the rest.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.contract import SECOND
+
+from .driver import Driver
+
+if TYPE_CHECKING:
+    from ..spec.ending import Ending
+
+
+class ScriptDriver(Driver):
+    """Drives one such run."""
+
+    def drive(self) -> Ending:
+        """Inject the faults, and go on until the listed operations and the plan's recovery are over."""
+        run = self.run
+        phases = run.phases
+        self.inject_faults(self.warm_up())
+        self.waits.for_healing()
+        healed = run.now()
+        if phases.nemesis.status.settled:
+            run.record(healed=healed)
+        end = healed + round(run.spec.plan.recovery * SECOND)
+        phases.phase(
+            "recovery", lambda now: run.look(now) or (now >= end and phases.interpreter.done), by=(end,)
+        )
+        phases.drain()
+        run.record(cut=run.stopped)
+        return run.ending_so_far()
