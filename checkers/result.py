@@ -6,12 +6,17 @@ search). Invalid outranks unknown, which outranks valid.
 
 from __future__ import annotations
 
+import ast
+import linecache
 import os
 import sys
 import warnings
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Any, Literal, TypeAlias
+from typing import TYPE_CHECKING, Any, Literal, TypeAlias
+
+if TYPE_CHECKING:
+    from types import FrameType
 
 Valid: TypeAlias = Literal["unknown"] | bool
 Certificate: TypeAlias = Mapping[str, Any]
@@ -72,19 +77,50 @@ def truth_of(valid: Valid, field_name: str, reason: str) -> bool:
     """Return True, as the truth value of a result, unless that would let `assert result` hide a failure.
 
     Released programs may write `if result:` to tell it from None, so a result that is not valid can't simply
-    be false: they would overlook it. They get a warning, and a test of pytest fails.
+    be false: they would overlook it. They get a warning, and a test of pytest fails. A test of unittest
+    fails only in an assertion, since releases have let its `if result:` pass.
     """
-    caller = sys._getframe(2).f_globals.get("__name__", "")  # noqa: SLF001  as `warnings` finds it
-    if valid is True or caller.startswith("splitbrain."):
+    caller = sys._getframe(2)  # noqa: SLF001  as `warnings` finds it
+    if valid is True or caller.f_globals.get("__name__", "").startswith("splitbrain."):
         return True
     message = f"{'UNKNOWN' if valid else 'INVALID'}: {reason}"
     advice = f"To test the verdict without raising this error, write `{field_name} is True`."
-    if "pytest" in sys.modules and "PYTEST_CURRENT_TEST" in os.environ:
+    is_under_pytest = "pytest" in sys.modules and "PYTEST_CURRENT_TEST" in os.environ
+    if is_under_pytest or (_is_under_unittest(caller) and _is_asserting(caller)):
         raise AssertionError(f"{message}\n{advice}")
     warnings.warn(
         f"This result counts as true, although it is {message} Write `{field_name} is True`.", stacklevel=3
     )
     return True
+
+
+def _is_under_unittest(frame: FrameType | None) -> bool:
+    """Return whether a method of a `TestCase` is on the stack. In a coroutine, unittest's own are not."""
+    test_case = getattr(sys.modules.get("unittest"), "TestCase", ())
+    while frame is not None:
+        if isinstance(frame.f_locals.get("self"), test_case):
+            return True
+        frame = frame.f_back
+    return False
+
+
+def _is_asserting(frame: FrameType) -> bool:
+    """Return whether a frame is `assertTrue`, or is evaluating an `assert` or an argument of that."""
+    if frame.f_globals.get("__name__") == "unittest.case":
+        return True
+    try:
+        module = ast.parse("".join(linecache.getlines(frame.f_code.co_filename, frame.f_globals)))
+    except SyntaxError:  # the file has been edited since it was loaded
+        return False
+    return any(
+        node.lineno <= frame.f_lineno <= (node.end_lineno or node.lineno)
+        for node in ast.walk(module)
+        if isinstance(node, ast.Assert) or (isinstance(node, ast.Call) and _calls_assert_true(node))
+    )
+
+
+def _calls_assert_true(call: ast.Call) -> bool:
+    return isinstance(call.func, ast.Attribute) and call.func.attr == "assertTrue"
 
 
 def worst(verdicts: Sequence[Valid]) -> Valid:

@@ -15,9 +15,9 @@ option that can be repeated becomes a list or a dictionary, and its name becomes
 `settings`.
 
 To ask whether a test passed, write `verdict.valid is True`, because Python counts the string `"unknown"` as
-true. Under pytest you can also write `assert verdict`, which fails unless the verdict is VALID. Outside of
-pytest, `assert verdict` never fails, and only gives a warning if the verdict is not VALID. The same holds for
-a `CheckResult` and a `Verification`.
+true. Under pytest and unittest, `assert verdict` and `assertTrue(verdict)` also fail unless it is VALID.
+Elsewhere a verdict is always true, with a warning if it is not VALID. The same holds for a `CheckResult` and
+a `Verification`.
 
 `check_linearizable` only searches for an order of the operations that explains all their results. Unlike
 `check`, it doesn't guess the data type, and it passes even a history in which too little happened to show a

@@ -3,6 +3,7 @@
 import inspect
 import subprocess
 import sys
+import unittest
 from dataclasses import replace
 from pathlib import Path
 
@@ -60,6 +61,42 @@ def test_outside_of_tests_a_result_stays_true_but_warns_where_that_hides_a_failu
         with pytest.warns(UserWarning, match=r"\.(valid|holds) is True") as warned:
             assert result
         assert warned[0].filename == __file__
+
+
+def failures_under_unittest(result):
+    """Use a result in several ways, each in a test of unittest, and return the names of those that fail."""
+
+    class Uses(unittest.IsolatedAsyncioTestCase):
+        def test_assert_true(self):
+            self.assertTrue(result)  # noqa: PT009
+
+        def test_assert(self):
+            assert result
+
+        def test_all(self):
+            self.assertTrue(  # noqa: PT009
+                all(each for each in [result]),
+            )
+
+        async def test_coroutine(self):
+            assert result
+
+        def test_told_from_none(self):
+            if not result:
+                self.fail("There is no result.")
+
+    outcome = unittest.defaultTestLoader.loadTestsFromTestCase(Uses).run(unittest.TestResult())
+    assert outcome.errors == []
+    return {test.id().rpartition(".test_")[2] for test, _ in outcome.failures}
+
+
+def test_under_unittest_only_asserting_a_result_fails_and_only_unless_it_is_valid(monkeypatch):
+    monkeypatch.delenv("PYTEST_CURRENT_TEST")
+    valid = splitbrain.check(RECORDED / "register-crashed-write-seen.jsonl", "register")
+    assert failures_under_unittest(valid) == set()
+    for result in failing_results():
+        with pytest.warns(UserWarning, match="counts as true"):
+            assert failures_under_unittest(result) == {"assert_true", "assert", "all", "coroutine"}
 
 
 def test_names_of_version_0_3_still_work():
