@@ -87,8 +87,7 @@ def test_only_linearizations_explain_a_history():
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", TYPES)
-def test_what_an_algorithm_says_falsely_would_shrink(name):
-    """The same with events from Hypothesis, which makes a disagreement as small as it can."""
+def test_what_each_algorithm_says_of_histories_from_hypothesis_is_true(name):
     histories = Histories(TYPES[name])
 
     @settings(max_examples=30, deadline=None, derandomize=True, database=None)

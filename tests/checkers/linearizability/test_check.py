@@ -239,6 +239,16 @@ def test_a_search_out_of_memory_is_unknown():
 
 
 def test_a_budget_is_looked_at_while_configurations_are_made():
+    """The first return alone has thousands of configurations, so a look after each return would be late."""
+    budget = Budget(configurations=10)
+    history = build_history(_many_orders(12))
+    result = check_linearizable(history, CasRegister, method="configurations", budget=budget)
+    assert result.valid == "unknown"
+    assert "the limit of 10 configurations" in result.reason
+    assert (budget.spent, budget.progress.ordered) == (10, 0)
+
+
+def test_a_budget_ends_at_its_last_configuration():
     budget = Budget(configurations=10)
     for _ in range(9):
         budget.spend()
