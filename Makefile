@@ -30,7 +30,7 @@ unexport PYTHONDONTWRITEBYTECODE
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
 	@echo "make demo-ssh as root: make three bare SSH hosts of this machine, test five systems on them, and remove them"
-	@echo "make test     set up, then run the tests but the slow ones (a few minutes)"
+	@echo "make test     set up, then run the tests but the slow ones"
 	@echo "make test-slow  the slow ones; with TESTS=tests/judging, only those of that package"
 	@echo "make test-all the quick and the slow ones"
 	@echo "make test-push  the tests of .ci/run: the quick ones, and those marked every_push"

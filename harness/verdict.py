@@ -88,7 +88,7 @@ GATES = {
     "faults-ended": "each fault was seen to end",
     "triggers-fired": "the trigger of each triggered fault fired",
     "trials-ran": "each trial of the plan reached its steps, and the system answered afterwards",
-    "attempted-during-faults": "each kind of operation was tried during each fault",
+    "attempted-during-faults": "each kind of fault met all kinds of operation, or lacked some only by chance",
     "served-during-faults": "operations succeeded during the faults that the system claims to tolerate",
     "served-after-faults": "the system served again in time after each fault",
     "served-while-healthy": "most operations were served while there was no fault",

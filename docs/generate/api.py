@@ -43,9 +43,12 @@ MODULES = {
     "splitbrain.sql": "add a database engine to `splitbrain sql`",
 }
 INTERNAL = re.compile(r"^    # (For the harness|The rest is for)", re.MULTILINE)
-INTRODUCTION = """You may rely on the names on these pages: a program that uses them keeps working in later
-releases. Other names are internal, and may move. In a terminal, `python -m pydoc splitbrain.servers.Servers`
-prints the same text. The package is typed, so mypy finds a misspelt option."""
+INTRODUCTION = """These are stable, so what uses them keeps working in later releases: the Python names in the
+manual or in a package's `__all__`, commands and flags, the names in the catalog, exit codes, the fields of
+`--json`, and stored files. Other Python names are internal, and may move. Messages and defaults may change.
+
+In a terminal, `python -m pydoc splitbrain.servers.Servers` prints the text of these pages. The package is
+typed, so mypy finds a misspelt option."""
 LONGEST_DEFAULT = 70
 PARTS_OF_CLASSES = ("splitbrain.testing.driving.",)
 """Where the bases are whose methods are listed as those of their public subclass."""

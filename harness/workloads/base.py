@@ -65,8 +65,8 @@ WITHOUT_SESSIONS = frozenset(
 class Workload(ABC):
     """Operations to run, described by class attributes and made by `generator`.
 
-    List the kinds of operation that it sends in `functions`. A run is UNKNOWN unless each of them was tried
-    during a fault. `options` has the names and the defaults of what users can change with
+    List the kinds of operation that it sends in `functions`. A run is UNKNOWN if one of them met no fault,
+    unless chance explains that. `options` has the names and the defaults of what users can change with
     `--workload-option`.
     """
 
