@@ -17,34 +17,54 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
+from ..judging.gather import unplanned_faults
+
 if TYPE_CHECKING:
-    from ..judging.rules.attempts import Attempts
+    from ..faults.nemesis import Nemesis
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
+    from .fact_recorder import FactRecorder
     from .interpreter import Interpreter
+    from .loop import Watcher
 
 
 class FreshClients:
-    """Watches the `attempts` of a run."""
+    """Watches the run that a `recorder` records."""
 
-    def __init__(self, spec: RunSpec, resolved: Resolved, attempts: Attempts) -> None:
+    def __init__(self, spec: RunSpec, resolved: Resolved, recorder: FactRecorder) -> None:
         system = resolved.system
-        self._attempts = attempts
+        self._spec = spec
+        self._recorder = recorder
         self._recovery = round(system.recovery * SECOND)
         is_recovery_judged = "served-after-faults" not in system.skipped_gates and not spec.plan.safety_only
         has_usual_load = spec.operations is None and not spec.plan.trials
         self._is_wanted = bool(spec.adaptive_clients) and is_recovery_judged and has_usual_load
         self._long_waits_until = 0
 
-    def look(self, now: int, interpreter: Interpreter, changed: int | None) -> None:
-        """Let operations time out, if that is due. A fault last began or ended at the time `changed`."""
+    def watching(self, watch: Watcher) -> Watcher:
+        """Return a progress callback that calls `look`, except during final operations, and then `watch`."""
+
+        def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
+            if phase != "final":
+                self.look(now, interpreter, nemesis.status.last_change)
+            watch(phase, now, interpreter, nemesis)
+
+        return both
+
+    def look(self, now: int, interpreter: Interpreter, last_change: int | None) -> None:
+        """Let operations time out, if that is due. `last_change` is that of the planned faults."""
         # Clients with a shorter timeout ask anew by themselves.
         if 2 * interpreter.timeout > self._recovery:
             self._long_waits_until = max(self._long_waits_until, now + interpreter.timeout)
-        if not self._is_wanted or changed is None or now >= self._long_waits_until:
+        if not self._is_wanted or now >= self._long_waits_until or interpreter.is_idle:
+            return
+        unplanned = unplanned_faults(self._spec, self._recorder.crashes.items())
+        times = (last_change, *(time for fault in unplanned for time in (fault.began, fault.cleared)))
+        changed = max((time for time in times if time and time <= now), default=None)
+        if changed is None:
             return
         is_late_in_recovery = self._recovery // 2 <= now - changed < self._recovery
-        if not is_late_in_recovery or self._attempts.all.first_served(changed):
+        if not is_late_in_recovery or self._recorder.attempts.all.first_served(changed):
             return
         waiting = sorted(interpreter.open_operations, key=attrgetter("time"))
         spared = next((operation for operation in waiting if operation.time >= changed), None)

@@ -59,6 +59,7 @@ from .driver import Driver
 from .every_kind import with_every_kind
 from .fact_recorder import FactRecorder
 from .final_operations import FinalOperations
+from .fresh_clients import FreshClients
 from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .ongoing_run import OngoingRun
@@ -336,7 +337,7 @@ class _Session:
             interpreter,
             nemesis,
             lambda: self._interrupted() or self._reason_to_stop() is not None,
-            stalled.watching(watch),
+            stalled.watching(FreshClients(spec, resolved, recorder).watching(watch)),
             fail_fast=False,
         )
 

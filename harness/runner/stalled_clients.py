@@ -24,7 +24,6 @@ from ..judging.gather import only_reads
 from ..judging.rules.attempts import READS
 from ..judging.rules.lapses import has_lasted
 from ..judging.rules.thresholds import MIN_REFUSALS, PATIENCE_FACTOR, SETTLE
-from .fresh_clients import FreshClients
 
 if TYPE_CHECKING:
     from ..faults.nemesis import Nemesis
@@ -51,7 +50,6 @@ class StalledClients:
         self._patience = max(slowest_answer, LEAST_PATIENCE_FACTOR * self._timeout)
         # The owner of a running system has chosen how long we may hold its connections.
         self._may_wait = self._timeout < slowest_answer and not (spec.endpoints or spec.plan.trials)
-        self._fresh_clients = FreshClients(spec, resolved, attempts)
         self._may_skip_reads = resolved.workload.__module__.startswith("splitbrain.workloads.")
         self._next_wait = self._patient_until = 0
         self.wants_writes = False
@@ -67,8 +65,6 @@ class StalledClients:
 
         def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             self.look(now, interpreter, has_faults=bool(nemesis.status.in_phase(Phase.ON, Phase.ENDING)))
-            if phase != "final":
-                self._fresh_clients.look(now, interpreter, nemesis.status.last_change)
             watch(phase, now, interpreter, nemesis)
 
         return both

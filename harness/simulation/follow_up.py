@@ -16,10 +16,10 @@ by the first row that fits:
     never recovered        any other                           the first run, with its outage
     recovered by itself    any other                           the first run, with its outage cleared
 
-A simulation has no busy machine, so a run that never recovered did so by the system's own doing. The
-exception is a case with short timeouts that passes with the usual ones. That also explains its outage, as do
-standbys that only the follow-up could recognise. Any other cleared outage counts as one of a real search does
-(`conclusion/suspicions.py`).
+A simulation has no busy machine, so a run that never recovered did so by the system's own doing. It counts as
+recovered only if the case *explains* its outage: it passes with the usual timeouts, or the nodes that refused
+were standbys, which only a calm start can show. Crash points that struck the final operations explain a
+cleared outage too. Any other counts against a search, as it does on processes (`conclusion/suspicions.py`).
 
 If a repeat with patient clients has had a wrong answer or a crash, that repeat is the follow-up.
 """
@@ -37,8 +37,9 @@ from splitbrain.systems.contract import SECOND
 from ..backends.sim.environment import USUAL
 from ..faults.plan import PlannedFault
 from ..judging.outage_context import faults_with_an_outage, first_trouble
-from ..judging.rules.missed_claims import missed_claims
-from ..judging.rules.roles import standbys_of, unasked_leaders
+from ..judging.rules.keys import judge_keys
+from ..judging.rules.roles import holders_of_a_role, unasked_leaders
+from ..judging.rules.service import outages
 from ..judging.rules.thresholds import simulated_patience
 from ..runner.longer_faults import MAX_FOLLOW_UPS, SLACK_SECONDS, lengthened
 from ..runner.loop import PROGRESS_INTERVAL
@@ -99,23 +100,43 @@ def settle(
         return last
     if is_confirmed:  # and the first run has a violation of its own
         return last if has_new_violation and is_known(first) else first
-    if not _has_repeated(last.outcome, outcome):
-        return first
+    return first._replace(assessment=_after_passing_follow_up(first, last, resolved))
+
+
+def _after_passing_follow_up(first: JudgedRun, last: JudgedRun, resolved: Resolved) -> Assessment:
+    """Return the assessment of a run whose follow-up had no outage, by the table at the top."""
+    assessment = first.assessment
+    if _has_blamed_standbys(first, last):
+        return assessment.without_outage(is_explained=True)
+    if not _has_repeated(last.outcome, first.outcome):
+        return assessment
     was_impatient = _passes_with_usual_timeout(first, resolved)
-    if outcome.ending.stuck and not was_impatient:
-        return first
-    is_explained = was_impatient or _has_blamed_standbys(first, last)
-    return first._replace(assessment=first.assessment.without_outage(is_explained=is_explained))
+    if first.outcome.ending.stuck and not was_impatient:
+        return assessment
+    return assessment.without_outage(is_explained=was_impatient or _was_only_hit_at_the_end(first))
+
+
+def _was_only_hit_at_the_end(run: JudgedRun) -> bool:
+    """Return whether crash points struck the final operations of a run that had served until then."""
+    judgement = run.assessment.judgement
+    final = run.outcome.ending.final
+    if judgement is None or final is None or first_trouble(judgement.facts) is not None:
+        return False
+    return any(time >= final for time in run.outcome.struck.values())
 
 
 def _has_blamed_standbys(first: JudgedRun, last: JudgedRun) -> bool:
-    """Return whether a run only lacked the time or the clients to see that some nodes always refuse."""
+    """Return whether a run only lacked the calm start, or the clients, to see that just a leader serves."""
     if first.assessment.judgement is None or last.assessment.judgement is None:
         return False
     facts = first.assessment.judgement.facts
-    calm = last.assessment.judgement.facts
-    has_standbys = any(standbys_of(calm, kind) for kind in calm.tracks)
-    return has_standbys and (bool(unasked_leaders(facts)) or not missed_claims(facts))
+    if holders_of_a_role(last.assessment.judgement.facts) != 1 or facts.after_faults is None:
+        return False
+    if unasked_leaders(facts):
+        return True
+    refusing = outages(facts, facts.after_faults, facts.ending.healed or 0)
+    has_a_leader = bool(refusing) and not any(outage.is_total for outage in refusing)
+    return has_a_leader and first_trouble(facts) is None and not any(judge_keys(facts))
 
 
 def _passes_with_usual_timeout(run: JudgedRun, resolved: Resolved) -> bool:

@@ -34,6 +34,7 @@ from ..plugins.source_files import is_ours
 from ..runner.driver import Driver
 from ..runner.every_kind import with_every_kind
 from ..runner.fact_recorder import FactRecorder
+from ..runner.fresh_clients import FreshClients
 from ..runner.loop import Phases, Watcher, interpreter_for, nemesis_for
 from ..runner.ongoing_run import OngoingRun
 from ..runner.script_driver import ScriptDriver
@@ -309,7 +310,7 @@ class Session:
             # Once operations keep timing out, some clients wait for longer, and send writes too.
             stalled = StalledClients(case, resolved, self._recorder.attempts)
             operations = stalled.with_writes(operations)
-            watch = stalled.watching(watch)
+            watch = stalled.watching(FreshClients(case, resolved, self._recorder).watching(watch))
             # The nemesis begins without faults. The driver hands them over when their time has come.
             planned = replace(case, plan=replace(case.plan, faults=()))
         if case.operations is None:  # a workload is asked for each kind of operation under each fault

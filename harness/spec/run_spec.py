@@ -104,8 +104,8 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Replaces `operation_timeout` from some time on, in a simulated repeat. Left out of files if unset."""
     adaptive_clients: bool | UnsetType = UNSET
     """Whether clients ask anew in a recovery, and get patient with a slow system
-    (`runner/stalled_clients.py`). A simulated case from before 0.12.0 does less of that, and so keeps its
-    trace."""
+    (`runner/fresh_clients.py`, `stalled_clients.py`). A simulated case from before 0.12.0 does less of that,
+    and so keeps its trace."""
     patience: Annotated[float, Meta(ge=0, le=3600)] = 9.0
     seed: Count = 0
     promises: tuple[str, ...] = ()

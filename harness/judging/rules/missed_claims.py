@@ -61,7 +61,7 @@ def testable_stretches(facts: Facts) -> list[Stretch]:
     The last one ends with the last usual request. After that, only clients of followers may still be waiting.
     """
     usual = (attempt for attempt in reversed(facts.attempts.all) if attempt.f in facts.functions)
-    asked = (attempt.invoked for attempt in usual if attempt.invoked <= (facts.ending.final or FOREVER))
+    asked = (attempt.invoked for attempt in usual if attempt.invoked < (facts.ending.final or FOREVER))
     end = next(asked, 0)
     claimed = (each._replace(end=min(each.end, end)) for each in timeline_of(facts) if each.is_claimed)
     return [stretch for stretch in claimed if stretch.end - stretch.start >= facts.recovery]
