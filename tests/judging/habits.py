@@ -233,3 +233,19 @@ HABITS = [
         LosesRequests,
     )
 ]
+
+
+# Broken twins of some habits.
+
+
+class DeafStore(Store):
+    def serve_any(self, request, operation):
+        if not self.is_just_back(self.settings["deaf"]):
+            super().serve_any(request, operation)
+
+
+class StaysDeaf(LosesRequests):
+    """Drops requests for longer than it claims."""
+
+    roles = {"store": Role(DeafStore, fixed=True)}
+    settings = {**LosesRequests.settings, "deaf": 2.5}

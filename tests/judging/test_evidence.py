@@ -1,0 +1,69 @@
+"""What a run or a search does to get the evidence that a lapse lacks, and what it makes of that."""
+
+import shutil
+from pathlib import Path
+
+import pytest
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from splitbrain.backends.sim.overrides import CrashPoint
+from splitbrain.conclusion.summary import conclude_runs
+from splitbrain.conclusion.tally import Tally
+from splitbrain.faults.plan import Plan, PlannedFault
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.simulation.check_case import assess
+from splitbrain.simulation.simulate import simulate
+from splitbrain.store.run_journals import RunResult
+from splitbrain.systems.contract import SECOND
+from tests.fixtures.command import call
+
+HABITS = Path(__file__).with_name("habits.py")
+
+
+def after_one_kill(system, **fields):
+    run = prepare(RunOptions(f"{HABITS}:{system}", "sim", faults=("kill",), rate=30, seed=1))
+    plan = Plan(1, 6.0, 0.5, (PlannedFault("kill-1", "kill", 0.2, at=1.0),))
+    outcome = simulate(replace(run.spec, plan=plan, **fields), run.resolved)
+    return outcome, assess(run.resolved, outcome)
+
+
+@pytest.mark.parametrize(
+    ("system", "adaptive_clients", "has_outage"),
+    [("LosesRequests", True, False), ("LosesRequests", UNSET, True), ("StaysDeaf", True, True)],
+    ids=["fresh clients", "none", "a late system"],
+)
+def test_only_fresh_clients_show_a_recovery_after_lost_requests(system, adaptive_clients, has_outage):
+    _, assessment = after_one_kill(system, adaptive_clients=adaptive_clients)
+    assert (bool(assessment.outage), assessment.kinds) == (has_outage, ())
+
+
+def test_a_crash_point_may_strike_the_start_with_which_a_kill_ends():
+    point = CrashPoint("n1", "persist boot", 1, False, SECOND // 10)
+    outcome, assessment = after_one_kill("Sound", crash_points=(point,))
+    assert point in outcome.struck
+    assert ([fault.error for fault in outcome.records], assessment.doubts) == ([None], {})
+
+
+@pytest.mark.parametrize(("cleared", "valid"), [(1, True), (2, "unknown")])
+def test_a_simulated_search_passes_with_one_cleared_outage_and_not_with_two(cleared, valid):
+    runs = [
+        RunResult(
+            system="s", started="", seed=seed, verdict="valid", cleared_outage="No read." * (seed < cleared)
+        )
+        for seed in range(5)
+    ]
+    summary = conclude_runs(Tally.of(runs))
+    assert summary.valid == valid
+    assert "an outage that nothing explains" in summary.reason
+
+
+@pytest.mark.slow
+def test_a_raised_claim_does_not_let_the_replay_of_a_dead_store_pass(tmp_path):
+    store = Path(shutil.copy(HABITS, tmp_path / "store.py"))
+    options = ("--on", "sim", "--setting", "deaf=1000.0", "--time-limit", 8, "--seed", 1)
+    failed = call(("run", "store.py:StaysDeaf", *options), cwd=tmp_path)
+    call(("shrink", failed.run, "--runs", 40, "--output", "small.json"), cwd=tmp_path)
+    assert call(("replay", "small.json"), cwd=tmp_path).code == 1
+    store.write_text(f"{store.read_text()}    recovery = 30.0\n")
+    assert call(("replay", "small.json", "--allow", "store.py"), cwd=tmp_path).code == 2
