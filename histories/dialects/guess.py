@@ -6,7 +6,7 @@ from collections import Counter
 from copy import deepcopy
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..errors import HOW_TO_CONVERT, HistoryError
+from ..errors import HOW_TO_CONVERT, Caveat, HistoryError
 from . import vocabulary
 from .further_fields import is_note
 from .reading import ANY, MEANINGS, Question, Reading
@@ -116,12 +116,23 @@ class Guess:
             for path, role in stated:
                 if all(each is None for each in self.answered(path, self.calls[function])):
                     continue  # the function doesn't use the field
-                self.assign([path], self._combined(path, function, role), function)
+                combined = self._combined(path, function, role)
+                self.assign([path], combined, function)
+                is_overruled = role != "none" and combined in ("argument", "value") and not self.has_events
+                if is_overruled and path not in (*self.stated, *self.mapped.get("value", ())):
+                    self.remarks.append(
+                        Caveat(
+                            f"--map {role} was not checked for {function}, whose argument seems to be in "
+                            f"{self.table.short_name(path)} too; if it is not, add --map value=FIELD"
+                        )
+                    )
         self._settled.clear()
 
     def _combined(self, path: str, function: str, stated: str) -> str:
         """Return a field's role if the user has stated one for its answers. It keeps its other uses."""
         guessed = self.reading.role(path, function)
+        if stated == "previous" and vocabulary.kind_of(function) == "delete" and not self.has_events:
+            return stated  # a delete needs no argument
         if guessed in ("argument", "value") and self.has_events:
             return {"previous": "exchange", "total": "value"}.get(stated, "argument")
         if guessed in ("argument", "value", "expected"):

@@ -51,12 +51,34 @@ def read_flag(guess: Guess, path: str, kind: str) -> None:
                 not yes or (path == "applied" and "" in having and not having & set(yes))
             )
             meanings = dict.fromkeys(no if is_used and not is_omitted else (), "mismatch")
+            meanings = _unless_never_logged(guess, path, function, meanings)
         else:
             meanings = _success(guess, path, function, no) if yes or no != [""] else {}
+            meanings = _unless_never_logged(guess, path, function, meanings)
         if meanings or kind != "applied" or not guess.words_of(path, calls).keys() & set(yes):
             guess.assign([path], "outcome", function)
             for word in guess.words_of(path, calls):
                 guess.mean(path, word, meanings.get(word, "ok"), function)
+
+
+def _unless_never_logged(guess: Guess, path: str, function: str, meanings: dict[str, str]) -> dict[str, str]:
+    """Don't take a flag that a cas or a lock never has for its refusal, without a question.
+
+    Each may have been refused, in a log that leaves out false. But the flag may also be another function's,
+    as it is if this one has a flag of its own.
+    """
+    if meanings.get("") != "mismatch" or function in guess.functions_with(path):
+        return meanings
+    hints = (vocabulary.FLAGS["success"], vocabulary.FLAGS["applied"])
+    flags = (each for each in guess.table.paths if any(hint.fits(each) for hint in hints))
+    if any(guess.functions_with(each) == [function] for each in flags):
+        return {}
+    if not guess.stated_meaning(path, "", function):
+        name = guess.table.short_name(path)
+        yes, no = (Choice(words=((f"{function}:{name}:", said),)) for said in ("ok", "mismatch"))
+        unused = Alternative(f"{name} says nothing about {vocabulary.with_article(function)}", yes)
+        guess.questions.append(Question(path, no, (unused,)))
+    return meanings
 
 
 def _stated_flag(guess: Guess, path: str, kind: str, function: str) -> dict[str, str]:

@@ -5,10 +5,11 @@ happened. That invents no violation. It could hide one, so such a word also gets
 
 A flag may be spelled `true`, `True`, `TRUE`, `t`, `yes` or 1.
 
-An error such as `key not found`, or the status 404, means that a read found no value; `--null null` says that
-it doesn't. A timeout or a lost connection means that the outcome is unknown, and so does a bare `"ok": false`
-on a write. Any other error, such as `not leader` or the status 503, may be a refusal. It counts as a timeout,
-but a pass must also hold if it was a refusal. If a read saw such a write, the verdict asks which it is.
+An error such as `key not found`, or the status 404, means that a read or a delete found no value, unless
+`--null null` is given. A timeout or a lost connection means that the outcome is unknown, and so does a bare
+`"ok": false` on a write. Any other error, such as `not leader` or the status 503, may be a refusal. It counts
+as a timeout, but a pass must also hold if it was a refusal. If a read saw such a write, the verdict asks
+which it is.
 """
 
 from __future__ import annotations
@@ -213,12 +214,11 @@ def _enter_by_function(guess: Guess, path: str, words: Sequence[str]) -> None:
             is_conditional = vocabulary.kind_of(function) == "cas" or guess.reading.fields(
                 "version", function
             )
-            if meaning == "absent" and is_read and guess.names.null == "null":
+            may_find_nothing = vocabulary.kind_of(function) in ("read", "delete")
+            if meaning == "absent" and may_find_nothing and guess.names.null == "null":
                 meaning = "info"
             elif meaning in ("absent", "mismatch") and not guess.stated_meaning(path, word, function):
-                fits = is_conditional or (
-                    meaning == "absent" and vocabulary.kind_of(function) in ("read", "delete")
-                )
+                fits = is_conditional or (meaning == "absent" and may_find_nothing)
                 meaning = meaning if fits else "error"
                 if not fits and not is_read:
                     guess.questions.append(_question(guess, path, [word], [function], may_be_ok=False))

@@ -149,7 +149,7 @@ class Log:
     def history(self) -> History:
         """Return the history. Raises `HistoryError` if the reading is incomplete, or doesn't fit."""
         self._refuse_problems()
-        translation = Translation(self.table, self.reading, is_log=self.format == "log")
+        translation = Translation(self.table, self.reading, self._data_types, is_log=self.format == "log")
         builder = HistoryBuilder(self.source)
         for line, entry in translation.entries():
             builder.add(line, entry)

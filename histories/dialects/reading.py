@@ -77,9 +77,13 @@ class Reading:
         return _for(self.roles.get(path, {}), function)
 
     def fields(self, role: str, function: str = ANY) -> list[str]:
-        """Return the fields that have a role for a function."""
-        roles = ((path, self.role(path, function) or "") for path in self.roles)
-        return [path for path, assigned in roles if role == assigned or role in PARTS.get(assigned, ())]
+        """Return the fields that have a role for a function.
+
+        A `result` comes before a `value`, which only repeats the argument if the function has both.
+        """
+        roles = {path: self.role(path, function) or "" for path in self.roles}
+        found = [path for path, assigned in roles.items() if role in (assigned, *PARTS.get(assigned, ()))]
+        return sorted(found, key=lambda path: roles[path] != role) if role == "result" else found
 
     def meaning(self, path: str, word: str, function: str = ANY) -> str | None:
         """Return what a word in a field says about an operation, or None if the reading doesn't tell."""

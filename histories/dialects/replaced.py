@@ -2,6 +2,7 @@
 
     a write of v that found o       cas [o, v]
     a delete that found o           cas [o, null]
+    a delete that found no value    cas [null, null]
     a cas that found o, unequal     cas [o, o], which observes o and changes nothing
     an addition with its total      add-and-get, or get-and-add if it is the total before
 
@@ -41,7 +42,8 @@ def with_checked_answers(
             name = ADD_AND_GET if roles[function]["total"] else GET_AND_ADD
             said[_count(invocation, completion, function, name)] = None
         elif vocabulary.kind_of(function) != "cas":
-            said[_exchange(invocation, completion, function)] = None
+            has_previous = bool(roles[function]["previous"])
+            said[_exchange(invocation, completion, function, has_previous=has_previous)] = None
     outcomes = {path for each in comparisons for path in roles[each.function]["outcome"]}
     has_flag = any(hint.fits(path) for path in outcomes for hint in (FLAGS["applied"], COUNT))
     if line := _compare(comparisons, has_flag=has_flag):
@@ -79,7 +81,9 @@ def _count(invocation: dict[str, Any], completion: dict[str, Any], function: str
     return f"{vocabulary.with_article(function)} that returned a total was checked as {name}"
 
 
-def _exchange(invocation: dict[str, Any], completion: dict[str, Any], function: str) -> str:
+def _exchange(
+    invocation: dict[str, Any], completion: dict[str, Any], function: str, *, has_previous: bool
+) -> str:
     found = completion["value"]
     if invocation["f"] == "cas":  # a put that succeeds only on a key without a value
         completion["value"] = None
@@ -87,7 +91,10 @@ def _exchange(invocation: dict[str, Any], completion: dict[str, Any], function: 
     new = None if vocabulary.kind_of(function) == "delete" else invocation["value"]
     invocation.update(f="cas", value=[found, new])
     completion.update(f="cas", value=None)
-    return f"{vocabulary.with_article(function)} with its previous value was checked as a cas from that value"
+    name = vocabulary.with_article(function)
+    if not has_previous:
+        return f"{name} that found no value was checked as a cas from null to null"
+    return f"{name} with its previous value was checked as a cas from that value"
 
 
 def _compare(comparisons: Sequence[_Answered], *, has_flag: bool) -> int | None:

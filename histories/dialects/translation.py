@@ -10,6 +10,7 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from ..builder import FINAL_MARKS, NEMESIS, show
+from ..conventions import is_acknowledgement
 from ..errors import HOW_TO_CONVERT, Caveat, Doubt, LimitingConvention
 from ..history import LAST
 from ..readers.clients import Clients
@@ -25,9 +26,10 @@ from .guess_times import stamps_of
 from .reading import ANY, PUT_IF_ABSENT, ROLES, SKIP, VERSIONED_PUT
 from .records import FLAG_WORDS, word_of
 from .replaced import ANSWERS_OF, with_checked_answers
+from .unchecked import UncheckedAnswers
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping
 
     from .reading import Reading
     from .records import LogRecord, Table
@@ -88,10 +90,17 @@ class _Layout(NamedTuple):
 class Translation:
     """The entries of one log. After `entries`, the attributes complete its history."""
 
-    def __init__(self, table: Table, reading: Reading, *, is_log: bool) -> None:
+    def __init__(
+        self, table: Table, reading: Reading, data_types: Collection[Collection[str]], *, is_log: bool
+    ) -> None:
+        """`data_types` has the functions of each built-in model that may judge the history."""
         self._table = table
         self._reading = reading
         self._is_log = is_log
+        self._has_built_in_model = bool(data_types)
+        self._has_cas = any({"cas", "delete"} <= set(functions) for functions in data_types)
+        """Whether a delete that found no value can be checked as a cas."""
+        self._unchecked = UncheckedAnswers(table, reading)
         self._outcomes = Outcomes(table, reading)
         self._layouts: dict[str, _Layout] = {}
         self._expected: dict[int, Any] = {}
@@ -122,11 +131,15 @@ class Translation:
         self.remarks += settle_spellings(rows)
         self.clients.number(rows)
         self.by_line = len({row.line for row in rows}) == len(rows)
+        has_deletes = any(vocabulary.kind_of(function) == "delete" for function in self._layouts)
+        self._has_cas = self._has_cas and has_deletes and all(map(self._goes_with_cas, rows))
         entries = self._operations(rows) if self.is_whole else self._events(rows)
-        if any(layout.fields["previous"] or layout.fields["total"] for layout in self._layouts.values()):
+        fields = (layout.fields for layout in self._layouts.values())
+        if self._has_cas or any(each["previous"] or each["total"] for each in fields):
             roles = {function: layout.fields for function, layout in self._layouts.items()}
             entries = with_checked_answers(entries, roles, self.remarks)
         yield from entries
+        self.remarks += self._unchecked.remarks()
         if self._assumed:
             reasons = ", ".join(f"{count:,} {why}" for why, count in self._assumed.most_common(5))
             total = self._assumed.total()
@@ -138,6 +151,15 @@ class Translation:
             self.remarks.append(
                 LimitingConvention(f"{counted}, which may or may not have happened: {reasons}")
             )
+
+    def _goes_with_cas(self, row: Row) -> bool:
+        """Return whether a row is one of a plain key-value store, whose history may get a further cas."""
+        if vocabulary.plain(row.function) == "append":  # see `read_returned_strings`
+            return not row.fields.get("result") or is_acknowledgement(row.fields["result"])
+        is_plain = vocabulary.kind_of(row.function) in ("read", "write", "cas", "delete")
+        return row.fields.get("process") == NEMESIS or (
+            is_plain and not self._layout(row.function).fields["version"]
+        )
 
     def _rows(self) -> list[Row]:
         table = self._table
@@ -349,6 +371,8 @@ class Translation:
         )
         if entry["type"] == "ok":
             entry["error"] = None
+        if meaning in ("ok", "absent", "mismatch") and (layout.answer is None or self._has_built_in_model):
+            self._unchecked.note(row, layout.fields, meaning, entry)
         whole = _object(record, layout.answer) if is_answered else None
         return Entry(row.line, Translated(entry, _unread(record, layout, "entry"), whole))
 
@@ -365,7 +389,8 @@ class Translation:
         if versions:
             return _versioned_answer(record.fields.get(versions[0]), result, meaning, is_read=row.is_read)
         role_fields = self._layout(row.function).fields
-        if role_fields["previous"] or role_fields["total"]:  # `replaced.py` goes on from here
+        is_missed = meaning == "absent" and kind == "delete" and self._has_cas
+        if role_fields["previous"] or role_fields["total"] or is_missed:  # `replaced.py` goes on from here
             is_refused = meaning == "mismatch" and kind != "cas"
             applied = meaning == "ok" or (meaning == "absent" and kind != "cas")
             return {
