@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.histories.columns import Column, picked, places_in_order, plain
 
 from ..values import with_text_keys
+from .evidence import members_of
 
 if TYPE_CHECKING:
     from ..result import Violation
@@ -55,7 +56,7 @@ def of_anomaly(inference: Inference, model: str, consistency: str, violation: Vi
     The verifier can derive an edge from reads only on lists, and only if no version order was inferred or
     assumed. In all other cases it gets the transactions alone, and tries every order of them.
     """
-    about = [operation["position"] for operation in violation.evidence["operations"]]
+    about = members_of(violation)
     if model != LISTS or "every_order" in violation.evidence:
         return {
             "kind": "no-order",

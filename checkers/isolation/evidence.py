@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
     from splitbrain.histories.history import Operation
 
-    from .inference import Flaw, Inference
+    from .inference import Flaw, Inference, Missed
 
 WHY = {WW: "ww", WR: "wr", RW: "rw", UPDATE: "update", PROCESS: "process", REALTIME: "real-time"}
 CYCLE_CLASSES = ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item")
@@ -36,9 +36,43 @@ def violation_of_cycle(cycle: Cycle, inference: Inference) -> Violation:
     beside = [_edge(edge, inference) for edge in cycle.beside if edge not in cycle.edges]
     members = {end for edge in (*joined, *cycle.beside) for end in edge[:2]}
     violation = _violation(cycle.anomaly, text, members, edges, inference, beside)
+    reads = [inference.cited_read(edge) for edge in (*joined, *cycle.beside)]
+    violation = _with_reads(violation, inference, reads, inference.missed(joined))
     if any(edge.kind == SEEN for edge in cycle.edges):
         return replace(violation, evidence={**violation.evidence, "every_order": True})
     return violation
+
+
+def _with_reads(
+    violation: Violation, inference: Inference, reads: Iterable[int | None], missed: Missed | None
+) -> Violation:
+    """Add the transactions that the sentences cite, and begin the summary with what was missed.
+
+    The evidence lists those under `cited`, since they are no part of the anomaly or of its certificate.
+    `missed_by` is the position of the read that lacks a write.
+    """
+    transactions = inference.transactions
+    actions = [
+        *(read for read in reads if read is not None),
+        *((missed.write, missed.read) if missed else ()),
+    ]
+    operations = {each["position"]: each for each in violation.evidence["operations"]}
+    named = (transactions.history[int(transactions.owner[action])] for action in actions)
+    cited = {each.invoke: described(each) for each in named if each.invoke not in operations}
+    evidence = dict(violation.evidence)
+    if cited:
+        evidence["operations"] = [each for _, each in sorted((operations | cited).items())]
+        evidence["cited"] = sorted(cited)
+    if missed is None:
+        return replace(violation, evidence=evidence)
+    evidence["missed_by"] = int(transactions.invoke[transactions.owner[missed.read]])
+    return Violation(violation.kind, f"{missed.sentence} {violation.summary}", evidence)
+
+
+def members_of(violation: Violation) -> list[int]:
+    """Return the positions of the transactions that make up an anomaly."""
+    cited = violation.evidence.get("cited", ())
+    return [each["position"] for each in violation.evidence["operations"] if each["position"] not in cited]
 
 
 def _with_sessions_joined(edges: Sequence[Edge]) -> list[Edge]:
@@ -67,6 +101,9 @@ def either(possibilities: Sequence[tuple[str, Violation]]) -> Violation:
         "explanation": explanation,
         "every_order": True,
     }
+    evidence.pop("cited", None)
+    if cited := operations.keys() - {position for one in violations for position in members_of(one)}:
+        evidence["cited"] = sorted(cited)
     more = "Every other order of these writes also gives a cycle."
     name = _common_anomaly([each.kind for each in violations]) or main.kind
     summary = main.summary.replace(levels.in_words(main.kind), levels.in_words(name), 1)
@@ -88,6 +125,7 @@ def violation_of_flaw(flaw: Flaw, inference: Inference) -> Violation:
     """Return the violation of an anomaly that needs no cycle."""
     more = f" (the first of {flaw.times:,})" if flaw.times > 1 else ""
     found = _violation(flaw.anomaly, flaw.text + more, flaw.transactions, [], inference)
+    found = _with_reads(found, inference, (), inference.missed(flaw))
     return Violation(found.kind, found.summary, {**found.evidence, "times": flaw.times}) if more else found
 
 

@@ -24,6 +24,14 @@ if TYPE_CHECKING:
     from .transactions import Transactions
 
 
+class Missed(NamedTuple):
+    """A write that was acknowledged, and a read that lacks it although it should have it."""
+
+    write: int
+    read: int
+    sentence: str
+
+
 class Flaw(NamedTuple):
     """An anomaly that needs no cycle."""
 
@@ -34,6 +42,8 @@ class Flaw(NamedTuple):
     """The transactions that show it."""
     times: int = 1
     """How often it occurs."""
+    actions: tuple[int, ...] = ()
+    """Two reads that disagree, if that is the anomaly."""
 
 
 class Inference(Protocol):
@@ -83,6 +93,12 @@ class Inference(Protocol):
 
     def reads_of_order(self, edge: Edge) -> Sequence[int]:
         """Return the reads that establish a known ww edge."""
+
+    def cited_read(self, edge: Edge) -> int | None:
+        """Return the read of a third transaction that `reason` names, if it names one."""
+
+    def missed(self, shown: Sequence[Edge] | Flaw) -> Missed | None:
+        """Return the element by which a cycle or a flaw can be told, if there is one."""
 
     def reason(self, edge: Edge) -> str:
         """Explain why an edge between two transactions holds, as a clause."""

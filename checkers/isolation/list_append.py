@@ -19,6 +19,7 @@ from .evidence import violation_of_cycle
 from .inference import Flaw, graph_of
 from .list_dependencies import infer_edges
 from .list_versions import FLAWS, find_versions
+from .missed_appends import among_reads, first_missed
 from .reordering import reorder
 from .sources import reads_of_lists
 from .transactions import READ, WRITE, ActionColumns, read_transactions
@@ -32,6 +33,7 @@ if TYPE_CHECKING:
     from ..result import Violation
     from .choices import Pair
     from .cycles import Cycle, Edge
+    from .inference import Missed
     from .list_versions import Writers
     from .reordering import Reason
     from .sources import Reads
@@ -196,7 +198,8 @@ class ListAppends:
             "internal": f"{did}, and {self.did(other)}",
             "lost-update": f"{did}, and its read of that key did not show that {self.did(other)}",
         }[anomaly]
-        return Flaw(anomaly, text, tuple(sorted({int(owner[action]), int(owner[other])})), times)
+        members = tuple(sorted({int(owner[action]), int(owner[other])}))
+        return Flaw(anomaly, text, members, times, (action, other) if anomaly == "incompatible-order" else ())
 
     def reads_of_order(self, edge: Edge) -> Sequence[int]:
         """Return the longest read of the list."""
@@ -210,10 +213,44 @@ class ListAppends:
         """Describe which elements show that one transaction depends on another."""
         if edge.kind == WR:
             return self._seen_append(edge)
-        links = {RW: "and did not see that", UPDATE: "based on what it had read, and so before"}
-        link = links.get(edge.kind, "and later")
+        action, following = self._actions(edge)
+        if edge.kind != WW:
+            link = (
+                "based on what it had read, and so before" if edge.kind == UPDATE else "and did not see that"
+            )
+            return f"{self.did(action)}, {link} {self.did(following)}"
+        inferred = f"{self.did(action)}, and {self.did(following)}, which must have come later"
+        read = self.cited_read(edge)
+        if read is None:
+            return inferred
+        earlier, later = (show(self.transactions.value(each)[0]) for each in (action, following))
+        relation = "before" if self.writers.versions.version[following] > 0 else "but not"
+        return f"{inferred}: {self.did(read)}, with {earlier} {relation} {later}"
+
+    def cited_read(self, edge: Edge) -> int | None:
+        """Return the read that shows a ww edge. Between two unread appends, the order is only assumed."""
+        is_shown = edge.kind == WW and self.writers.versions.version[self._last_read_append(edge)] > 0
+        return self.reads_of_order(edge)[0] if is_shown else None
+
+    def missed(self, shown: Sequence[Edge] | Flaw) -> Missed | None:
+        """Return an acknowledged append that a later read lacks."""
+        history = self.recorded or self.transactions
+        if isinstance(shown, Flaw):
+            pairs = among_reads(history, shown.actions)
+        else:
+            pairs = [
+                (self._actions(edge)[1], read)
+                for edge in shown
+                if edge.kind in (RW, WW)
+                for read in (edge.action, *self.reads_of_order(edge))
+                if read >= 0 and history.kind[read] == READ
+            ]
+        return first_missed(history, pairs, self.did)
+
+    def _actions(self, edge: Edge) -> tuple[int, int]:
+        """Return the source's action, and the target's append that follows it."""
         action = self._last_read_append(edge) if edge.kind == WW else edge.action
-        return f"{self.did(action)}, {link} {self.did(self._next_append(edge.target, action))}"
+        return action, self._next_append(edge.target, action)
 
     def _seen_append(self, edge: Edge) -> str:
         """Describe a read of the source's append. The reader's own elements may follow that."""

@@ -214,6 +214,12 @@ class RwRegisters:
         stated = self._stated(edge)
         return [each for each in stated[:2] if self.transactions.kind[each] == READ] if stated else []
 
+    def cited_read(self, edge: Edge) -> None:
+        """Return nothing: the reads that order a register's writes are edges of their own."""
+
+    def missed(self, shown: Sequence[Edge] | Flaw) -> None:
+        """Return nothing: a register may lack a write because a later one has replaced it."""
+
     def _statement(self, stated: Stated) -> str:
         """Explain why one value is older than another."""
         earlier = self.did(stated.earlier)
@@ -232,7 +238,7 @@ class RwRegisters:
             for action in range(history.first[edge.target], history.first[edge.target + 1])
             if history.key[action] == history.key[edge.action] and history.kind[action] != READ
         )
-        return f"{self.did(edge.action)}, and {self.did(following)} after that"
+        return f"{self.did(edge.action)}, and {self.did(following)}, which must have come later"
 
     def did(self, action: int) -> str:
         history = self.transactions

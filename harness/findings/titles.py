@@ -140,7 +140,11 @@ def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
         sources = (evidence, *(note.get("fields", {}) for note in evidence.get("notes", ())))
         return next((f"two leaders in term {fields['term']}" for fields in sources if "term" in fields), "")
     if kind in ("LIN", "ISO") and "anomaly" in evidence:
-        return _anomaly(str(evidence["anomaly"]))
+        name = str(evidence["anomaly"])
+        # Only a read that has a later append, and not this one, makes a cycle of writes alone.
+        return (
+            f"lost append ({name})" if "missed_by" in evidence and name.startswith("G0") else _anomaly(name)
+        )
     if is_alone(evidence) and evidence.get("value_from") in BY_SOURCE:
         return BY_SOURCE[evidence["value_from"]]
     return str(evidence.get("title") or _wrong_answer(evidence)) if kind == "LIN" else ""

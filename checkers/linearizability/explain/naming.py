@@ -95,6 +95,10 @@ class Names:
         """Return a call as the model sees it."""
         return self.kinds.calls[self.calls.kinds[number]]
 
+    def may_change(self, call: int) -> bool:
+        """Return whether a call may do more than look at the state."""
+        return self.operations[call].f not in _LOOKS
+
     def refused(self, call: int, value: Any) -> Operation | None:
         """Return an operation on the call's key that would have written this value, but was refused."""
         history = self._history

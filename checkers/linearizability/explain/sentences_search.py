@@ -15,7 +15,7 @@ from ..calls import FOREVER, NONE
 from .differences import difference
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Collection, Sequence
 
     from ..outcome import Cut, Refutation
     from .naming import Names
@@ -88,7 +88,8 @@ class SearchExplanation:
         sentences = self._returns()
         running = [names.name(call) for call in cut.open if call != cut.stuck]
         if not sentences and (len(names.members) > 1 or (self._start is not None and not names.flat)):
-            sentences = [f"Just before {self._again} returned, {self._only(cut.states)}."]
+            only = self._only(cut.states) + self._unless_open(cut.stuck, ())
+            sentences = [f"Just before {self._again} returned, {only}."]
         if running:
             sentences.append(f"Running concurrently: {listed(running[:_CALLS_NAMED])}.")
         if self._refutation.rule == "prices":
@@ -117,6 +118,17 @@ class SearchExplanation:
             return f"the operations named here could only have left {states}"
         return f"{self._it()} could only be {states}"
 
+    def _unless_open(self, returning: int, done: Collection[int]) -> str:
+        """Qualify the states at a return. The search lets an open call take effect only once it must."""
+        names = self._names
+        calls = names.calls
+        others = set(names.members) - {returning, self._cut.stuck, *done}
+        is_open = any(
+            calls.invokes[call] < calls.returns[returning] < calls.returns[call] and names.may_change(call)
+            for call in others
+        )
+        return ", unless an operation that was still open had changed it" * is_open
+
     def _it(self) -> str:
         noun = self._names.data_type.state_noun
         return noun or ("the value" if self._names.flat else "the state")
@@ -130,7 +142,7 @@ class SearchExplanation:
             new = [names.name(call) for call in passed.needed if call not in explained]
             explained.update(passed.needed)
             because = f"; that requires {listed(new)}" if new else ""
-            only = self._only(passed.states)
+            only = self._only(passed.states) + self._unless_open(passed.call, explained)
             sentences.append(f"When {names.name(passed.call)} returned, {only}{because}.")
         skipped = len(sentences) - _RETURNS_SHOWN
         return (

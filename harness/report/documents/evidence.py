@@ -133,6 +133,10 @@ class Evidence(Document, frozen=True, kw_only=True):
     lost: tuple[object, ...] | None = None
     # Of transactions.
     anomaly: str | None = None
+    cited: tuple[int, ...] = ()
+    """The positions of those `operations` that are no part of the anomaly, but that its sentences name."""
+    missed_by: int | None = None
+    """The position of a read that lacks an append which had been acknowledged."""
     holds: object = UNSET
     """The strongest level that holds; None if none does."""
     times: int | None = None

@@ -204,7 +204,8 @@ def _count_new_anomalies(
     is_first_round = not forgotten
     in_witnesses = set[int]()
     for anomaly in anomalies:
-        members = {bisect_left(history.invoke, operation.position) for operation in anomaly.operations}
+        positions = {operation.position for operation in anomaly.operations}.difference(anomaly.cited)
+        members = {bisect_left(history.invoke, position) for position in positions}
         is_new = any(history.status[index] == OK for index in members - forgotten - in_witnesses)
         counts[str(anomaly.anomaly)] += int(is_first_round or is_new)
         in_witnesses |= members

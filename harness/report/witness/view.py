@@ -202,9 +202,12 @@ def witness_of(violation: StoredViolation | Json, context: Context | Json | None
     # The words and numbers that the sentences use. Labels keep these when they shorten a long value.
     mentioned = tokens_of([summary, *story, *(edge.text for edge in edges)])
 
-    # In a stall, and in a cycle of transactions, no single operation is the wrong one.
+    # In a stall, and in a cycle of transactions, no single operation is wrong, but for a read that
+    # lacks an acknowledged append.
     is_blameless = evidence.is_of_stall or any(edge.why in DEPENDENCIES for edge in cycle)
     blamed = None if is_blameless else _find_blamed(evidence)
+    if evidence.missed_by is not None:
+        blamed = evidence.missed_by
     operations, cited = _events(evidence, shown, context, mentioned)
     operations = [event._replace(blamed=event.position == blamed) for event in operations]
     events = [*operations, *cited] or _crash(evidence)

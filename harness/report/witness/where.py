@@ -73,7 +73,7 @@ def where_and_when(
         return "", None
     # In a cycle with a single rw edge, the transaction at its source made a stale read.
     readers = [edge.source for edge in edges if edge.why == "rw"]
-    named = [each for each in timed if each.blamed or [each.position] == readers]
+    named = [each for each in timed if each.blamed] or [each for each in timed if [each.position] == readers]
     last = named[0] if named else max(timed, key=_end)
     moment = _end(last)
     if named or last.says or last.position is None:

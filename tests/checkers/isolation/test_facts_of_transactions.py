@@ -87,11 +87,21 @@ def precedes(file, earlier, later):
     return file[earlier].returned < later
 
 
-@fact(r"^Transaction \d+ appended VALUE to KEY, and later transaction \d+ appended VALUE")
-def is_seen_first(file, earlier, key, later):
-    """A sentence that begins with "If" assumes the order."""
-    showing = (found for found in reads(file, key) if earlier in found)
-    return any(later not in found[: found.index(earlier)] for found in showing)
+@fact(r"= VALUE, with VALUE before VALUE")
+def is_seen_first(_file, found, earlier, later):
+    return earlier in found and later in found[found.index(earlier) :]
+
+
+@fact(r"= VALUE, with VALUE but not VALUE")
+def is_seen_alone(_file, found, seen, unseen):
+    return seen in found and unseen not in found
+
+
+@fact(
+    r"TXN appended VALUE to . and was acknowledged, but TXN began later and read . = VALUE, which lacks VALUE"
+)
+def is_missed_later(file, writer, value, reader, found, lacking):
+    return file[writer].returned < reader and value == lacking and value not in found
 
 
 @fact(r"= VALUE, and did not see that transaction \d+ appended VALUE")

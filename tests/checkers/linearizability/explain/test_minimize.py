@@ -64,7 +64,8 @@ def test_crashed_writes_that_are_used_up_are_named(small):
     one = "write 1 (process 8, position 16)"
     other = "write 1 (process 9, position 17)"
     first, second, third = (f"read 1 (process {n}, position {p})" for n, p in ((10, 18), (12, 22), (14, 26)))
-    assert f"When {first} returned, the value could only be 1; that requires {one}." in explanation
+    unless = "unless an operation that was still open had changed it"
+    assert f"When {first} returned, the value could only be 1, {unless}; that requires {one}." in explanation
     assert f"When {second} returned, the value could only be 1; that requires {other}." in explanation
     used_up = f"{third} needs 1; only {one} and {other} could still write it, but had already taken effect."
     assert explanation.endswith(used_up)
