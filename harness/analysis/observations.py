@@ -18,9 +18,10 @@ from splitbrain.checkers.isolation.levels import BANKS
 from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.values import freeze, listed, same, show, show_name
 from splitbrain.histories.conventions import is_transaction
-from splitbrain.histories.errors import Caveat
+from splitbrain.histories.errors import Caveat, printable
 from splitbrain.histories.history import FAIL, INFO, OK
 
+from ..verdict import Aside
 from .interpretations.engine import withdrawn
 from .interpretations.order import is_from_jepsen
 
@@ -192,6 +193,15 @@ def _is_never_changed(history: History, initial: Any) -> bool:
         if any(each not in EMPTY and not same(each, initial) for each in found):
             return False
     return True
+
+
+def error_of_most(history: History) -> list[str]:
+    """Return the remark that a run gets if most of its operations ended with an error."""
+    if 2 * len(history.errors) <= len(history):
+        return []
+    from ..judging.remarks.client_errors import many_errors
+
+    return [Caveat(printable(remark)) for remark in many_errors(history) if not isinstance(remark, Aside)]
 
 
 def error_of_every_write(history: History) -> str:

@@ -27,7 +27,7 @@ from .loading import (
     refuse_unused_options,
     with_remembered,
 )
-from .observations import error_of_every_write, require_observations, unjudged_results
+from .observations import error_of_every_write, error_of_most, require_observations, unjudged_results
 from .options import READING, CheckOptions, parse_initial
 
 if TYPE_CHECKING:
@@ -167,6 +167,7 @@ def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> Chec
         result, new_remarks = reconsider(result, case, false_violations.in_a_file)
     if result.valid is True:
         new_remarks += unjudged_results(history, to_decide(model)).values()
+        new_remarks += [] if of_run else error_of_most(history)
     remarks += new_remarks
     return _completed(result, case)
 

@@ -128,3 +128,16 @@ def test_a_flag_that_no_cas_has_is_asked_about(check, old, read, true_answer):
     assert asked.valid == "unknown"
     assert f"--rename cas:success:={true_answer}" in asked.reason
     assert check(records, rename={"cas:success:": true_answer}).valid is True
+
+
+@pytest.mark.parametrize(("refused", "is_told"), [(57, True), (25, False)])
+def test_a_pass_says_that_most_operations_failed(refused, is_told):
+    def read(**end):
+        return [{"process": 0, "type": "invoke", "f": "read"}, {"process": 0, "f": "read", **end}]
+
+    write = [{"process": 0, "type": kind, "f": "write", "value": 1} for kind in ("invoke", "ok")]
+    served = read(type="ok", value=1) * (59 - refused)
+    verdict = splitbrain.check([*write, *served, *read(type="fail", error="access denied") * refused])
+    assert verdict.valid is True
+    told = f"{refused} of 60 operations ended with an error: {refused} times access denied."
+    assert (told in verdict.remarks) is is_told
