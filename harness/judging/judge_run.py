@@ -14,6 +14,7 @@ from msgspec import UNSET
 
 from ..spec.run_spec import is_quick, settled_at
 from .checks import RecordedRun, check_clients, check_nodes
+from .closing import check_closing, remarks_on_closing
 from .gather import facts_of
 from .remarks.final_reads import unless_one_node_was_read
 from .rules.exits import crashes
@@ -43,6 +44,9 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     # 0.8.0 have no `mix`. They keep the old kind of violation, so that their findings keep their IDs.
     if run.spec.mix is not UNSET:
         checks = [unless_one_node_was_read(judgement.facts, check) for check in checks]
+    if run.spec.closing and not any(check.valid is False for check in checks):
+        checks = [*checks, *check_closing(facts)]
+        judgement = replace(judgement, remarks=[*judgement.remarks, *remarks_on_closing(facts)])
     return replace(judgement, checks=[*checks, *check_words(run.outcome.words, checks)])
 
 

@@ -246,6 +246,10 @@ class Kafka(MaelstromWorkload):
 
         return with_unusual(usual, random, other_message) if takes else usual
 
+    def take_completion(self, done: gen.Completion) -> None:
+        """Learn which logs have to be polled in the end."""
+        self._ledger.record(done)
+
     def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
         """Return polls of every log from its start, shared out among the clients."""
         del random

@@ -59,15 +59,15 @@ MAX_SAMPLE_CHARACTERS = 200
 """People read these operations and paste them into tests, so a workload's huge values are left out."""
 
 
-def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int) -> RunSpec:
+def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int, *, recovers: bool = True) -> RunSpec:
     """Return a case without operations or faults, with which a driven run can begin.
 
     Each node has `clients_per_node` clients that are *tied* to it, and as many that may try other nodes. The
     tied threads come first, and are dealt out in turn: with three nodes and two clients each, threads 0 and 3
     are tied to the first node, and threads 6 to 11 to none.
 
-    The system need not serve, since a test may ask only nodes that have to refuse. The test says itself what
-    it waits for.
+    The system need not serve during the steps, since a test may ask only nodes that have to refuse. If it
+    `recovers`, it must serve afterwards (`runner/scenario_driver.py`).
     """
     tied_threads = clients_per_node * len(resolved.served(case))
     recovery = max(resolved.system.recovery, case.operation_timeout)  # by then no operation is open
@@ -77,6 +77,7 @@ def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int) -> RunS
         concurrency=2 * tied_threads,
         tied_threads=tied_threads,
         probes=False,
+        closing=recovers or UNSET,
         plan=Plan(case.seed, 0.0, recovery, safety_only=True),
     )
 
@@ -87,7 +88,9 @@ def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]
     On one key, a handful of operations meet each other.
     """
     plan = Plan(case.seed, resolved.system.recovery, 0.0, safety_only=True)
-    calm = replace(case, operations=None, tied_threads=UNSET, concurrency=4, brief=True, plan=plan)
+    calm = replace(
+        case, operations=None, closing=UNSET, tied_threads=UNSET, concurrency=4, brief=True, plan=plan
+    )
     invocations = [line for line in simulate(calm, resolved).lines if line["type"] == "invoke"]
     invocations = [line for line in invocations if len(repr(line["value"])) <= MAX_SAMPLE_CHARACTERS]
     key_counts = Counter(repr(line.get("key")) for line in invocations)
@@ -118,6 +121,7 @@ class DrivenRun:
         self._faults: dict[str, PlannedFault] = {}
         self._fault_counts: Counter[str] = Counter()
         self._duration: float | None = None
+        self._closing_began: int | None = None
         prepare_nodes(classes.values())
         try:
             with refusals_as_usage_errors(), watching_steps():
@@ -133,6 +137,12 @@ class DrivenRun:
     def lines(self) -> Sequence[Mapping[str, Any]]:
         """The history so far."""
         return self._session.lines
+
+    @property
+    def own_lines(self) -> list[Mapping[str, Any]]:
+        """The history so far, without the operations that the harness sends after the test's steps."""
+        began = self._closing_began
+        return [line for line in self.lines if began is None or line["time"] < began]
 
     @property
     def has_crashed(self) -> bool:
@@ -248,6 +258,7 @@ class DrivenRun:
         with refusals_as_usage_errors(), watching_steps():
             self._session.drive(replace(case, plan=replace(case.plan, faults=())))
         outcome = self._session.outcome(is_untouched=True)  # the case has all that was done to the cluster
+        self._closing_began = outcome.ending.final
         # `warm` is the time from which faults could begin. That was 0, and not when the driver took over.
         return dataclasses.replace(outcome, case=case, ending=replace(outcome.ending, warm=0))
 

@@ -37,6 +37,7 @@ from ..runner.fact_recorder import FactRecorder
 from ..runner.fresh_clients import FreshClients
 from ..runner.loop import Phases, Watcher, interpreter_for, nemesis_for
 from ..runner.ongoing_run import OngoingRun
+from ..runner.scenario_driver import ScenarioDriver
 from ..runner.script_driver import ScriptDriver
 from ..runner.stalled_clients import StalledClients
 from ..runner.starvation import Machine
@@ -297,7 +298,11 @@ class Session:
             run = OngoingRun(
                 phases, self._recorder, world.processes.records, case, workload, machine=Machine()
             )
-            self._ending = (Driver if case.operations is None else ScriptDriver)(run, Waits(run)).drive()
+            if case.closing:
+                driver: Driver = ScenarioDriver(run, Waits(run), self._history.lines)
+            else:
+                driver = (Driver if case.operations is None else ScriptDriver)(run, Waits(run))
+            self._ending = driver.drive()
         self._course = phases.course()
 
     def _build_loop(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:

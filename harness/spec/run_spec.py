@@ -115,6 +115,9 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     hosts: tuple[NamedHost, ...] = ()
     """The hosts of its nodes, if they are not local."""
     operations: tuple[ScriptedOperation, ...] | None = None
+    closing: bool | UnsetType = UNSET
+    """Whether a simulation reads back what its `operations` wrote, and the system must serve that, as at the
+    end of a test's scenario (`runner/scenario_driver.py`). Left out of files if unset."""
     plan: Plan
     probes: bool | UnsetType = UNSET
     """If false, a simulated run does not confirm its network faults by probes. Left out of files if unset."""

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from .cluster import Cluster
     from .deploying import Deployment, deploy
     from .failures import (
+        IdleStep,
         Inconclusive,
         NeverHappened,
         NotConsistent,
@@ -54,6 +55,7 @@ _HOMES = {
     "ClusterMachine": "splitbrain.testing.machine",
     "Deployer": "splitbrain.testing.simulator",
     "Deployment": "splitbrain.testing.deploying",
+    "IdleStep": "splitbrain.testing.failures",
     "Inconclusive": "splitbrain.testing.failures",
     "Message": "splitbrain.backends.sim.chosen_messages",
     "NeverHappened": "splitbrain.testing.failures",
@@ -80,6 +82,7 @@ __all__ = [
     "ClusterMachine",
     "Deployer",
     "Deployment",
+    "IdleStep",
     "Inconclusive",
     "Message",
     "NeverHappened",

@@ -42,12 +42,12 @@ class Cluster(Clients):
     """A simulated cluster that a test drives step by step. Use it in a `with` statement.
 
     Time passes only while the test runs the cluster or waits. A message takes 1 ms, and a sync 0.5 ms. When
-    the block ends, open operations run to their end. Then all faults end, the cluster recovers, and the run
-    is judged as by `splitbrain run`. A violation raises `ViolationFound`. A failed assertion or wait also
-    leaves its run.
+    the block ends, open operations run to their end. Then all faults end, the system must serve again,
+    and what was written is read back. A violation raises `ViolationFound`. Any exception in the block also
+    leaves the run and its page. A step that did nothing gives the warning `IdleStep`.
 
-    The judge does not ask whether the system served enough, since a scenario may ask only nodes that have to
-    refuse. Use `call` or `run_until` for what must succeed.
+    Within the block the system need not serve, since a scenario may ask only nodes that have to refuse. Use
+    `call` or `run_until` for what must succeed.
 
     Args:
         tested: a system, a node class or a name, as for `simulate`.
@@ -58,6 +58,7 @@ class Cluster(Clients):
         seed: for the nodes' random choices; by default that of `--splitbrain-seed`, or 0.
         operation_timeout: seconds after which a client gives up; by default the system's own, or 1.
         clients: how many operations can be open at each node.
+        recovers: False if the test means to leave the cluster broken. Nothing is then read back.
         client: of a bare node class.
         directory: where a failure is kept; by default that of `--splitbrain-replays`, or a temporary one.
 
@@ -76,6 +77,7 @@ class Cluster(Clients):
         seed: int | None = None,
         operation_timeout: float | str | None = None,
         clients: int = CLIENTS_PER_NODE,
+        recovers: bool = True,
         client: type[Client] | None = None,
         directory: Path | str | None = None,
     ) -> None:
@@ -106,4 +108,4 @@ class Cluster(Clients):
             spec = prepare(run_options(subject.name, asked)).spec
             spec = replace(spec, bugs=tuple(bug.name for bug in named_bugs(subject.system, listed(bugs))))
             resolved = resolve(spec)
-        super().__init__(empty_case(spec, resolved, clients), resolved, lent, directory)
+        super().__init__(empty_case(spec, resolved, clients, recovers=recovers), resolved, lent, directory)

@@ -8,7 +8,7 @@ There are three ways to end:
 
     judge_driven_run      the test has passed so far, and a violation fails it
     kinds_of_violations   the test expects a violation
-    keep_for_reading      an assertion of the test has failed
+    keep_for_reading      the test has raised an exception
 
 While Hypothesis only tries examples (`is_tried_by_hypothesis`), most failures are thrown away, so they are
 not simulated again here.
@@ -20,6 +20,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ..judging.closing import CLOSING, remarks_on_closing
 from ..replay.simulated_run import keep_case
 from ..report.run_page import write_report
 from ..simulation.check_case import assess
@@ -37,14 +38,15 @@ if TYPE_CHECKING:
 NOTHING_TO_CHECK = (Cause.TESTED_TOO_LITTLE, Cause.NOT_CHECKED, Cause.DID_NOT_SERVE)
 """A scenario is about one thing, and need not give every check something to decide."""
 
+IF_MEANT = "If the test means to leave the cluster broken, give it `recovers=False`."
 NO_REPLAY = (
     "The run can't be repeated from its steps, so it has no story or replay file. Either the test has "
     "changed a node, or the nodes are not deterministic, which `simulate` can show."
 )
 
 
-def judge_driven_run(run: DrivenRun, directory: Path | str | None) -> None:
-    """Finish a run, and fail unless it passes.
+def judge_driven_run(run: DrivenRun, directory: Path | str | None) -> list[str]:
+    """Finish a run, and fail unless it passes. Return the remarks on its closing.
 
     Raises:
         ViolationFound: a property was violated.
@@ -55,11 +57,12 @@ def judge_driven_run(run: DrivenRun, directory: Path | str | None) -> None:
     assessment = assess(run.resolved, outcome)
     if assessment.kinds:
         raise _violation(run, outcome, assessment, directory)
-    _require_decision(outcome, assessment)
+    _require_decision(run, outcome, assessment)
+    return _remarks(assessment)
 
 
-def kinds_of_violations(run: DrivenRun) -> tuple[str, ...]:
-    """Finish a run, and return the kinds of its violations, the leading one first.
+def kinds_of_violations(run: DrivenRun) -> tuple[tuple[str, ...], list[str]]:
+    """Finish a run, and return the kinds of its violations, the leading one first, and those remarks.
 
     Raises:
         Inconclusive: it has none, but a check was not decided.
@@ -68,23 +71,30 @@ def kinds_of_violations(run: DrivenRun) -> tuple[str, ...]:
     outcome = run.finish()
     assessment = assess(run.resolved, outcome)
     if not assessment.kinds:
-        _require_decision(outcome, assessment)
-    return assessment.kinds
+        _require_decision(run, outcome, assessment)
+    return assessment.kinds, _remarks(assessment)
 
 
-def _require_decision(outcome: SimulatedOutcome, assessment: Assessment) -> None:
+def _remarks(assessment: Assessment) -> list[str]:
+    return remarks_on_closing(assessment.judgement.facts) if assessment.judgement else []
+
+
+def _require_decision(run: DrivenRun, outcome: SimulatedOutcome, assessment: Assessment) -> None:
     """Raise `Inconclusive` if the run was aborted, or has a doubt other than a lack of things to check."""
     __tracebackhide__ = True
     if outcome.aborted:
         raise Inconclusive(outcome.aborted)
-    has_answers = any(line["type"] == "ok" for line in outcome.lines)
+    for check in assessment.checks:
+        if check.checker == CLOSING:
+            raise Inconclusive(f"{check.reason} {IF_MEANT}")
+    has_answers = any(line["type"] == "ok" for line in run.own_lines)
     for cause, sentence in assessment.doubts.items():
         is_about_empty_history = cause == Cause.NOT_DECIDED and not has_answers
         if cause not in NOTHING_TO_CHECK and not is_about_empty_history:
             raise Inconclusive(sentence)
 
 
-def keep_for_reading(run: DrivenRun, error: AssertionError, directory: Path | str | None) -> None:
+def keep_for_reading(run: DrivenRun, error: BaseException, directory: Path | str | None) -> None:
     """Finish the run of a test that has failed by itself, keep it, and name it in a note on the error.
 
     Raises:
@@ -99,9 +109,9 @@ def keep_for_reading(run: DrivenRun, error: AssertionError, directory: Path | st
         return
     _, kept = keep_case(outcome.case, failure_folder(directory), datetime.now(UTC))
     page, _ = write_report(kept)
-    error.add_note(
-        f"The run violated no property of the system.\nrun folder:  {kept.path}\npage:        {page}"
-    )
+    unread = [check.reason for check in assessment.checks if check.checker == CLOSING]
+    verdict = " ".join(["The run violated no property of the system.", *unread])
+    error.add_note(f"{verdict}\nrun folder:  {kept.path}\npage:        {page}")
 
 
 def _violation(

@@ -69,3 +69,10 @@ class NotDeterministic(SimulationFailure):
 
 class Inconclusive(SimulationFailure):
     """Nothing broke, but the runs prove nothing: no operation ever succeeded, or a check was not decided."""
+
+
+class IdleStep(Inconclusive, UserWarning):
+    """A warning that a step of a `Cluster` did nothing, so that the test shows less than it says.
+
+    To fail such tests, run pytest with `-W error::splitbrain.testing.IdleStep`.
+    """

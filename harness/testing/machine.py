@@ -6,12 +6,14 @@ Each argument of a rule is a plain value, so the steps that Hypothesis prints ca
 from __future__ import annotations
 
 import sys
+import warnings
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from ..errors import UsageError
+from .failures import IdleStep
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -94,7 +96,9 @@ class ClusterMachine(RuleBasedStateMachine):
         """Judge the run. Hypothesis also calls this while the failure of a step is on its way."""
         __tracebackhide__ = True
         if sys.exception() is self._earlier_error:
-            self.cluster.check()
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore", IdleStep)  # many steps that are drawn do nothing
+                self.cluster.check()
         else:
             self.cluster.__exit__(*sys.exc_info())
 

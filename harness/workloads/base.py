@@ -128,6 +128,9 @@ class Workload(ABC):
     def take_note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:  # noqa: B027  few need it
         """Hear one of the `awaited_notes`, so that the generators can wait for what nodes do."""
 
+    def take_completion(self, done: Completion) -> None:  # noqa: B027  as above
+        """Hear of an operation that a test has sent in place of `generator`, before `final_generator`."""
+
     def wait_at_least_until(self, time: int) -> None:  # noqa: B027  as above
         """Hear that the system has until this time of the run to recover, as `--skip-idle` allows."""
 

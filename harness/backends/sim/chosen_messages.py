@@ -83,6 +83,8 @@ class ChosenMessages:
         self, queue: EventQueue, network: Network, nodes: Collection[str], environment: Environment
     ) -> None:
         self.rules: list[Rule] = []
+        self.applied: set[Rule] = set()
+        """The rules that have met a message."""
         self.held: dict[Message, _Held] = {}
         """In the order in which they would have arrived."""
         self._queue = queue
@@ -148,7 +150,10 @@ class ChosenMessages:
             receive(source, dest, body, number)
             return
         message = Message(source, dest, json_copy(body), number)
-        match next((rule.action for rule in self.rules if rule.matches(message)), "pass"):
+        rule = next((rule for rule in self.rules if rule.matches(message)), None)
+        if rule is not None:
+            self.applied.add(rule)
+        match "pass" if rule is None else rule.action:
             case "pass":
                 receive(source, dest, body, number)
             case "copy":

@@ -83,6 +83,7 @@ class Clients(Faults):
             raise UsageError(f"`clients` must be from 1 to {free}, as many as are idle, and not {clients!r}.")
         load = Load(self.invoke, operations, clients)
         self._loads.append(load)
+        self._steps.watch(lambda: "" if load.operations else "The busy clients sent no operation.")
         return load
 
     def administer(

@@ -11,6 +11,7 @@ it waits for a trigger, WAITING and BEGINNING until it is ON, and ENDING while i
 from __future__ import annotations
 
 from collections.abc import Mapping
+from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.system import node_classes
@@ -24,6 +25,7 @@ from ...faults.plan import Trigger
 from ...plugins import registry
 from ...support.durations import as_seconds
 from ...support.typed_json import from_json
+from ..idle_steps import why_fault_was_idle
 from ..message_types import why_dropped
 from ..operations import Load, Names, as_json
 from ..simulating import named
@@ -63,6 +65,21 @@ class Faults(Messages):
             UsageError: there is no such fault, or it does not fit the cluster.
             NeverHappened: it could not begin, as when its target is the leader and there is none.
         """
+        __tracebackhide__ = True
+        down = frozenset(self.nodes).difference(self.up)
+        begun = self._begin(fault, target, seconds, when, parameters)
+        self._steps.watch(partial(why_fault_was_idle, begun, down, self._seen.world.processes.records))
+        return begun
+
+    def _begin(
+        self,
+        fault: str | type[Fault],
+        target: Names | None,
+        seconds: float | str | None,
+        when: str | Mapping[str, Any] | None,
+        parameters: Mapping[str, Any],
+    ) -> Occurrence:
+        """Begin a fault, of which the test is not warned if it does nothing."""
         __tracebackhide__ = True
         # A fault that is given as a class is lent to the registry, so that the plan can name it.
         (name,), lent = named("faults", [fault])
@@ -183,7 +200,7 @@ class Faults(Messages):
         for fault in stops:
             # A fault ends as a whole, so those of its nodes that are to stay down need a new one.
             if staying_down := [node for node in fault.nodes if node not in names and node not in self.up]:
-                self.kill(*staying_down)
+                self._begin("kill", staying_down, None, None, {})
         self.end(*stops)
         self.run_until(lambda: names.issubset(self.up), what=f"the start of {' and '.join(sorted(names))}")
 

@@ -66,8 +66,8 @@ class Inspection(Lifecycle):
 
     @property
     def history(self) -> list[Mapping[str, Any]]:
-        """The lines of the history so far, as in `history.jsonl`."""
-        return list(self._seen.lines)
+        """The lines of the history so far, as in `history.jsonl`, up to the read-back after the block."""
+        return self._seen.own_lines
 
     def __getitem__(self, name: str) -> Any:
         """Return a node's own object. A restart makes a new one. If you change it, the run won't replay."""

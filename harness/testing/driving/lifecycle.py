@@ -4,8 +4,8 @@ A *driven cluster* is a simulation that a test runs step by step, through `Clust
 layer, and holds the state that the other layers share. How a `with` block ends decides how the run does:
 
     without an error      `check` judges it
-    by an assertion       `explain` judges it, and keeps its files for the failure's message
-    by any other error    `close` drops it
+    by an exception       `explain` judges it, and keeps its files for the failure's message
+    by an interrupt       `close` drops it, as it does if the simulator itself has failed
 """
 
 from __future__ import annotations
@@ -13,10 +13,12 @@ from __future__ import annotations
 from contextlib import ExitStack
 from typing import TYPE_CHECKING, Self
 
-from ...errors import UsageError
+from ...errors import HarnessError, UsageError
 from ...plugins import registry
 from ...simulation.driven_run import DrivenRun
 from ..driven_failures import judge_driven_run, keep_for_reading, kinds_of_violations
+from ..failures import SimulationFailure
+from ..idle_steps import Place, Steps
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -60,6 +62,9 @@ class Lifecycle:
         """
         self._loads: list[Load] = []
         """The clients of each `keep_busy` that has not been ended."""
+        self._steps = Steps()
+        self._place = Place.of_caller()
+        """Where the test has made the cluster."""
 
     def __enter__(self) -> Self:
         return self.start()
@@ -70,10 +75,10 @@ class Lifecycle:
         __tracebackhide__ = True
         if error is None:
             self.check()
-        elif isinstance(error, AssertionError):
-            self.explain(error)
-        else:
+        elif _leaves_no_verdict(error):
             self.close()
+        else:
+            self.explain(error)
 
     def start(self) -> Self:
         """Start the nodes, where a `with` statement does not fit. Call `check` in the end."""
@@ -91,12 +96,26 @@ class Lifecycle:
             Inconclusive: a check could not be decided.
         """
         __tracebackhide__ = True
-        if self._is_over:
-            return
+        if not self._is_over:
+            self._warn(self._judge())
+
+    def _judge(self) -> list[str]:
+        """End the run and judge it, without warnings. Return the remarks on its closing."""
+        __tracebackhide__ = True
         with ExitStack() as ending:
             ending.callback(self.close)
             ending.enter_context(registry.lending(self._lent))
-            judge_driven_run(self._run, self._directory)
+            return judge_driven_run(self._run, self._directory)
+
+    def _warn(self, remarks: list[str]) -> None:
+        """Warn of what a run that has passed did not test."""
+        __tracebackhide__ = True
+        for place, sentence in self._steps.idle():
+            place.warn(sentence)
+        if not any(line["type"] == "ok" for line in self._seen.own_lines):
+            self._place.warn("No operation of the scenario succeeded.")
+        for sentence in remarks:
+            self._place.warn(sentence)
 
     def violations(self) -> tuple[str, ...]:
         """End the run, and return the kinds of its violations, such as "LIN", in place of failing.
@@ -111,9 +130,12 @@ class Lifecycle:
         with ExitStack() as ending:
             ending.callback(self.close)
             ending.enter_context(registry.lending(self._lent))
-            return kinds_of_violations(run)
+            kinds, remarks = kinds_of_violations(run)
+        if not kinds:
+            self._warn(remarks)
+        return kinds
 
-    def explain(self, error: AssertionError) -> None:
+    def explain(self, error: BaseException) -> None:
         """End the run after the test has failed by itself, keep it, and name it in a note on the error.
 
         Raises:
@@ -125,7 +147,14 @@ class Lifecycle:
         with ExitStack() as ending:
             ending.callback(self.close)
             ending.enter_context(registry.lending(self._lent))
-            keep_for_reading(self._run, error, self._directory)
+            try:
+                keep_for_reading(self._run, error, self._directory)
+            except SimulationFailure:
+                raise
+            except Exception as second:  # noqa: BLE001  such as the same mistake in a `where` once more
+                error.add_note(f"The run could not be judged: {second!r}")
+        for place, sentence in self._steps.idle():
+            error.add_note(f"{sentence} ({place.file}, line {place.line})")
 
     def close(self) -> None:
         """End the run without a verdict."""
@@ -146,3 +175,9 @@ class Lifecycle:
         if self._is_over:
             raise UsageError("The cluster's run is over; do this inside its `with` block.")
         return self._seen
+
+
+def _leaves_no_verdict(error: BaseException) -> bool:
+    """Return whether an exception is an interrupt, a failure of the simulator, or steers Hypothesis."""
+    is_of_hypothesis = type(error).__module__.partition(".")[0] == "hypothesis"
+    return is_of_hypothesis or isinstance(error, KeyboardInterrupt | GeneratorExit | HarnessError)

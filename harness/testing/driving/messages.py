@@ -111,6 +111,7 @@ class Messages(Waiting):
         rules = self._run.messages.rules
         try:
             for message in self.held(kind, **which):
+                self._run.messages.applied.add(rule)
                 self._run.deliver(message)
             self.run(seconds)
         finally:
@@ -125,6 +126,8 @@ class Messages(Waiting):
         choice = self._choice(kind, which)
         rule = Rule(action, choice)
         self._run.messages.rules.insert(0, rule)
+        applied = self._run.messages.applied
+        self._steps.watch(lambda: "" if rule in applied else f"The rule to {action} {choice} met no message.")
         if action in SPANS:
             receivers = tuple(node for node in choice.destinations if node != CLIENTS)
             self._begin_span(rule, SPANS[action], receivers or tuple(choice.sources) or self.nodes)

@@ -91,7 +91,7 @@ class Waiting(Inspection):
             raise UsageError(f"A simulated run may last {MAX_CASE_SECONDS:,} s, with its recovery.")
         holds = self._run_with_loads(condition, round(limit * SECOND))
         if run.has_crashed:
-            self.check()  # raises if the crash is a violation
+            self._judge()  # raises if the crash is a violation
             raise self._failure("A node crashed, after a fault that its system need not survive.")
         return holds
 

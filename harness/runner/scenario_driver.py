@@ -1,0 +1,171 @@
+"""Drives a scenario, a run whose steps a test has given, to the end that any other run has.
+
+When the steps are over, all faults end and the system has its time to recover. The *closing* follows, in
+which one usual client for each node sends:
+
+1. the workload's final operations, such as the drain of a queue;
+2. a read of each key that the scenario has used (`scenario_reads.py`);
+3. after a fault, the write of a new key, which leaves the scenario's own keys as they are;
+4. the workload's usual operations, if it had none of the above.
+
+The workload's usual operations don't come first, as in other runs, since they could overwrite a lost write or
+repeat one of the test's values. `judging/closing.py` judges the service. Times are nanoseconds.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from random import Random
+from typing import TYPE_CHECKING, Any
+
+from .. import generators as gen
+from ..generators.base import Wrapper
+from ..judging.closing import as_closing
+from ..judging.rules import waiting
+from ..judging.rules.thresholds import MIN_REFUSALS, WAIT_FACTOR
+from ..plugins.source_files import is_ours
+from ..workloads.final import FIRST_PROBE, RETRY_SECONDS
+from .read_back import Round, visit_keys
+from .scenario_reads import completions, final_operations, new_key, reads_of_keys
+from .script_driver import ScriptDriver
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ..spec.ending import Ending
+    from .ongoing_run import OngoingRun
+    from .waits import Waits
+
+SILENT_PATIENCES = 20
+"""Final operations that bring no new result for so many times the system's patience are cut short."""
+
+
+class ScenarioDriver(ScriptDriver):
+    """Drives one scenario. `lines` is its history, which is still growing."""
+
+    def __init__(self, run: OngoingRun, waits: Waits, lines: Sequence[Mapping[str, Any]]) -> None:
+        super().__init__(run, waits)
+        self._lines = lines
+        self._options = run.workload.settle(run.spec.workload_options)
+        facts = run.facts()
+        self._nodes = facts.system.served_by(facts.members)
+        tied = run.spec.tied_threads or 0
+        has_untied_threads = tied and run.spec.concurrency == 2 * tied and tied % len(self._nodes) == 0
+        # A case that was shrunk since may have other threads.
+        threads = range(tied, tied + len(self._nodes)) if has_untied_threads else range(run.spec.concurrency)
+        self._threads = threads
+
+    def drive(self) -> Ending:
+        """Carry out the steps and the closing."""
+        run = self.run
+        super().drive()
+        if run.ending.healed is not None and not (run.stopped or run.phases.cut_short):
+            self._close()
+        run.record(cut=run.ending.cut or run.stopped)
+        return run.ending_so_far()
+
+    def _close(self) -> None:
+        run = self.run
+        workload = run.workload
+        done = list(completions(self._lines))
+        keys = list(run.recorder.keys.values())
+        # The test's clients may have been impatient on purpose, but now they need answers.
+        timeout = max(run.phases.interpreter.timeout, run.facts().recovery)
+        functions = (*workload.functions, *workload.other_functions)
+        run.phases.interpreter.longer_timeouts = dict.fromkeys(functions, timeout)
+        self._longest_wait = WAIT_FACTOR * (run.facts().longest_patience + MIN_REFUSALS * timeout)
+
+        began = run.now()
+        run.record(final=began, insisted=True)
+        for operations in final_operations(workload, self._options, done, Random(f"{run.spec.seed}/final")):
+            self._send(operations)
+        if reads := reads_of_keys(workload, self._options, done):
+            run.record(read_back=run.now(), keys=len(reads))
+            self._visit([read["key"] for read in reads.values()], lambda key: reads[repr(key)])
+            self._write_anew(keys)
+        if not run.recorder.attempts.all.invoked_during(began, run.now()):
+            self._send_usual_operations(keys)
+
+    def _write_anew(self, keys: Sequence[Any]) -> None:
+        """Write a new key after faults. A user's workload may have values of another type."""
+        workload = self.run.workload
+        if not (keys and self.run.facts().had_faults and is_ours(type(workload))):
+            return
+        key = new_key(keys[-1], keys)
+        numbers = iter(range(FIRST_PROBE, 2 * FIRST_PROBE))
+        if workload.write_back(key, self._options, 0) is not None:
+            self._visit([key], lambda key: workload.write_back(key, self._options, next(numbers)))
+
+    def _visit(self, keys: list[Any], operation: Callable[[Any], Any]) -> None:
+        """Perform an operation on each key through each node, until it is served or has had its time."""
+        run = self.run
+        began = run.now()
+        patience = run.facts().patience
+        attempts = run.recorder.attempts.all
+
+        def must_go_on() -> bool:
+            if run.now() >= began + self._longest_wait:
+                return False
+            so_far = attempts.invoked_during(began, run.now())
+            if not any(attempt.status == "ok" for attempt in so_far):
+                return True
+            return waiting.must_serve_kind(as_closing(run.facts()), so_far[0].kind, began)
+
+        visits = Round(operation, keys[-1], patience, must_go_on, is_divided=False, needs_ok=True)
+        self._send(visit_keys(keys, visits, concurrency=len(self._threads), nodes=len(self._nodes)))
+
+    def _send_usual_operations(self, keys: Sequence[Any]) -> None:
+        """Send them until one is served, but none on a key of the scenario."""
+        run = self.run
+        began = run.now()
+
+        def on_new_key(operation: gen.Invocation) -> gen.Invocation:
+            return operation._replace(key=new_key(operation.key, keys))
+
+        usual = run.workload.generator(self._options, Random(f"{run.spec.seed}/closing"))
+        self._send(
+            gen.delay(RETRY_SECONDS, gen.map_operations(on_new_key, usual)),
+            until=lambda: (
+                run.recorder.attempts.all.first_served(began) or run.now() >= began + self._longest_wait
+            ),
+        )
+
+    def _send(self, operations: gen.Liftable, until: Callable[[], object] = lambda: False) -> None:
+        """Run operations to their end, unless a node crashes or they bring nothing new any more."""
+        run = self.run
+        if run.stopped:
+            return
+        began = run.now()
+        silence = SILENT_PATIENCES * self._longest_wait // WAIT_FACTOR
+        interpreter = run.phases.interpreter
+
+        def is_silent() -> bool:
+            return run.now() >= max(began, run.recorder.last_news) + silence
+
+        run.recorder.watch_for_news()
+        interpreter.go_on(_OnlyThreads(gen.lift(operations), self._threads))
+        self.waits.until("final", lambda: interpreter.done or until() or is_silent())
+        if is_silent():
+            run.record(cut="the final operations brought no new result any more")
+        run.phases.drain()
+
+
+@dataclass(frozen=True, slots=True)
+class _OnlyThreads(Wrapper):
+    """Shows `inner` some threads as if there were no others, so that they are numbered from 0."""
+
+    threads: range
+
+    def op(self, context: gen.Context) -> gen.Answer:
+        return Wrapper.op(self, self._narrow(context))
+
+    def update(self, context: gen.Context, event: gen.Event) -> gen.Generator:
+        return Wrapper.update(self, self._narrow(context), event)
+
+    def _narrow(self, context: gen.Context) -> gen.Context:
+        first = self.threads.start
+        everyone = (1 << len(self.threads)) - 1
+        # The interpreter's own draws depend on how often it has asked, which differs in a replay.
+        draw = Random(context.time).getrandbits(64)
+        processes = context.processes[first : self.threads.stop]
+        return gen.Context(context.time, context.free >> first & everyone, everyone, processes, draw)

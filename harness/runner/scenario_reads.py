@@ -1,0 +1,104 @@
+"""The operations that read back what a scenario has written (`scenario_driver.py`).
+
+A workload knows how to read the keys that it has chosen itself. A test chooses other keys, cells and
+accounts, so the workload's reads are fitted to the scenario's completed operations, which are called `done`.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from itertools import count
+from typing import TYPE_CHECKING, Any
+
+from .. import generators as gen
+from ..workloads.queues import FifoQueue, QueueWorkload
+from ..workloads.sets import SetWorkload
+from .interpreter import NEMESIS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
+    from random import Random
+
+    from ..workloads.base import Workload
+
+ON_ONE_KEY = (SetWorkload, QueueWorkload, FifoQueue)
+"""The final operations of these workloads name a fixed key."""
+MODELS_OF_CELLS = ("list-append", "rw-register")
+LAST_PROPOSAL = "last proposal"
+
+
+def completions(lines: Iterable[Mapping[str, Any]]) -> Iterator[gen.Completion]:
+    """Yield the operations of a history that have ended."""
+    begun: dict[int, gen.Invocation] = {}
+    for line in lines:
+        process = line["process"]
+        if line["type"] == "invoke":
+            begun[process] = gen.Invocation(line["f"], line.get("key"), line["value"], process, line["time"])
+        elif process != NEMESIS:
+            yield gen.Completion(
+                begun.pop(process), line["type"], line["value"], line["time"], line.get("error"), {}
+            )
+
+
+def final_operations(
+    workload: Workload, options: Mapping[str, Any], done: Sequence[gen.Completion], random: Random
+) -> list[gen.Liftable]:
+    """Return the workload's final operations. Those on one fixed key are repeated for each of the test's."""
+    if workload.awaited_notes:
+        return []  # they wait for the jobs that the workload itself has submitted
+    for completion in done:
+        workload.take_completion(completion)
+    final = workload.final_generator(options, random)
+    if final is None:
+        return []
+    if not (done and isinstance(workload, ON_ONE_KEY)):
+        return [final]
+    keys = _distinct(each.invocation.key for each in done)
+    return [gen.map_operations(partial(_on_key, key), final) for key in keys]
+
+
+def _on_key(key: Any, operation: gen.Invocation) -> gen.Invocation:
+    return operation._replace(key=key)
+
+
+def reads_of_keys(
+    workload: Workload, options: Mapping[str, Any], done: Sequence[gen.Completion]
+) -> dict[str, Mapping[str, Any]]:
+    """Return an operation that reads each key, by the key's `repr`, if the workload has one."""
+    by_key: dict[str, list[gen.Invocation]] = {}
+    for each in done:
+        by_key.setdefault(repr(each.invocation.key), []).append(each.invocation)
+    reads = {name: _read(workload, options, operations) for name, operations in by_key.items()}
+    return {name: read for name, read in reads.items() if read is not None}
+
+
+def _read(
+    workload: Workload, options: Mapping[str, Any], operations: Sequence[gen.Invocation]
+) -> Mapping[str, Any] | None:
+    """Return the operation that reads all that some operations on one key have named."""
+    key = operations[0].key
+    values = [operation.value for operation in operations]
+    if workload.model == "consensus" and "propose" in workload.functions:
+        return {"f": "propose", "key": key, "value": LAST_PROPOSAL}  # the answer is what has been decided
+    if workload.model in MODELS_OF_CELLS and "txn" in workload.functions:
+        steps = [step for value in values if isinstance(value, list) for step in value]
+        cells = _distinct(step[1] for step in steps if isinstance(step, list) and len(step) > 1)
+        return {"f": "txn", "key": key, "value": [["r", cell, None] for cell in cells]} if cells else None
+    read = workload.read_back(key, options)
+    if read is not None and workload.model == "overdraft-bank":
+        transfers = [value for value in values if isinstance(value, dict)]
+        named = [transfer[end] for transfer in transfers for end in ("from", "to") if end in transfer]
+        return {**read, "value": _distinct(named) or read["value"]}
+    return read
+
+
+def new_key(key: Any, used: Sequence[Any]) -> Any:
+    """Return a key of the same type that is not among the `used` ones. None stays None."""
+    if key is None or key not in used:
+        return key
+    candidates = count(key) if isinstance(key, int) else (f"{key}-{number}" for number in count(1))
+    return next(candidate for candidate in candidates if candidate not in used)
+
+
+def _distinct(values: Iterable[Any]) -> list[Any]:
+    return list({repr(value): value for value in values}.values())

@@ -1,0 +1,82 @@
+"""Finds the steps of a scenario that did nothing, and warns of each at its line in the test."""
+
+from __future__ import annotations
+
+import sys
+import warnings
+from typing import TYPE_CHECKING, NamedTuple
+
+from splitbrain.systems.contract import SECOND
+
+from ..backends.base import Kill, Pause, PowerCut
+from .failures import IdleStep
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from ..backends.lives import NodeRecord
+    from ..faults.occurrence import Occurrence
+
+
+class Place(NamedTuple):
+    """A line of a test."""
+
+    file: str
+    line: int
+    module: str
+
+    @classmethod
+    def of_caller(cls) -> Place:
+        """Return the line that has called into this package."""
+        frame = sys._getframe(1)  # noqa: SLF001  documented, and far cheaper than `inspect.stack`
+        while frame.f_back and frame.f_globals.get("__name__", "").startswith(f"{__package__}."):
+            frame = frame.f_back
+        return cls(frame.f_code.co_filename, frame.f_lineno, frame.f_globals.get("__name__", ""))
+
+    def warn(self, sentence: str) -> None:
+        """Warn of this line. The text names it too, since a warning that is raised has no other place."""
+        __tracebackhide__ = True
+        text = f"{sentence} ({self.file}, line {self.line})"
+        warnings.warn_explicit(text, IdleStep, self.file, self.line, self.module)
+
+
+class Steps:
+    """The steps of one scenario that may turn out to have done nothing."""
+
+    def __init__(self) -> None:
+        self._steps: list[tuple[Place, Callable[[], str]]] = []
+
+    def watch(self, why_idle: Callable[[], str]) -> None:
+        """Remember the current step. After the run, `why_idle` returns a sentence if it did nothing."""
+        self._steps.append((Place.of_caller(), why_idle))
+
+    def idle(self) -> list[tuple[Place, str]]:
+        """Return what did nothing. A line that a loop repeats is named once."""
+        found = {place: sentence for place, why_idle in self._steps if (sentence := why_idle())}
+        return list(found.items())
+
+
+def why_fault_was_idle(fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord]) -> str:
+    """Say why a fault did nothing, or return "". The nodes in `down` were so when the test began it."""
+    name = fault.entry.fault
+    trigger = fault.entry.when
+    if fault.began is None or fault.injection is None:
+        if trigger is None:
+            return ""  # the step itself has failed
+        if fault.triggered is not None:
+            return f"The fault {name} did not begin at its trigger. {fault.error or ''}".rstrip()
+        return f"The trigger {trigger.effect!r} of the fault {name} never fired."
+    if fault.fault.stops_nodes:
+        only_stops = all(isinstance(action, Kill | Pause | PowerCut) for action in fault.injection.begin)
+        missed = [node for node in fault.nodes if node in down] if only_stops and trigger is None else []
+    elif all(node in down and not _has_started(nodes[node], fault) for node in fault.nodes):
+        missed = list(fault.nodes)
+    else:
+        missed = []
+    return f"The fault {name} did nothing to {' and '.join(missed)}, which was down." if missed else ""
+
+
+def _has_started(node: NodeRecord, fault: Occurrence) -> bool:
+    """Return whether a node that was down has started before a fault ended."""
+    planned = round(fault.entry.instant * SECOND)
+    return any(life.started >= planned and life.started < (fault.ended or life.end) for life in node.lives)

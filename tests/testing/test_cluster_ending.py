@@ -1,0 +1,175 @@
+"""A scenario ends as a run does, and can't pass by doing nothing."""
+
+import warnings
+
+import pytest
+
+from splitbrain.errors import UsageError
+from splitbrain.replay.file import read_replay
+from splitbrain.replay.replay import repeat
+from splitbrain.systems import Node
+from splitbrain.testing import Cluster, IdleStep, Inconclusive, ViolationFound
+
+pytestmark = pytest.mark.filterwarnings("error::splitbrain.testing.IdleStep")
+
+
+class Forgetful(Node):
+    """Keeps everything in memory."""
+
+    def setup(self):
+        self.data = {}
+
+    def serve_any(self, request, operation):
+        if operation["type"] == "write":
+            self.data[operation["key"]] = operation["value"]
+        self.reply(request, self.answer(operation))
+
+    def answer(self, operation):
+        return {"type": f"{operation['type']}_ok", "value": self.data.get(operation["key"])}
+
+
+class Unreadable(Forgetful):
+    def answer(self, operation):
+        return {"type": "error", "code": 11} if operation["type"] == "read" else super().answer(operation)
+
+
+def lose_a_write(**options):
+    with Cluster("kv", workload="register", bugs=["ack-before-sync"], **options) as cluster:
+        cluster.begin("slow-disk", "n1", delay=1)
+        cluster.call("write", "x", 1)
+        cluster.power_cut("n1", keep=0)
+
+
+def test_a_lost_write_is_found_without_a_read_in_the_scenario_and_replays(tmp_path):
+    with pytest.raises(ViolationFound) as failure:
+        lose_a_write(directory=tmp_path)
+    assert "LIN" in failure.value.kinds
+    assert repeat(read_replay(failure.value.path)).assessment.kinds == failure.value.kinds
+
+
+def test_nothing_is_read_back_from_a_cluster_that_need_not_recover():
+    lose_a_write(recovers=False)
+
+
+@pytest.mark.parametrize(
+    ("workload", "f", "value"),
+    [
+        ("list-append", "txn", [["append", "mine", 1]]),
+        ("rw-register", "txn", [["w", "mine", 1]]),
+        ("bank", "transfer", {"from": "me", "to": "you", "amount": 1}),
+        ("kv", "put", "1"),
+    ],
+)
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_the_cells_that_a_test_has_named_are_read_back(workload, f, value, is_lost):
+    cluster = Cluster("raft", nodes=1, workload=workload).start()
+    cluster.call(f, "k", value, at=cluster.leader())
+    cluster.replace_disk("n1") if is_lost else cluster.restart("n1")
+    run = cluster._seen
+    kinds = cluster.violations()
+    assert ("LIN" in kinds or any(kind.startswith("G") for kind in kinds)) == is_lost, kinds
+    assert len(cluster.history) < len(run.lines)
+
+
+def leave_a_gap(**options):
+    cluster = Cluster("multipaxos", workload="kv", settings={"attempt_timeout": 4}, **options).start()
+    old = cluster.leader()
+    cluster.call("put", "k", "0", at=old)
+    cluster.drop("accept", source=old, where=lambda message: message.body["slot"] == 2)
+    cluster.invoke("put", "k", "1", at=old)
+    cluster.invoke("put", "k", "2", at=old)
+    cluster.run(0.05)
+    cluster.kill(old)
+    cluster.leader(other_than=old)
+    return cluster.violations()
+
+
+def test_a_cluster_that_never_serves_again_is_a_violation():
+    assert leave_a_gap(bugs=["gap-left-open"]) == ("LIVE",)
+    assert leave_a_gap() == ()
+
+
+def test_a_key_that_can_not_be_read_back_does_not_pass(tmp_path):
+    cluster = Cluster(Unreadable, nodes=1, directory=tmp_path).start()
+    cluster.call("write", "x", 1)
+    cluster.end(cluster.begin("pause", "n1"))
+    with pytest.raises(Inconclusive, match=r"key x could not be read.*recovers=False"):
+        cluster.check()
+
+
+def test_the_ending_leaves_the_keys_and_the_history_of_the_test_as_they_were():
+    with Cluster(Forgetful, nodes=1) as cluster:
+        cluster.call("write", "x", 1)
+        cluster.end(cluster.begin("pause", "n1"))
+    assert cluster["n1"].data["x"] == 1
+    assert [line["f"] for line in cluster.history if line["type"] == "ok"] == ["write"]
+
+
+def kill_twice(cluster):
+    cluster.kill("acceptor1")
+    cluster.power_cut("acceptor1")
+
+
+def slow_down_a_dead_node(cluster):
+    cluster.kill("acceptor1")
+    cluster.begin("slow-disk", "acceptor1", delay=1)
+
+
+@pytest.mark.parametrize(
+    ("step", "said"),
+    [
+        (lambda cluster: cluster.begin("kill", "acceptor1", when="persist nothing"), "never fired"),
+        (lambda cluster: cluster.hold("accept", source="acceptor1"), "met no message"),
+        (lambda cluster: cluster.drop("propse_ok", dest="clients"), "met no message"),
+        (lambda cluster: cluster.exchange("accept"), "met no message"),
+        (lambda cluster: cluster.keep_busy([]), "sent no operation"),
+        (kill_twice, "did nothing to acceptor1"),
+        (slow_down_a_dead_node, "did nothing to acceptor1"),
+    ],
+)
+def test_a_step_that_did_nothing_is_named_with_its_line(step, said):
+    cluster = Cluster("paxos").start()
+    step(cluster)
+    cluster.call("propose", "k", "A")
+    with pytest.warns(IdleStep, match=said) as caught:
+        cluster.check()
+    last_line = max(line for *_, line in step.__code__.co_lines() if line)
+    assert [(each.filename, each.lineno) for each in caught] == [(__file__, last_line)]
+
+
+def test_steps_that_took_effect_get_no_warning():
+    with warnings.catch_warnings(action="error"), Cluster("paxos") as cluster:
+        cluster.kill("acceptor1", "acceptor2")
+        cluster.isolate("acceptor1")  # it holds when the node is back
+        cluster.restart("acceptor1")
+        cluster.restart("acceptor2")
+        cluster.duplicate("accept")
+        cluster.begin("kill", "acceptor3", when="send accepted", seconds=0.1)
+        assert cluster.call("propose", "k", "A") == "A"
+
+
+def test_a_scenario_without_a_success_is_named():
+    with pytest.raises(IdleStep, match="No operation"), Cluster("kv", workload="register") as cluster:
+        cluster.kill("n1")
+        cluster.invoke("write", "x", 1)
+
+
+def test_any_exception_leaves_the_verdict(tmp_path):
+    cluster = Cluster(Forgetful, nodes=1, directory=tmp_path).start()
+    cluster.call("write", "x", 1)
+    cluster.restart("n1")
+    with pytest.raises(ViolationFound) as failure:
+        cluster.__exit__(None, pytest.fail.Exception("DID NOT RAISE"), None)
+    assert isinstance(failure.value.__cause__, pytest.fail.Exception)
+
+
+def test_any_exception_leaves_the_page(tmp_path):
+    with pytest.raises(UsageError) as failure, Cluster("kv", directory=tmp_path) as cluster:
+        cluster.kill("n9")
+    assert "page:" in failure.value.__notes__[0]
+
+
+def test_an_interrupt_is_not_held_up(tmp_path):
+    with pytest.raises(KeyboardInterrupt), Cluster("kv", directory=tmp_path):
+        raise KeyboardInterrupt
+    assert not list(tmp_path.iterdir())
