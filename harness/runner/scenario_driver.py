@@ -57,14 +57,18 @@ class ScenarioDriver(ScriptDriver):
 
     def drive(self) -> Ending:
         """Carry out the steps and the closing."""
-        run = self.run
         super().drive()
+        return self.close()
+
+    def close(self) -> Ending:
+        """Carry out the closing, after the steps and the recovery."""
+        run = self.run
         if run.ending.healed is not None and not (run.stopped or run.phases.cut_short):
-            self._close()
+            self._send_all()
         run.record(cut=run.ending.cut or run.stopped)
         return run.ending_so_far()
 
-    def _close(self) -> None:
+    def _send_all(self) -> None:
         run = self.run
         workload = run.workload
         done = list(completions(self._lines))

@@ -121,7 +121,7 @@ class DrivenRun:
         self._faults: dict[str, PlannedFault] = {}
         self._fault_counts: Counter[str] = Counter()
         self._duration: float | None = None
-        self._closing_began: int | None = None
+        self._own_lines: list[Mapping[str, Any]] | None = None
         prepare_nodes(classes.values())
         try:
             with refusals_as_usage_errors(), watching_steps():
@@ -141,8 +141,7 @@ class DrivenRun:
     @property
     def own_lines(self) -> list[Mapping[str, Any]]:
         """The history so far, without the operations that the harness sends after the test's steps."""
-        began = self._closing_began
-        return [line for line in self.lines if began is None or line["time"] < began]
+        return list(self.lines if self._own_lines is None else self._own_lines)
 
     @property
     def has_crashed(self) -> bool:
@@ -247,18 +246,29 @@ class DrivenRun:
         self._tick()
 
     def finish(self) -> SimulatedOutcome:
-        """Let the open operations end under the faults that are on. Then end the run as its case would."""
+        """Let the open operations end under the faults that are on. Then end them, without a closing."""
         interpreter = self._phases.interpreter
         self.run_until(lambda: interpreter.is_idle, self.world.now() + interpreter.timeout + TICK)
         self._tick()
         self.messages.rules.clear()  # the test is over, so no further message is held or dropped
         self._duration = self.world.now() / SECOND
-        case = self.case()
+        case = replace(self.case(), closing=UNSET)
         # The plan's time is up and the nemesis has its faults, so the usual driver only heals and ends.
         with refusals_as_usage_errors(), watching_steps():
             self._session.drive(replace(case, plan=replace(case.plan, faults=())))
+        return self._outcome(case)
+
+    def close(self) -> SimulatedOutcome | None:
+        """After `finish`, read back what was written. Return None if the case has no closing."""
+        if not self._case.closing:
+            return None
+        self._own_lines = list(self.lines)
+        with refusals_as_usage_errors(), watching_steps():
+            self._session.close_scenario()
+        return self._outcome(self.case())
+
+    def _outcome(self, case: RunSpec) -> SimulatedOutcome:
         outcome = self._session.outcome(is_untouched=True)  # the case has all that was done to the cluster
-        self._closing_began = outcome.ending.final
         # `warm` is the time from which faults could begin. That was 0, and not when the driver took over.
         return dataclasses.replace(outcome, case=case, ending=replace(outcome.ending, warm=0))
 

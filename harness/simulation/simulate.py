@@ -295,7 +295,7 @@ class Session:
             lines = self._history.lines
             self._ending = OldPhases(phases, case, self._resolved, workload, lines, world.reach).drive()
         else:
-            run = OngoingRun(
+            self._run = run = OngoingRun(
                 phases, self._recorder, world.processes.records, case, workload, machine=Machine()
             )
             if case.closing:
@@ -304,6 +304,11 @@ class Session:
                 driver = (Driver if case.operations is None else ScriptDriver)(run, Waits(run))
             self._ending = driver.drive()
         self._course = phases.course()
+
+    def close_scenario(self) -> None:
+        """Go on after `drive` as if the case had had a `closing`."""
+        self._ending = ScenarioDriver(self._run, Waits(self._run), self._history.lines).close()
+        self._course = self._phases.course()
 
     def _build_loop(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:
         case = self._case

@@ -45,6 +45,15 @@ NO_REPLAY = (
 )
 
 
+def _finish(run: DrivenRun) -> tuple[SimulatedOutcome, Assessment]:
+    """End a run and judge it. If its steps show a violation, a closing would only lengthen the story."""
+    outcome = run.finish()
+    assessment = assess(run.resolved, outcome)
+    if assessment.kinds or (closed := run.close()) is None:
+        return outcome, assessment
+    return closed, assess(run.resolved, closed)
+
+
 def judge_driven_run(run: DrivenRun, directory: Path | str | None) -> list[str]:
     """Finish a run, and fail unless it passes. Return the remarks on its closing.
 
@@ -53,8 +62,7 @@ def judge_driven_run(run: DrivenRun, directory: Path | str | None) -> list[str]:
         Inconclusive: a check was not decided.
     """
     __tracebackhide__ = True
-    outcome = run.finish()
-    assessment = assess(run.resolved, outcome)
+    outcome, assessment = _finish(run)
     if assessment.kinds:
         raise _violation(run, outcome, assessment, directory)
     _require_decision(run, outcome, assessment)
@@ -68,8 +76,7 @@ def kinds_of_violations(run: DrivenRun) -> tuple[tuple[str, ...], list[str]]:
         Inconclusive: it has none, but a check was not decided.
     """
     __tracebackhide__ = True
-    outcome = run.finish()
-    assessment = assess(run.resolved, outcome)
+    outcome, assessment = _finish(run)
     if not assessment.kinds:
         _require_decision(run, outcome, assessment)
     return assessment.kinds, _remarks(assessment)
@@ -101,8 +108,7 @@ def keep_for_reading(run: DrivenRun, error: BaseException, directory: Path | str
         ViolationFound: a property was violated too.
     """
     __tracebackhide__ = True
-    outcome = run.finish()
-    assessment = assess(run.resolved, outcome)
+    outcome, assessment = _finish(run)
     if assessment.kinds:
         raise _violation(run, outcome, assessment, directory) from error
     if is_tried_by_hypothesis() or not _repeats(run, outcome):

@@ -62,7 +62,8 @@ def drive_at_random(cluster, random):
 def test_any_steps_add_up_to_a_case_that_gives_the_same_run(system, seed):
     cluster = Cluster(system, seed=seed).start()
     drive_at_random(cluster, Random(seed))
-    driven = cluster._run.finish()
+    cluster._run.finish()
+    driven = cluster._run.close()
     again = simulate(driven.case, cluster._run.resolved)
     assert again.lines == driven.lines
     assert again.notes == driven.notes

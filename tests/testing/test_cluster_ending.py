@@ -52,23 +52,20 @@ def test_nothing_is_read_back_from_a_cluster_that_need_not_recover():
 
 
 @pytest.mark.parametrize(
-    ("workload", "f", "value"),
+    ("system", "workload", "f", "value", "read"),
     [
-        ("list-append", "txn", [["append", "mine", 1]]),
-        ("rw-register", "txn", [["w", "mine", 1]]),
-        ("bank", "transfer", {"from": "me", "to": "you", "amount": 1}),
-        ("kv", "put", "1"),
+        ("raft", "list-append", "txn", [["append", "mine", 1]], [["r", "mine", [1]]]),
+        ("raft", "rw-register", "txn", [["w", "mine", 1]], [["r", "mine", 1]]),
+        ("raft", "bank", "transfer", {"from": "me", "to": "you", "amount": 1}, {"me": -1, "you": 1}),
+        ("paxos", "consensus", "propose", "A", "A"),
     ],
 )
-@pytest.mark.parametrize("is_lost", [False, True])
-def test_the_cells_that_a_test_has_named_are_read_back(workload, f, value, is_lost):
-    cluster = Cluster("raft", nodes=1, workload=workload).start()
-    cluster.call(f, "k", value, at=cluster.leader())
-    cluster.replace_disk("n1") if is_lost else cluster.restart("n1")
-    run = cluster._seen
-    kinds = cluster.violations()
-    assert ("LIN" in kinds or any(kind.startswith("G") for kind in kinds)) == is_lost, kinds
-    assert len(cluster.history) < len(run.lines)
+def test_what_a_test_has_named_is_read_back_through_each_node(system, workload, f, value, read):
+    with Cluster(system, workload=workload) as cluster:
+        cluster.run(1)
+        cluster.call(f, "k", value)
+    closing = cluster._seen.lines[len(cluster.history) :]
+    assert [line["value"] for line in closing if line["type"] == "ok"] == [read] * len(cluster.served)
 
 
 def leave_a_gap(**options):
@@ -149,9 +146,11 @@ def test_steps_that_took_effect_get_no_warning():
 
 
 def test_a_scenario_without_a_success_is_named():
-    with pytest.raises(IdleStep, match="No operation"), Cluster("kv", workload="register") as cluster:
-        cluster.kill("n1")
-        cluster.invoke("write", "x", 1)
+    cluster = Cluster("kv", workload="register").start()
+    cluster.kill("n1")
+    cluster.invoke("write", "x", 1)
+    with pytest.raises(IdleStep, match="No operation"):
+        cluster.check()
 
 
 def test_any_exception_leaves_the_verdict(tmp_path):
