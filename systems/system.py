@@ -50,9 +50,13 @@ class Leader(NotePattern):
     put `Leader("role", {"role": "leader"}, rank_by="term")` into your system's `leaders`. A node counts as
     the leader if its newest "role" note has `role="leader"`. If that is true of several nodes, splitbrain
     takes the one with the highest `term`.
+
+    If your nodes note an election but not a stepping down, name in `flag` their attribute that is true while
+    they lead. `Cluster.leaders` then leaves a former leader out.
     """
 
     rank_by: str | None = None
+    flag: str | None = None
 
 
 @dataclass(frozen=True)

@@ -111,6 +111,8 @@ class DrivenRun:
     """
 
     def __init__(self, case: RunSpec, resolved: Resolved) -> None:
+        self._known_nodes: dict[str, tuple[str, ...]] = {}
+        """Filled as the test goes on. The clients look into it when they are first used."""
         self._case = case
         self._fault_kinds: dict[str, Fault] = {}
         self.resolved = resolved = dataclasses.replace(resolved, faults=self._fault_kinds)
@@ -122,11 +124,12 @@ class DrivenRun:
         self._fault_counts: Counter[str] = Counter()
         self._duration: float | None = None
         self._own_lines: list[Mapping[str, Any]] | None = None
+        with_known_nodes = replace(case, known_nodes=self._known_nodes)
         prepare_nodes(classes.values())
         try:
             with refusals_as_usage_errors(), watching_steps():
                 world.open()
-            self._session = Session(case, resolved, world, lambda _line: None)
+            self._session = Session(with_known_nodes, resolved, world, lambda _line: None)
             self._phases = self._session.connect(lambda *_, **__: None, lambda: False, None)
         except BaseException:
             world.close()
@@ -174,18 +177,21 @@ class DrivenRun:
         self._advance(is_over, wake_at)
         return holds
 
-    def invoke(self, f: str, key: Any, value: Any, node: str | None) -> Mapping[str, Any]:
-        """Begin an operation, and return its line of the history.
+    def invoke(self, f: str, key: Any, value: Any, nodes: Sequence[str]) -> Mapping[str, Any]:
+        """Begin an operation, and return its line of the history. Its client knows only the `nodes`, if any.
 
         Raises:
             UsageError: all clients that could send it are busy.
         """
-        threads = self.free_threads(node)
+        node = nodes[0] if nodes else None
+        threads = self._free_threads_knowing(nodes) if len(nodes) > 1 else self.free_threads(node)
         if not threads:
             raise UsageError(
                 f"All clients{f' of {node}' if node else ''} have an open operation; wait for one of them, "
                 "or give the cluster more `clients`."
             )
+        if len(nodes) > 1:
+            self._known_nodes[str(threads[0])] = tuple(nodes)
         operation = ScriptedOperation(self.world.now() + TICK, threads[0], f, key, value)
         self._operations.append(operation)
         first_line = len(self.lines)
@@ -283,6 +289,7 @@ class DrivenRun:
         return replace(
             self._case,
             operations=tuple(self._operations),
+            known_nodes=dict(self._known_nodes) or UNSET,
             overrides=self.messages.overrides(),
             plan=replace(self._case.plan, duration=duration, faults=tuple(faults)),
         )
@@ -299,6 +306,16 @@ class DrivenRun:
 
     def free_threads(self, node: str | None) -> list[int]:
         """Return the idle threads that are tied to a node, or with None the idle ones that are not tied."""
+        return [thread for thread in self._idle_threads(node) if str(thread) not in self._known_nodes]
+
+    def _free_threads_knowing(self, nodes: Sequence[str]) -> list[int]:
+        """Return the idle threads that know just these nodes, and then the unused ones of the first node."""
+        used = {operation.thread for operation in self._operations}
+        idle = self._idle_threads(nodes[0])
+        knowing = [thread for thread in idle if self._known_nodes.get(str(thread)) == tuple(nodes)]
+        return knowing + [thread for thread in idle if thread not in used]
+
+    def _idle_threads(self, node: str | None) -> list[int]:
         case = self._case
         tied_threads = case.tied_threads or 0
         served = self.resolved.served(case)

@@ -6,15 +6,18 @@ The shrinker makes such cases, and so does a test that drives a run step by step
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
+from functools import cache
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
+
+from splitbrain.systems.contract import Client
 
 from ..generators import Answer, Context, Generator, Invocation, Pending
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Mapping, Sequence
+    from collections.abc import Callable, Iterable, Mapping, Sequence
 
-    from splitbrain.systems.contract import Client
+    from splitbrain.systems.contract import ClientEffect, ClientEvent
 
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec, ScriptedOperation
@@ -53,10 +56,21 @@ def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
     return Script(tuple(map(tuple, threads)))
 
 
+class _MadeOnFirstUse(Client):
+    """Stands in for a client until its first operation. Only then has a test said which nodes it knows."""
+
+    def __init__(self, make: Callable[[], Client]) -> None:
+        self._make = cache(make)
+
+    def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
+        return self._make().step(event, now)
+
+
 def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
     """Return `resolved` with a subclass of its system, whose first `tied_threads` clients know only one node.
 
-    Such a client can't try another node, so a test can choose which node gets a request.
+    Such a client can't try another node, so a test can choose which node gets a request. The threads in
+    the case's `known_nodes` know those nodes instead.
     """
     tied_threads = case.tied_threads
     if not tied_threads:
@@ -66,7 +80,15 @@ def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
     def client(name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Any]) -> Client:
         # A client is named after its process, as in "c7". A thread's processes differ by the concurrency.
         thread = int(name.removeprefix("c")) % case.concurrency
-        return system.client(name, [preferred] if thread < tied_threads else nodes, preferred, settings)
+        if thread >= tied_threads:
+            return system.client(name, nodes, preferred, settings)
+
+        def make() -> Client:
+            chosen = case.known_nodes.get(str(thread), ()) if case.known_nodes else ()
+            known = [node for node in nodes if node == preferred or node in chosen]
+            return system.client(name, known, preferred, settings)
+
+        return _MadeOnFirstUse(make)
 
     attributes = {"__module__": system.__module__, "client": staticmethod(client)}
     return replace(resolved, system=type(system.__name__, (system,), attributes))

@@ -96,6 +96,8 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     concurrency: Positive = 5
     tied_threads: Count | UnsetType = UNSET
     """The clients of so many first threads know only their preferred node. Left out of files if unset."""
+    known_nodes: Mapping[str, tuple[str, ...]] | UnsetType = UNSET
+    """By the number of such a thread, the nodes that it knows instead. Left out of files if unset."""
     rate: Annotated[float, Meta(ge=0)] = 10.0
     bursts: tuple[Burst, ...] | UnsetType = UNSET
     """Periods with another rate. Left out of files if unset."""

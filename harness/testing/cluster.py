@@ -17,10 +17,8 @@ from ..errors import UsageError
 from ..plugins import registry
 from ..runner.prepare import named_bugs, prepare
 from ..simulation.driven_run import empty_case
-from ..simulation.programs import has_python_programs
 from ..spec.keywords import run_options
 from ..spec.resolve import resolve
-from ..support.hash_seed import VARIABLE, is_pinned
 from .driving.clients import Clients
 from .operations import Names, listed
 from .session_defaults import first_seed
@@ -83,10 +81,6 @@ class Cluster(Clients):
     ) -> None:
         __tracebackhide__ = True
         subject = subject_of(tested, client)
-        if has_python_programs(subject.system) and not is_pinned("0"):
-            raise UsageError(
-                f"Python programs repeat only with one hash seed: run the tests with {VARIABLE}=0."
-            )
         if clients < 1:
             raise UsageError(f"`clients` must be a whole number above 0, not {clients!r}.")
         workloads, lent_workloads = named("workloads", [] if workload is None else [workload])

@@ -24,7 +24,9 @@ from ..judging.closing import CLOSING, remarks_on_closing
 from ..replay.simulated_run import keep_case
 from ..report.run_page import write_report
 from ..simulation.check_case import assess
+from ..simulation.programs import has_python_programs
 from ..simulation.simulate import simulate
+from ..support.hash_seed import VARIABLE, hash_seed_of, is_pinned
 from ..verdict import Cause
 from .failures import Inconclusive, ViolationFound
 from .session_defaults import failure_folder
@@ -39,6 +41,10 @@ NOTHING_TO_CHECK = (Cause.TESTED_TOO_LITTLE, Cause.NOT_CHECKED, Cause.DID_NOT_SE
 """A scenario is about one thing, and need not give every check something to decide."""
 
 IF_MEANT = "If the test means to leave the cluster broken, give it `recovers=False`."
+OTHER_HASH_SEED = (
+    "If the program depends on the order of a set, a replay may differ from this run. To rule that out, run "
+    f"the test with {VARIABLE}=0."
+)
 NO_REPLAY = (
     "The run can't be repeated from its steps, so it has no story or replay file. Either the test has "
     "changed a node, or the nodes are not deterministic, which `simulate` can show."
@@ -126,7 +132,10 @@ def _violation(
     """Return the error for a violation. It names no files if the case doesn't repeat without the test."""
     kinds = assessment.kinds
     if is_tried_by_hypothesis() or _repeats(run, outcome):
-        return violation_of(outcome.case, kinds, directory)
+        found = violation_of(outcome.case, kinds, directory)
+        if has_python_programs(run.resolved.system) and not is_pinned(hash_seed_of(outcome.case.settings)):
+            found.add_note(OTHER_HASH_SEED)
+        return found
     text = f"{', '.join(kinds)}: {assessment.violations[0].summary}\n\n{NO_REPLAY}"
     return ViolationFound(text, kinds=kinds, seed=outcome.case.seed, narrative="", path=Path())
 

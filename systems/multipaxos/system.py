@@ -40,7 +40,7 @@ class MultiPaxos(System):
     promises = ("linearizable", "consensus", "state-machine-safety")
     tolerates = (*System.tolerates, "reorder", "slow-disk", "clock-jump", "clock-skew")
     clock_bound = 0.2  # for progress only: decisions depend on no clock
-    leaders = {"leader": Leader("elected", rank_by="ballot")}
+    leaders = {"leader": Leader("elected", rank_by="ballot", flag="leads")}
     progress = (NotePattern("elected"), NotePattern("applied"))
     milestones = {
         "election": NotePattern("elected"),

@@ -11,6 +11,7 @@ import sys
 import threading
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, NoReturn
+from weakref import WeakKeyDictionary
 
 from ..external import OWN_SOCKETS, UPLOADED, WHOLE_PROGRAM
 from ..program import TOLERATED
@@ -23,6 +24,14 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ..contract import Json
+
+
+_FILES: WeakKeyDictionary[type, str | None] = WeakKeyDictionary()
+"""The file of each subclass. Its module can't be asked later, since a program's folder hides it."""
+
+
+def _file_of(defined: type) -> str | None:
+    return getattr(sys.modules.get(defined.__module__), "__file__", None)
 
 
 class Service(ProgramNode):
@@ -105,6 +114,10 @@ class Service(ProgramNode):
 
     # What the harness calls.
 
+    def __init_subclass__(cls, **keywords: Any) -> None:
+        super().__init_subclass__(**keywords)
+        _FILES[cls] = _file_of(cls)
+
     @classmethod
     def source_folder(cls) -> Path:
         """Return `source` as seen from the class that sets it, or else from the first to define `main`."""
@@ -113,7 +126,7 @@ class Service(ProgramNode):
         own = [each for each in cls.__mro__ if each is not Service]
         setting = [each for each in own if "source" in vars(each)]
         owner = setting[0] if setting else next((each for each in own[::-1] if "main" in vars(each)), cls)
-        file = Path(getattr(sys.modules.get(owner.__module__), "__file__", None) or Path.cwd() / "file")
+        file = Path(_FILES.get(owner) or _file_of(owner) or Path.cwd() / "file")
         # On a real node the class's file is in an archive, which knows the folder that it came from.
         archive = sys.modules.get("extensions")
         if hasattr(archive, "ORIGIN") and not file.exists():

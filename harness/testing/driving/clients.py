@@ -19,7 +19,7 @@ from ...plugins import registry
 from ...simulation.administration import Administration
 from ...simulation.driven_run import sample_operations
 from ...support.durations import as_seconds
-from ..operations import Load, Operation, as_json
+from ..operations import Load, Names, Operation, as_json, listed
 from .faults import Faults
 
 if TYPE_CHECKING:
@@ -31,11 +31,12 @@ BUSY_CLIENTS = 4
 class Clients(Faults):
     """Operations, which are recorded in the history, and requests, which are not."""
 
-    def invoke(self, f: str, key: Any = None, value: Any = None, *, at: str | None = None) -> Operation:
+    def invoke(self, f: str, key: Any = None, value: Any = None, *, at: Names | None = None) -> Operation:
         """Begin an operation, and leave it open.
 
-        With `at`, the client asks only that node, and tries again until its timeout if it is refused.
-        Without, it is the system's usual client, which goes from node to node.
+        With `at`, the client asks only that node, and tries again until its timeout if it is refused. Given
+        several nodes, it knows only those, and asks the first one first. Without `at`, it is the system's
+        usual client, which goes from node to node.
         """
         __tracebackhide__ = True
         workload = self._resolved.workload
@@ -45,10 +46,13 @@ class Clients(Faults):
                 f"The workload {workload.name} has no operation {f!r}{meant(str(f), known)}; it has "
                 f"{', '.join(known)}. The cluster's `workload` can be {', '.join(self.system.workloads)}."
             )
-        node = None if at is None else self._node(at)
-        if node is not None and node not in self.served:
-            raise UsageError(f"{node} takes no operations; clients ask {', '.join(self.served)}.")
-        invocation = self._run.invoke(f, as_json(key, "key"), as_json(value, "value"), node)
+        nodes = () if at is None else (self._node(at),) if isinstance(at, str) else self._members(at)
+        if at is not None and not nodes:
+            raise UsageError("`at` names no node; leave it out for a client that knows them all.")
+        for node in nodes:
+            if node not in self.served:
+                raise UsageError(f"{node} takes no operations; clients ask {', '.join(self.served)}.")
+        invocation = self._run.invoke(f, as_json(key, "key"), as_json(value, "value"), nodes)
         return Operation(invocation, self._run.lines)
 
     def wait(self, operation: Operation) -> Operation:
@@ -58,7 +62,7 @@ class Clients(Faults):
         self.run_until(lambda: operation.outcome, within=within, what=f"the end of {operation}")
         return operation
 
-    def call(self, f: str, key: Any = None, value: Any = None, *, at: str | None = None) -> Any:
+    def call(self, f: str, key: Any = None, value: Any = None, *, at: Names | None = None) -> Any:
         """Send an operation as `invoke` does, wait for its answer, and return the result.
 
         Raises:
@@ -67,7 +71,7 @@ class Clients(Faults):
         __tracebackhide__ = True
         operation = self.wait(self.invoke(f, key, value, at=at))
         if operation.outcome != "ok":
-            place = f" at {at}" if at else ""
+            place = f" at {' or '.join(listed(at))}" if at else ""
             raise self._failure(f"{operation}{place} ended as {operation.outcome}: {operation.error}.")
         return operation.value
 

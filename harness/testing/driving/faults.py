@@ -234,7 +234,7 @@ class Faults(Messages):
         __tracebackhide__ = True
         if not _is_message(body):
             raise UsageError(f"A message is a dict with a `type`, and not {body!r}.")
-        if self._run.world.has_sockets:
+        if self._uses_sockets:
             raise UsageError("These nodes use sockets, whose messages can't be forged.")
         self._check_type(body["type"])
         receiver = self._node(dest)

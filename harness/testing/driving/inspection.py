@@ -130,7 +130,12 @@ class Inspection(Lifecycle):
             )
         if kind is not None and kind not in kinds:
             raise UsageError(f"There is no leader of the kind {kind!r}; there is {', '.join(kinds)}.")
-        return self._seen.nemesis.leading()[kind or next(iter(kinds))]
+        kind = kind or next(iter(kinds))
+        flag = getattr(kinds[kind], "flag", None)
+        claiming = self._seen.nemesis.leading()[kind]
+        if flag is None:
+            return claiming
+        return tuple(node for node in claiming if node in self.up and getattr(self[node], flag))
 
     def _members(self, names: Names) -> tuple[str, ...]:
         """Return the nodes that some names of nodes, roles or groups stand for."""

@@ -13,7 +13,10 @@ from __future__ import annotations
 from functools import cached_property
 from typing import TYPE_CHECKING, Literal, Unpack
 
+from splitbrain.systems.external import OWN_SOCKETS
+
 from ...backends.base import CLIENTS
+from ...backends.capabilities import any_can
 from ...backends.sim.chosen_messages import Message, Rule
 from ...errors import UsageError, meant
 from ...faults.interventions import DroppedMessages, DuplicatedMessages, HeldMessages, Span
@@ -37,6 +40,11 @@ class Messages(Waiting):
     def message_types(self) -> tuple[str, ...] | None:
         """The types of the messages between nodes, or None unless all nodes are made of `on_` handlers."""
         return handled_types(self.system, self._case.bugs)
+
+    @property
+    def _uses_sockets(self) -> bool:
+        """Whether the nodes send bytes. A Maelstrom program sends messages, although it runs as a service."""
+        return any_can(self._resolved.classes.values(), OWN_SOCKETS)
 
     def hold(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
         """From now on, keep messages of some types from arriving until `deliver`. Return a rule for `end`.
@@ -121,7 +129,7 @@ class Messages(Waiting):
     def _add_rule(
         self, action: Literal["hold", "drop", "copy", "pass"], kind: Names | None, which: MessageKeywords
     ) -> Rule:
-        if self._run.world.has_sockets:
+        if self._uses_sockets:
             raise UsageError("These nodes use sockets, whose messages can't be chosen; use a partition.")
         choice = self._choice(kind, which)
         rule = Rule(action, choice)

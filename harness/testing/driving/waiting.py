@@ -117,7 +117,7 @@ class Waiting(Inspection):
         """Return a failure that also says what may be in the way."""
         run = self._seen
         facts = {
-            "leading": [node for nodes in run.nemesis.leading().values() for node in nodes],
+            "leading": [node for kind in self.system.leaders for node in self.leaders(kind)],
             "down": [node for node in self.nodes if node not in self.up],
             "faults": [f"{fault.entry.fault} of {' and '.join(fault.nodes)}" for fault in self._faults_on()],
             "rules": [f"{rule.action} {rule.matches}" for rule in run.messages.rules],
