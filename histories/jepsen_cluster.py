@@ -43,7 +43,7 @@ class Cluster(NamedTuple):
     began: float | None
     """The time from which the history counts, if the log names it."""
     logged: Mapping[str, Sequence[float]]
-    """Otherwise, by process, when each of its invocations and completions was logged."""
+    """By process, when each of its invocations and completions was logged, if that is needed."""
 
     def node_of(self, process: int) -> str:
         """Return a process's node. Threads take the nodes in turn, and keep theirs after a crash."""
@@ -74,18 +74,38 @@ def cluster_of(history: Path) -> Cluster | None:
     nodes = NODES.search(log)
     concurrency = CONCURRENCY.search(log)
     start = CLOCK_START.search(log)
-    logged = defaultdict(list)
     # The history of one key lacks most of the logged events.
-    if start is None and folder == history.absolute().parent:
-        for event in EVENT.finditer(log):
-            logged[event[5].decode()].append(_second_of_day(event))
+    logged = _logged(log) if start is None and folder == history.absolute().parent else {}
     return Cluster(
         folder,
         tuple(name.decode() for name in (NAME.findall(nodes[1]) if nodes else _stored_nodes(test))),
         int(concurrency[1]) if concurrency else _stored_concurrency(test),
         _second_of_day(start) if start else None,
-        dict(logged),
+        logged,
     )
+
+
+def cluster_in_log(log: Path) -> Cluster | None:
+    """Return what a log says about itself, if it is read as the history and its lines have times."""
+    text = _beginning(log.parent, log.name)
+    logged = _logged(text)
+    nodes = NODES.search(text)
+    concurrency = CONCURRENCY.search(text)
+    start = CLOCK_START.search(text)
+    names = tuple(name.decode() for name in NAME.findall(nodes[1])) if nodes else ()
+    began = _second_of_day(start) if start else None
+    return (
+        Cluster(log.absolute().parent, names, int(concurrency[1]) if concurrency else 0, began, logged)
+        if logged
+        else None
+    )
+
+
+def _logged(log: bytes) -> dict[str, list[float]]:
+    logged = defaultdict(list)
+    for event in EVENT.finditer(log):
+        logged[event[5].decode()].append(_second_of_day(event))
+    return dict(logged)
 
 
 def _second_of_day(found: re.Match[bytes]) -> float:

@@ -10,6 +10,10 @@ Our own runs mark each line with a `phase` and an `id`. Jepsen's log has only st
   nodes ends the fault only on those; one that names none ends it everywhere.
 - Names say which step ends which fault (`ends`). A step that is known neither to last nor to be ended by
   anything, such as `leave`, is over once it has completed.
+- Names alone don't say whether `start-X` or `stop-X` is the fault, unless X is known to be one. The history
+  does: a test breaks a thing before it mends it.
+- In a history without a bare `start`, a bare `stop` also ends each fault that no other step can end.
+- A process that was killed is no longer paused.
 """
 
 from __future__ import annotations
@@ -33,6 +37,8 @@ LASTING = frozenset({"start", "kill", "pause", "partition", "isolate", "split", 
 """The verbs of faults that don't end by themselves."""
 OF_PROCESSES = frozenset({"node", "nodes", "process", "processes", "db", "server", "all"})
 """Nouns that say no more than that a verb is about the nodes, as in `kill-node`."""
+HARMS = (LASTING - {"start"}) | {"packet", "clock", "netem", "slow", "flaky", "fault", "nemesis"}
+"""Words by which the X of `stop-X` is a fault, and not a part of the system."""
 USUAL_NODE = re.compile(r"n\d+")
 
 
@@ -91,18 +97,19 @@ def _step(first: Mapping[str, Any], last: Mapping[str, Any]) -> Step:
 
 def _by_phase(nemesis: Sequence[Mapping[str, Any]]) -> Iterator[Fault]:
     """Pair the lines of our own runs by their `id`. Any other line is a fault that is over at once."""
-    begun: dict[str, Step] = {}
+    begun: dict[str, Fault] = {}
     for line in nemesis:
         fields = line["value"] if isinstance(line.get("value"), dict) else {}
         identity = str(fields.get("id"))
         step = _step(line, line)
+        nodes = list(map(str, fields["nodes"])) if isinstance(fields.get("nodes"), list) else []
         if fields.get("phase") == "begin":
-            begun[identity] = step
+            begun[identity] = Fault(step, None, nodes)
         elif fields.get("phase") == "end" and identity in begun:
-            yield Fault(begun.pop(identity), step)
+            yield begun.pop(identity)._replace(end=step)
         else:
-            yield Fault(step, step)
-    yield from (Fault(step, None) for step in begun.values())
+            yield Fault(step, step, nodes)
+    yield from begun.values()
 
 
 def _steps(nemesis: Sequence[Mapping[str, Any]]) -> Iterator[Step]:
@@ -126,26 +133,66 @@ def _by_name(steps: Sequence[Step], cluster: Collection[str]) -> Iterator[Fault]
     A fault may end in parts. After `kill` on n1 and n2, `start` on n1 yields the fault on n1, and leaves it
     on for n2.
     """
-    names = {step.name for step in steps}
+    meant = _meant_names(steps)
+    names = set(meant.values())
     lasting = {name for name in names if _lasts(name, names)}
-    on: list[Fault] = []
+    ended_by = {name: [other for other in sorted(lasting) if ends(name, other)] for name in names}
+    if "stop" in names and "start" not in names:
+        ended_by["stop"] += sorted(lasting.difference(*ended_by.values(), ["stop"]))
+    are_no_faults = {name for name in names if _is_no_fault(name, names)}
+    on: dict[str, list[Fault]] = {name: [] for name in lasting}
     for step in steps:
+        name = meant[step.name]
         nodes = step.nodes(cluster)
-        ended = [fault for fault in on if ends(step.name, fault.begin.name)]
-        for fault in ended:
-            on.remove(fault)
-            # Healing the network is for all links, whichever nodes report it.
-            is_partial = bool(nodes) and not _is_of_network(fault.begin)
-            still_on = [node for node in fault.nodes if is_partial and node not in nodes]
-            if not still_on or len(still_on) < len(fault.nodes):
-                yield Fault(fault.begin, step, [node for node in fault.nodes if node not in still_on])
-            if still_on:
-                on.append(fault._replace(nodes=still_on))
-        if not ended and step.name in lasting:
-            on.append(Fault(step, None, nodes))
-        elif not ended and not _is_no_fault(step.name, names):
+        is_remedy = any(on[other] for other in ended_by[name])
+        # A kill that names no nodes may have hit others than the paused ones.
+        paused = [other for other in on if nodes and _kills_what_is_paused(name, other)]
+        for other in (*ended_by[name], *paused):
+            over, on[other] = _after(step, nodes, on[other])
+            yield from over
+        if not is_remedy and name in lasting:
+            on[name].append(Fault(step, None, nodes))
+        elif not is_remedy and name not in are_no_faults:
             yield Fault(step, step, nodes)
-    yield from on
+    for faults in on.values():
+        yield from faults
+
+
+def _after(step: Step, nodes: Sequence[str], faults: Sequence[Fault]) -> tuple[list[Fault], list[Fault]]:
+    """Return the parts of some faults that a step on some nodes ends, and those that stay on."""
+    over, left = [], []
+    for fault in faults:
+        # Healing the network is for all links, whichever nodes report it.
+        is_partial = bool(nodes) and not _is_of_network(fault.begin)
+        still_on = [node for node in fault.nodes if is_partial and node not in nodes]
+        if not still_on or len(still_on) < len(fault.nodes):
+            over.append(Fault(fault.begin, step, [node for node in fault.nodes if node not in still_on]))
+        if still_on:
+            left.append(fault._replace(nodes=still_on))
+    return over, left
+
+
+def _meant_names(steps: Sequence[Step]) -> dict[str, str]:
+    """Return for each name the one by which it is paired: `kill-X` for a `stop-X` that stops a process.
+
+    X is a process if it is not known as a fault, and the history stops it before it ever starts it.
+    """
+    meant: dict[str, str] = {}
+    started = set()
+    for name in dict.fromkeys(step.name for step in steps):
+        verb, *subject = _words(name)
+        if verb == "start":
+            started.add(frozenset(subject))
+        meant[name] = name
+        if verb == "stop" and subject and HARMS.isdisjoint(subject) and frozenset(subject) not in started:
+            meant[name] = "-".join(["kill", *subject])
+    # Without a `start-X`, a `stop-X` is a remedy: `stop-truncate` ends `truncate`.
+    return {name: each if frozenset(_words(name)[1:]) in started else name for name, each in meant.items()}
+
+
+def _kills_what_is_paused(step: str, fault: str) -> bool:
+    killed, paused = (set(_words(name)) - OF_PROCESSES for name in (step, fault))
+    return "kill" in killed and "pause" in paused and killed - {"kill"} in (set(), paused - {"pause"})
 
 
 def _is_of_network(step: Step) -> bool:

@@ -118,7 +118,7 @@ def check(
 
 
 def _as_json(verdict: Verdict) -> str:
-    return json.dumps(verdict.to_json(), default=str)
+    return json.dumps(with_context(verdict), default=str)
 
 
 def _as_text(verdict: Verdict) -> str:

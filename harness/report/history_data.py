@@ -177,6 +177,13 @@ def has_ticks(history: History) -> bool:
     return history.time[-1] - history.time[0] < MIN_NANOSECONDS and history.time[-1] < 2**53
 
 
+def has_real_times(history: History) -> bool:
+    """Return whether the time stamps are nanoseconds, by the file's word or by how far apart they are."""
+    if not history or history[0].time is None:
+        return False
+    return history.has_nanoseconds or history.time[-1] - history.time[0] >= MIN_NANOSECONDS
+
+
 def time_text(history: History, time: int | None) -> str:
     """Return a time stamp as the pages show it; "" if there is none."""
     if time is None:

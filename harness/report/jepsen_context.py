@@ -22,7 +22,7 @@ from splitbrain.checkers.values import listed
 from splitbrain.histories.columns import column
 from splitbrain.histories.dialects.quoting import native_lines
 from splitbrain.histories.directories import files_of
-from splitbrain.histories.jepsen_cluster import Cluster, cluster_of
+from splitbrain.histories.jepsen_cluster import Cluster, cluster_in_log, cluster_of
 from splitbrain.histories.nemesis import faults_of
 
 from ..judging.context import cut_in_words
@@ -50,7 +50,7 @@ def jepsen_context(
     source = Path(history.source)
     files = files_of(source) if source.is_dir() else []
     file = files[0] if len(files) == 1 else source
-    cluster = cluster_of(file)
+    cluster = cluster_of(file) or (cluster_in_log(file) if history.format == "jepsen-log" else None)
     dated = _with_logged_times(history, cluster) if cluster else None
     history = dated or history
     lines = native_lines(
@@ -69,7 +69,7 @@ def jepsen_context(
         placed.append({**({"quoted": quoted} if says_more else {}), **operation, "node": node})
         if dated:
             placed[-1] |= {"time": dated.time[index] / SECOND, "end_time": dated.end_time[index] / SECOND}
-    faults = sorted(_faults(history, cluster.nodes if cluster else ()), key=lambda fault: fault["began"])
+    faults = faults_in(history, cluster.nodes if cluster else ())
     context: dict[str, Any] = {"operations": placed, **({"faults": faults} if faults else {})}
     if cluster is None:
         return context
@@ -91,7 +91,7 @@ def _with_logged_times(history: History, cluster: Cluster) -> History | None:
         positions[str(operation.process)] += [end for end in ends if end is not None]
     # An exception ends its process, and is logged in another form.
     crashed = {str(operation.process) for operation in history if operation.status == "info"}
-    first = next(iter(cluster.logged.values()))[0]
+    first = next(iter(cluster.logged.values()))[0] if cluster.began is None else cluster.began
     times = {}
     for process, of_process in positions.items():
         logged = cluster.logged.get(process, ())
@@ -114,6 +114,11 @@ def _wall_clock(history: History, cluster: Cluster) -> float | None:
     if first.time is not None and (logged := cluster.logged.get(str(first.process))):
         return logged[0] - (first.time - origin_of(history)) / SECOND
     return cluster.began
+
+
+def faults_in(history: History, nodes: Sequence[str] = ()) -> list[dict[str, Any]]:
+    """Return the faults of a history in any format, as a context has them. `nodes` are all, if known."""
+    return sorted(_faults(history, nodes), key=lambda fault: fault["began"])
 
 
 def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:

@@ -81,16 +81,23 @@ def _suite(suite: Suite) -> ET.Element:
 def render_junit(verdicts: Sequence[Json]) -> str:
     """Return a test case for each verdict: a violation or a missed bound fails, and unknown is an error."""
     return render_suites(
-        Suite("splitbrain", [_of_verdict(typed(ReportedVerdict, verdict)) for verdict in verdicts])
+        Suite(
+            "splitbrain",
+            [_of_verdict(typed(ReportedVerdict, verdict), verdict.get("context")) for verdict in verdicts],
+        )
     )
 
 
-def _of_verdict(verdict: ReportedVerdict) -> JunitCase:
+def _of_verdict(verdict: ReportedVerdict, context: Json | None) -> JunitCase:
     path = Path(str(verdict.file or verdict.run or f"explore/{verdict.system}"))
     outcome = "" if verdict.valid is True else "failure" if verdict.valid is False else "error"
     if not outcome and not all(bound.held for bound in verdict.requirements):
         outcome = "failure"
     details = [str(each.summary) for each in verdict.violations]
+    if verdict.violations and context and context.get("faults"):
+        from .witness.view import witness_of
+
+        details[1:1] = filter(None, [witness_of(verdict.violations[0], context).where])
     name = path.name
     if verdict.run and (tested := _what_ran(Path(verdict.run))):
         name = tested

@@ -92,7 +92,7 @@ def write_files(files: Files, verdict: Verdict, path: Path) -> None:
         else:
             write_text(files.dot, graph)
     if files.junit is not None:
-        write_junit(files.junit, [verdict.to_json()])
+        write_junit(files.junit, [with_context(verdict)])
     if files.witness is not None:
         from .witness.page import render_page
 
@@ -114,7 +114,7 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
         from splitbrain.histories.dialects.quoting import quoted
 
         from ..judging.context import context_of
-        from .history_data import has_ticks, origin_of
+        from .history_data import has_real_times, has_ticks, origin_of
 
         operations = context_of(verdict.violations, verdict.history)["operations"]
         origin = origin_of(verdict.history) / 1e9
@@ -131,6 +131,10 @@ def with_context(verdict: Verdict) -> dict[str, Any]:
             from .jepsen_context import jepsen_context
 
             document["context"] |= jepsen_context(verdict.history, verdict.model, operations)
+        elif verdict.history.nemesis and has_real_times(verdict.history):
+            from .jepsen_context import faults_in
+
+            document["context"] |= {"faults": faults} if (faults := faults_in(verdict.history)) else {}
         if "logs" in document["context"]:
             from ..judging.symptoms import with_symptoms
 

@@ -166,6 +166,7 @@ class Translation:
         reading = self._reading
         events = table.first_of(reading.fields("event"))
         clients = table.first_of(reading.fields("client"))
+        steps = table.first_of(reading.fields("function"))
         has_client = bool(reading.fields("client"))
         names_both = bool(reading.fields("function-event"))
         invoked: dict[Any, str] = {}
@@ -181,7 +182,8 @@ class Translation:
                 function = invoked.get(word_of(client), named)
             meaning = self._outcomes.decisive(number, function)[0]
             if client == NEMESIS and not self.is_whole and not vocabulary.kind_of(function):
-                rows.append(Row(number, record.line, {"process": NEMESIS}, {}, function, is_answer=False))
+                step = word_of(steps[number]) if function == SKIP else function  # a fault keeps its name
+                rows.append(Row(number, record.line, {"process": NEMESIS}, {}, step, is_answer=False))
             elif SKIP in (function, meaning) or (not named if self.is_whole else events[number] is None):
                 skipped.append((record, SKIP in (function, meaning)))
             elif client is None and not self.is_whole:

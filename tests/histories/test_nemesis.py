@@ -63,3 +63,25 @@ def test_the_network_is_healed_as_a_whole():
 
 def test_a_step_that_nothing_ends_is_one_fault_and_a_check_is_none():
     assert spans(("leave", "n3"), ("check-offsets", None)) == [("leave", ["n3"], 0, 0)]
+
+
+def test_a_part_that_is_stopped_before_it_is_ever_started_is_a_process():
+    steps = [("stop-master", ["n1"]), ("start-master", ["n1", "n2"]), ("start-master", ["n1", "n2"])]
+    assert spans(*steps, ("stop-master", ["n2"])) == [
+        ("stop-master", ["n1"], 0, 1),
+        ("stop-master", ["n2"], 3, None),
+    ]
+    assert spans(("start-stall", None), ("stop-stall", None)) == [("stall", [], 0, 1)]
+    assert spans(("stop-partition", None), ("start-partition", None)) == [("partition", [], 1, None)]
+
+
+def test_a_bare_stop_ends_what_nothing_else_ends():
+    assert spans(("kill", None), ("stop", None)) == [("kill", [], 0, 1)]
+    assert spans(("kill", None), ("stop", None), ("restart", None)) == [("kill", [], 0, 2)]
+    assert spans(("bump", None), ("start", None), ("stop", None))[0] == ("bump", [], 0, None)
+
+
+def test_a_killed_process_is_no_longer_paused():
+    steps = [("pause", ["n1", "n2"]), ("kill", ["n2"]), ("start", ["n2"]), ("resume", None)]
+    assert spans(*steps) == [("pause", ["n2"], 0, 1), ("pause", ["n1"], 0, 3), ("kill", ["n2"], 1, 2)]
+    assert spans(("pause-pd", ["n1"]), ("kill-tikv", ["n1"]))[0] == ("pause-pd", ["n1"], 0, None)
