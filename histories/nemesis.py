@@ -160,7 +160,8 @@ def _by_name(steps: Sequence[Step], cluster: Collection[str]) -> Iterator[Fault]
 
 def _after(step: Step, nodes: Sequence[str], faults: Sequence[Fault]) -> tuple[list[Fault], list[Fault]]:
     """Return the parts of some faults that a step on some nodes ends, and those that stay on."""
-    over, left = [], []
+    over = []
+    left = []
     for fault in faults:
         # Healing the network is for all links, whichever nodes report it.
         is_partial = bool(nodes) and not _is_of_network(fault.begin)

@@ -43,7 +43,7 @@ class Flaw(NamedTuple):
     times: int = 1
     """How often it occurs."""
     actions: tuple[int, ...] = ()
-    """Two reads that disagree, if that is the anomaly."""
+    """Of lists, the two actions that show it."""
 
 
 class Inference(Protocol):

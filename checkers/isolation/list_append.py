@@ -19,7 +19,7 @@ from .evidence import violation_of_cycle
 from .inference import Flaw, graph_of
 from .list_dependencies import infer_edges
 from .list_versions import FLAWS, find_versions
-from .missed_appends import among_reads, first_missed
+from .missed_appends import among_reads, among_updates, first_missed
 from .reordering import reorder
 from .sources import reads_of_lists
 from .transactions import READ, WRITE, ActionColumns, read_transactions
@@ -199,7 +199,7 @@ class ListAppends:
             "lost-update": f"{did}, and its read of that key did not show that {self.did(other)}",
         }[anomaly]
         members = tuple(sorted({int(owner[action]), int(owner[other])}))
-        return Flaw(anomaly, text, members, times, (action, other) if anomaly == "incompatible-order" else ())
+        return Flaw(anomaly, text, members, times, (action, other))
 
     def reads_of_order(self, edge: Edge) -> Sequence[int]:
         """Return the longest read of the list."""
@@ -236,7 +236,8 @@ class ListAppends:
         """Return an acknowledged append that a later read lacks."""
         history = self.recorded or self.transactions
         if isinstance(shown, Flaw):
-            pairs = among_reads(history, shown.actions)
+            find = {"incompatible-order": among_reads, "lost-update": among_updates}.get(shown.anomaly)
+            pairs = find(history, shown.actions) if find else []
         else:
             pairs = [
                 (self._actions(edge)[1], read)

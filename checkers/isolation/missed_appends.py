@@ -40,8 +40,6 @@ def first_missed(
 
 def among_reads(history: Transactions, reads: Sequence[int]) -> list[tuple[int, int]]:
     """Pair each of some reads of one list with the appends that it lacks and another of them has."""
-    if not reads:
-        return []
     on_list = compress(count(), map(int(history.key[reads[0]]).__eq__, plain(history.key)))
     appends = {
         int(history.elements[history.start[each]]): each for each in on_list if history.kind[each] != READ
@@ -52,6 +50,16 @@ def among_reads(history: Transactions, reads: Sequence[int]) -> list[tuple[int, 
         missing = (number for number in _numbers(history, having) if number not in found)
         pairs += [(appends[number], lacking) for number in missing if number in appends]
     return pairs
+
+
+def among_updates(history: Transactions, appends: Sequence[int]) -> list[tuple[int, int]]:
+    """Pair each of some appends to one list with the reads of that list by the others' transactions."""
+    return [
+        (append, read)
+        for append, other in permutations(appends, 2)
+        for read in range(history.first[history.owner[other]], other)
+        if history.kind[read] == READ and history.key[read] == history.key[append]
+    ]
 
 
 def _numbers(history: Transactions, read: int) -> Sequence[int]:

@@ -88,13 +88,13 @@ def render_junit(verdicts: Sequence[Json]) -> str:
     )
 
 
-def _of_verdict(verdict: ReportedVerdict, context: Json | None) -> JunitCase:
+def _of_verdict(verdict: ReportedVerdict, context: object) -> JunitCase:
     path = Path(str(verdict.file or verdict.run or f"explore/{verdict.system}"))
     outcome = "" if verdict.valid is True else "failure" if verdict.valid is False else "error"
     if not outcome and not all(bound.held for bound in verdict.requirements):
         outcome = "failure"
     details = [str(each.summary) for each in verdict.violations]
-    if verdict.violations and context and context.get("faults"):
+    if verdict.violations and isinstance(context, dict) and context.get("faults"):
         from .witness.view import witness_of
 
         details[1:1] = filter(None, [witness_of(verdict.violations[0], context).where])

@@ -54,7 +54,8 @@ def test_a_delete_that_misses_a_written_key_is_a_violation(check, reading):
 
 @pytest.mark.parametrize("seed", range(12))
 def test_deletes_that_truly_found_nothing_convict_no_store(check, seed):
-    state, records = {}, []
+    state = {}
+    records = []
     random = Random(seed)
     for each in draw_history(random):
         name = random.choice(["get", "put", "delete"])

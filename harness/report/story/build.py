@@ -234,10 +234,10 @@ def _rows_of_outage(evidence: Evidence, moment: float, recorded: Recorded | None
 
 
 def _faults_around(witness: WitnessView, context: Context, began: float, moment: float) -> list[FaultWindow]:
-    """Return the faults around a witness, those from `began` to `moment`, and the last to begin before."""
+    """Return the faults around a witness, those from `began` to `moment`, and the last before `moment`."""
     every = [FaultWindow.of(fault) for fault in context.faults or ()]
     of_span = faults_around([WitnessEvent("", time=min(began, moment), end_time=moment)], every)
-    earlier = sorted((fault for fault in every if fault.began <= min(began, moment)), key=attrgetter("began"))
+    earlier = sorted((fault for fault in every if fault.began <= moment), key=attrgetter("began"))
     return list(dict.fromkeys([*witness.closest_faults, *of_span, *earlier[-1:]]))
 
 

@@ -47,6 +47,23 @@ def test_an_inferred_order_names_its_read_which_is_no_part_of_the_certificate():
     assert title_of(violation.to_json()) == "lost append (G0-realtime)"
 
 
+def test_a_lost_update_is_told_by_the_earlier_append():
+    verdict = splitbrain.check(
+        [
+            {
+                "process": number,
+                "type": kind,
+                "f": "txn",
+                "value": [["r", "x", found], ["append", "x", number]],
+            }
+            for number in (1, 2)
+            for kind, found in (("invoke", None), ("ok", []))
+        ]
+    )
+    assert verdict.reason.startswith("Transaction 0 appended 1 to x and was acknowledged, but transaction 2")
+    assert "lacks 1. lost-update" in verdict.reason
+
+
 def test_appends_that_are_only_out_of_order_are_not_called_lost():
     verdict = splitbrain.check(in_turn(1, 2, [2, 1]))
     assert verdict.reason.startswith("G0-realtime (write cycle)")
