@@ -177,13 +177,13 @@ def sharded_read_after_move(system):
 
 
 SCHEDULES = {
-    raft_vote_cleared: {"ES"},
-    raft_vote_counted_twice: {"ES"},
+    raft_vote_cleared: {"ES", "WORD"},
+    raft_vote_counted_twice: {"ES", "WORD"},
     raft_compacted_voter: {"LC", "SMS"},
     raft_restart_breaks_lease: {"LIN"},
-    raft_truncated_members: {"LC", "SMS", "LIN"},
+    raft_truncated_members: {"LC", "SMS", "LIN", "WORD"},
     raft_early_read: {"LIN"},
-    raft_removed_leader_counts: {"LC", "SMS", "LIN"},
+    raft_removed_leader_counts: {"LC", "SMS", "LIN", "WORD"},
     sharded_snapshot_merged: {"LIN"},
     sharded_read_after_move: {"LIN"},
 }
