@@ -87,8 +87,9 @@ class StalledClients:
         elif self._patient_until and self._answers_late(now):
             self._patient_until = now + self._timeout
         elif now >= self._next_wait and (hanging or self._keep_timing_out(now)):
-            # Each client gets one long wait. The proof of an outage needs many short ones.
-            self._patient_until = now + self._timeout
+            # Each client gets one long wait. The proof of an outage needs many short ones. If only some
+            # operations time out, it takes longer until one of those is sent.
+            self._patient_until = now + (self._timeout if hanging else self._recovery)
             self._next_wait = now + 2 * patience
         interpreter.timeout = patience if now < self._patient_until else self._timeout
 
@@ -97,7 +98,7 @@ class StalledClients:
         if not self._is_thorough:
             return False
         for track in self._attempts.by_node.values():
-            recent = track.within(now - self._recovery - 2 * self._timeout, now)
+            recent = track.within(now - 2 * (self._recovery + self._timeout), now)
             timeouts = [each for each in recent if each.status == "info" and not each.is_prompt]
             if has_lasted(timeouts, self._recovery) and track.first_served(timeouts[0].invoked):
                 return True

@@ -17,7 +17,7 @@ by the first row that fits:
     recovered by itself    any other                           the first run, with its outage cleared
 
 A simulation has no busy machine, so a run that never recovered did so by the system's own doing. It counts as
-recovered only if the case *explains* its outage: it passes with the usual timeouts, or the nodes that refused
+recovered only if the case *explains* its outage: it passes with the usual clients, or the nodes that refused
 were standbys, which only a calm start can show. Crash points that struck the final operations explain a
 cleared outage too. Any other counts against a search, as it does on processes (`conclusion/suspicions.py`).
 
@@ -110,7 +110,7 @@ def _after_passing_follow_up(first: JudgedRun, last: JudgedRun, resolved: Resolv
         return assessment.without_outage(is_explained=True)
     if not _has_repeated(last.outcome, first.outcome):
         return assessment
-    was_impatient = _passes_with_usual_timeout(first, resolved)
+    was_impatient = _passes_with_usual_clients(first, resolved)
     if first.outcome.ending.stuck and not was_impatient:
         return assessment
     return assessment.without_outage(is_explained=was_impatient or _was_only_hit_at_the_end(first))
@@ -139,20 +139,25 @@ def _has_blamed_standbys(first: JudgedRun, last: JudgedRun) -> bool:
     return has_a_leader and first_trouble(facts) is None and not any(judge_keys(facts))
 
 
-def _passes_with_usual_timeout(run: JudgedRun, resolved: Resolved) -> bool:
-    """Return whether a run passes if its clients get the usual timeout once it should serve again."""
+def _passes_with_usual_clients(run: JudgedRun, resolved: Resolved) -> bool:
+    """Return whether a run passes if its clients behave as those of `splitbrain run` once it has trouble.
+
+    Those have the usual timeout, and get patient with a slow system, which the clients of a brief case hardly
+    do.
+    """
     outcome = run.outcome
     case = outcome.case
     usual = as_on_processes(case, resolved.system).operation_timeout
     judgement = run.assessment.judgement
-    if usual == case.operation_timeout or judgement is None or not outcome.is_repeatable:
+    has_usual_clients = usual == case.operation_timeout and not case.brief
+    if has_usual_clients or judgement is None or not outcome.is_repeatable:
         return False
     facts = judgement.facts
     if outcome.ending.stuck:  # an earlier change could keep the run from getting stuck at all
         since = (outcome.ending.healed or 0) + facts.recovery
     else:
         since = max(0, (first_trouble(facts) or 0) - PROGRESS_INTERVAL)
-    patient = with_patient_clients(case, timeout=round(usual * SECOND), since=since)
+    patient = with_patient_clients(replace(case, brief=UNSET), timeout=round(usual * SECOND), since=since)
     again = simulate(patient, resolved)
     assessment = assess(resolved, again)
     return not (again.cut_short or assessment.doubts or assessment.kinds)

@@ -276,7 +276,7 @@ class Session:
         def on_progress(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             watch(phase, now, interpreter, nemesis)
             if (later := self._case.later_timeout) and now >= later.since:
-                interpreter.timeout = later.timeout
+                interpreter.timeout = max(interpreter.timeout, later.timeout)
             self._load.pass_on(world.notes)
             if enough is not None and not self._is_enough:
                 self._is_enough = enough(self._history, world.notes)

@@ -68,7 +68,7 @@ class Burst(Struct, frozen=True, array_like=True):
 
 
 class LaterTimeout(Struct, frozen=True, array_like=True):
-    """The operations that begin from `since` on have this `timeout`."""
+    """The operations that begin from `since` on have at least this `timeout`."""
 
     since: Count
     timeout: Positive

@@ -17,13 +17,14 @@ class Restarting(Node):
 
     def started(self):
         self.since = self.now
+        self.was_restarted = self.boots > 0
         self.persist("boot")
 
     def wrote_boot(self):
         self.boots += 1
 
     def is_just_back(self, seconds):
-        return self.boots > 1 and self.now - self.since < seconds
+        return self.was_restarted and self.now - self.since < seconds
 
 
 class Store(Restarting):
@@ -76,7 +77,7 @@ class ColdStore(Store):
 
     def serve_any(self, request, operation):
         self.reads += operation["type"] == "read"
-        if self.boots > 1 and operation["type"] == "read" and self.reads % 3 == 0:
+        if self.was_restarted and operation["type"] == "read" and self.reads % 3 == 0:
             self.timer("fetched", *request, operation["key"], delay=2.5)
         else:
             super().serve_any(request, operation)

@@ -64,6 +64,7 @@ class ShakenByEarlyRestart(Lagging):
     name = "shaken"
     summary = "a store that takes `lag` seconds for some answers after a restart in its first second"
     roles = {"store": Role(Shaken, 1, fixed=True)}
+    settings = {**Lagging.settings, "attempt_timeout": 1000.0}  # a retry would get a quick answer
 
 
 class Sulking(Replica):

@@ -67,7 +67,7 @@ def back_at(facts: Facts, node: str, window: Span) -> int:
     last_hit = next((fault for fault in latest_first if _hits(fault, node)), None)
     if last_hit is None:
         return 0
-    served = facts.attempts.by_node[node].first_served(last_hit.ended or 0)
+    served = facts.attempts.by_node[node].first_served(last_hit.cleared or last_hit.ended or 0)
     return FOREVER if served is None else served.invoked
 
 
