@@ -18,9 +18,12 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.contract import SECOND
 
 from ..judging.gather import unplanned_faults
+from ..judging.rules.timeline import timeline_of
+from ..spec.ending import Ending
 
 if TYPE_CHECKING:
     from ..faults.nemesis import Nemesis
+    from ..faults.status import PlanStatus
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
     from .fact_recorder import FactRecorder
@@ -46,25 +49,27 @@ class FreshClients:
 
         def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             if phase != "final":
-                self.look(now, interpreter, nemesis.status.last_change)
+                self.look(now, interpreter, nemesis.status)
             watch(phase, now, interpreter, nemesis)
 
         return both
 
-    def look(self, now: int, interpreter: Interpreter, last_change: int | None) -> None:
-        """Let operations time out, if that is due. `last_change` is that of the planned faults."""
+    def look(self, now: int, interpreter: Interpreter, status: PlanStatus) -> None:
+        """Let operations time out, if that is due."""
         # Clients with a shorter timeout ask anew by themselves.
         if 2 * interpreter.timeout > self._recovery:
             self._long_waits_until = max(self._long_waits_until, now + interpreter.timeout)
         if not self._is_wanted or now >= self._long_waits_until or interpreter.is_idle:
             return
         unplanned = unplanned_faults(self._spec, self._recorder.crashes.items())
-        times = (last_change, *(time for fault in unplanned for time in (fault.began, fault.cleared)))
+        times = (status.last_change, *(time for fault in unplanned for time in (fault.began, fault.cleared)))
         changed = max((time for time in times if time and time <= now), default=None)
         if changed is None:
             return
         is_late_in_recovery = self._recovery // 2 <= now - changed < self._recovery
         if not is_late_in_recovery or self._recorder.attempts.all.first_served(changed):
+            return
+        if not self._is_service_claimed(now, status):
             return
         waiting = sorted(interpreter.open_operations, key=attrgetter("time"))
         spared = next((operation for operation in waiting if operation.time >= changed), None)
@@ -72,3 +77,8 @@ class FreshClients:
             is_slow_anyway = operation.f in interpreter.longer_timeouts
             if operation is not spared and not is_slow_anyway and now - operation.time >= self._recovery // 4:
                 interpreter.time_out(operation, now)
+
+    def _is_service_claimed(self, now: int, status: PlanStatus) -> bool:
+        """Return whether asking anew can show anything. It turns certain failures into unknown outcomes."""
+        facts = self._recorder.facts(now, [fault.record() for fault in status.current], {}, Ending())
+        return timeline_of(facts)[-1].is_claimed

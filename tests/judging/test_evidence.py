@@ -21,9 +21,9 @@ from tests.fixtures.command import call
 HABITS = Path(__file__).with_name("habits.py")
 
 
-def after_one_kill(system, **fields):
+def after_one_kill(system, lasts=0.2, **fields):
     run = prepare(RunOptions(f"{HABITS}:{system}", "sim", faults=("kill",), rate=30, seed=1))
-    plan = Plan(1, 6.0, 0.5, (PlannedFault("kill-1", "kill", 0.2, at=1.0),))
+    plan = Plan(1, 6.0, 0.5, (PlannedFault("kill-1", "kill", lasts, at=1.0),))
     outcome = simulate(replace(run.spec, plan=plan, **fields), run.resolved)
     return outcome, assess(run.resolved, outcome)
 
@@ -36,6 +36,14 @@ def after_one_kill(system, **fields):
 def test_only_fresh_clients_show_a_recovery_after_lost_requests(system, adaptive_clients, has_outage):
     _, assessment = after_one_kill(system, adaptive_clients=adaptive_clients)
     assert (bool(assessment.outage), assessment.kinds) == (has_outage, ())
+
+
+def test_no_client_gives_up_early_while_the_system_need_not_serve():
+    outcome, _ = after_one_kill("LosesRequests", lasts=4.0)
+    under_fault = [
+        line for line in outcome.lines if line["process"] != "nemesis" and 2 < line["time"] / SECOND < 5
+    ]
+    assert {line["type"] for line in under_fault} == {"invoke", "fail"}
 
 
 def test_a_crash_point_may_strike_the_start_with_which_a_kill_ends():

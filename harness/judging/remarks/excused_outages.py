@@ -43,9 +43,9 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
     if not facts.had_faults:
         return None
     lapses = lapses_of_system(
-        None, list(facts.attempts.all), Stretch(0, facts.now), longer_than=facts.recovery
+        None, list(facts.attempts.all), Stretch(0, facts.now), longer_than=facts.recovery, with_waits=True
     )
-    outages = [lapse for lapse in lapses if len(lapse.failures) >= MIN_REFUSALS]
+    outages = [lapse for lapse in lapses if sum(not each.served for each in lapse.failures) >= MIN_REFUSALS]
     outage = max(outages, key=attrgetter("length"), default=None)
     if outage is None:
         return None

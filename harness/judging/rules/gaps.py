@@ -11,7 +11,7 @@ A gap, say of deletes, is excused as follows:
 
 - If no client sent a delete there. But a run in which no kill at all met a delete has tested too little,
   unless it had so few operations that chance does that once in 100 times.
-- If the few deletes that were sent may have failed by chance (`successes.py`).
+- If the few deletes that were sent may have failed by chance (`missed_claims.py`).
 - Never if no delete succeeded in the whole run, and one failed without a fault or a conflict to explain it.
 """
 

@@ -68,12 +68,18 @@ class Lapse:
 
 
 def lapses_of_system(
-    kind: str | None, attempts: Sequence[Attempt], stretch: Stretch, *, longer_than: int
+    kind: str | None,
+    attempts: Sequence[Attempt],
+    stretch: Stretch,
+    *,
+    longer_than: int,
+    with_waits: bool = False,
 ) -> Iterator[Lapse]:
     """Yield the long lapses among the attempts of a kind that were under way in a stretch, in order.
 
     An abort is an answer, as long as some attempt of the stretch commits. A slow answer is an answer too,
     except in a recovery: a client that is kept waiting then shows that the system is not back yet.
+    `with_waits` counts such a wait everywhere.
     """
     # What was sent just before the stretch ended has had no time, and may be lost to the next fault.
     last_chance = stretch.end - IN_FLIGHT
@@ -93,7 +99,7 @@ def lapses_of_system(
         is_recovery = is_first and stretch.start > 0
         first, last = (bisect_left(attempts, time, key=_INVOKED) for time in (since - longest_wait, until))
         failures = [attempt for attempt in attempts[first:last] if attempt.ended > since]
-        if has_commit and not is_recovery:
+        if has_commit and not (is_recovery or with_waits):
             failures = [attempt for attempt in failures if not attempt.served or attempt.ended > stretch.end]
         if not failures:
             continue
