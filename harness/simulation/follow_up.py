@@ -12,6 +12,7 @@ by the first row that fits:
     the first run          the last follow-up                  result
     has no violation       has an outage or any violation      the follow-up
     has a violation        has an outage                       the first run (for an exception, see `settle`)
+    is explained (below)   any other                           the first run, with its outage cleared
     any                    was cut short, or lacked a fault    the first run, with its outage
     never recovered        any other                           the first run, with its outage
     recovered by itself    any other                           the first run, with its outage cleared
@@ -106,14 +107,11 @@ def settle(
 def _after_passing_follow_up(first: JudgedRun, last: JudgedRun, resolved: Resolved) -> Assessment:
     """Return the assessment of a run whose follow-up had no outage, by the table at the top."""
     assessment = first.assessment
-    if _has_blamed_standbys(first, last):
+    if _has_blamed_standbys(first, last) or _passes_with_usual_clients(first, resolved):
         return assessment.without_outage(is_explained=True)
-    if not _has_repeated(last.outcome, first.outcome):
+    if first.outcome.ending.stuck or not _has_repeated(last.outcome, first.outcome):
         return assessment
-    was_impatient = _passes_with_usual_clients(first, resolved)
-    if first.outcome.ending.stuck and not was_impatient:
-        return assessment
-    return assessment.without_outage(is_explained=was_impatient or _was_only_hit_at_the_end(first))
+    return assessment.without_outage(is_explained=_was_only_hit_at_the_end(first))
 
 
 def _was_only_hit_at_the_end(run: JudgedRun) -> bool:
@@ -160,7 +158,7 @@ def _passes_with_usual_clients(run: JudgedRun, resolved: Resolved) -> bool:
     patient = with_patient_clients(replace(case, brief=UNSET), timeout=round(usual * SECOND), since=since)
     again = simulate(patient, resolved)
     assessment = assess(resolved, again)
-    return not (again.cut_short or assessment.doubts or assessment.kinds)
+    return _has_repeated(again, outcome) and not (assessment.doubts or assessment.kinds)
 
 
 def _has_repeated(again: SimulatedOutcome, first: SimulatedOutcome) -> bool:
