@@ -9,10 +9,9 @@ import pytest
 from splitbrain.testing import simulate
 from tests.fixtures.command import call
 from tests.judging.habits import HABITS
-from tests.judging.test_every_defect import COMMANDS, RUN, explore
+from tests.judging.test_every_defect import COMMANDS, RUN
 
 pytestmark = pytest.mark.parametrize("habit", HABITS)
-NOT_ALWAYS_CLEARED = ("SlowAfterRestart", "KeepsClientsAtOneNode")
 
 
 @pytest.fixture
@@ -23,10 +22,8 @@ def system(habit, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", COMMANDS)
-def test_it_passes_in_simulation(command, habit, system, tmp_path):
+def test_it_passes_in_simulation(command, system, tmp_path):
     ended = command(system, tmp_path)
-    if command is explore and habit in NOT_ALWAYS_CLEARED and ended.code == 2:
-        pytest.xfail("a few of a search's outages are neither proved nor cleared (limits.md)")
     assert ended.code == 0, ended.verdict["reason"]
 
 
