@@ -88,17 +88,6 @@ def remarks_on_elections(
     return [] if contested is None else [Alarm(f"{contested.sentence} {ADVICE}")]
 
 
-def has_led(system: type[System], notes: Sequence[NodeNote], start: int, end: int) -> bool:
-    """Return whether a node led at some time of a span, by its own notes."""
-    for leader in system.leaders.values():
-        said = [note for note in of_kind(notes, leader.kind) if note.time <= end]
-        at_start = [note for note in said if note.time <= start][-1:]
-        current = (*at_start, *(note for note in said if note.time > start))
-        if any(leader.matches(note.kind, note.fields) for note in current):
-            return True
-    return False
-
-
 def _terms(
     system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
 ) -> list[Term]:

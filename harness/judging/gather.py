@@ -39,7 +39,6 @@ from ..faults.occurrence import FaultRecord
 from ..spec.run_spec import is_quick, settled_at
 from ..support.server_records import ADAPTERS_MISTAKE
 from .context import injection_times
-from .elections import has_led
 from .rules.attempts import FOREVER, Attempt, Attempts
 from .rules.facts import EXACT, MEASURED, Facts
 
@@ -181,7 +180,6 @@ def facts_of(run: FinishedRun) -> Facts:
         **claims,
         attempts=attempts,
         unasked=_unasked_nodes(run, attempts, outcome.ending.final),
-        faults_on_a_leader=_faults_that_strained_a_leader(run),
         now=outcome.ended,
         faults=outcome.faults,
         injected=injection_times(outcome.faults, run.history),
@@ -192,17 +190,6 @@ def facts_of(run: FinishedRun) -> Facts:
         has_served_beside=run.second_run.served_beside,
         errors=[*outcome.remarks, *run.history.notes],
     )
-
-
-def _faults_that_strained_a_leader(run: FinishedRun) -> set[str]:
-    """Return the ids of the faults that were aimed at the links of a node which led, and did not cut them."""
-    return {
-        fault.id
-        for fault in run.outcome.faults
-        if fault.strained and fault.began is not None
-        for node in fault.nodes
-        if has_led(run.resolved.system, run.notes.get(node, ()), fault.began, fault.ended or FOREVER)
-    }
 
 
 def _unasked_nodes(run: FinishedRun, attempts: Attempts, final: int | None) -> list[str]:

@@ -5,8 +5,10 @@ judge blames it, some clients have waited for longer, and it has been sent more 
 are answered, all stay patient for as long as answers come late.
 
 A *thorough* run tries harder: its clients wait for up to twice the time of a recovery, and also if only some
-operations time out. Every run is thorough but the brief simulated cases of a search, which are repeated
-instead (`simulation/follow_up.py`), and those that an earlier release has stored.
+operations time out. They also wait if requests time out over links that we have made slow or lossy: a leader
+with such links stays in office, and may need many times as long for an answer. Every run is thorough but the
+brief simulated cases of a search, which are repeated instead (`simulation/follow_up.py`), and those that an
+earlier release has stored.
 """
 
 from __future__ import annotations
@@ -26,7 +28,10 @@ from ..judging.rules.lapses import has_lasted
 from ..judging.rules.thresholds import MIN_REFUSALS, PATIENCE_FACTOR, SETTLE
 
 if TYPE_CHECKING:
+    from collections.abc import Sequence
+
     from ..faults.nemesis import Nemesis
+    from ..faults.occurrence import Occurrence
     from ..judging.rules.attempts import Attempts
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
@@ -64,7 +69,10 @@ class StalledClients:
         """Return a progress callback that calls `look`, and then `watch`."""
 
         def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-            self.look(now, interpreter, has_faults=bool(nemesis.status.in_phase(Phase.ON, Phase.ENDING)))
+            faults = nemesis.status.in_phase(Phase.ON, Phase.ENDING)
+            self.look(now, interpreter, has_faults=bool(faults))
+            if self._is_thorough and self._may_wait and self._are_held_up_by(faults, now):
+                interpreter.timeout = self._patience
             watch(phase, now, interpreter, nemesis)
 
         return both
@@ -92,6 +100,18 @@ class StalledClients:
             self._patient_until = now + (self._timeout if hanging else self._recovery)
             self._next_wait = now + 2 * patience
         interpreter.timeout = patience if now < self._patient_until else self._timeout
+
+    def _are_held_up_by(self, faults: Sequence[Occurrence], now: int) -> bool:
+        """Return whether the faults only strain links, and a recent operation was not answered in time."""
+        if not faults:
+            return False
+        recent = self._attempts.all.within(now - self._patience - self._timeout, now)
+        late = (each.ended for each in recent if each.duration >= self._timeout)
+        if (last_late := max(late, default=None)) is None:
+            return False
+        records = [fault.record() for fault in faults]
+        do_only_strain = all(each.strained and each.strained == each.impaired for each in records)
+        return do_only_strain and last_late > min(each.began or now for each in records)
 
     def _keep_timing_out(self, now: int) -> bool:
         """Return whether some operations have been timing out, at nodes that serve others."""

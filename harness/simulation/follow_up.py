@@ -18,7 +18,7 @@ by the first row that fits:
     recovered by itself    any other                           the first run, with its outage cleared
 
 A simulation has no busy machine, so a run that never recovered did so by the system's own doing. It counts as
-recovered only if the case *explains* its outage: it passes with the usual clients, or the nodes that refused
+recovered only if the case *explains* its outage: it passes with calmer clients, or the nodes that refused
 were standbys, which only a calm start can show. Crash points that struck the final operations explain a
 cleared outage too. Any other counts against a search, as it does on processes (`conclusion/suspicions.py`).
 
@@ -39,6 +39,8 @@ from ..backends.sim.environment import USUAL
 from ..faults.plan import PlannedFault
 from ..judging.outage_context import faults_with_an_outage, first_trouble
 from ..judging.rules.keys import judge_keys
+from ..judging.rules.missed_claims import missed_claims
+from ..judging.rules.rates import spans_with_a_rise
 from ..judging.rules.roles import holders_of_a_role, unasked_leaders
 from ..judging.rules.service import outages
 from ..judging.rules.thresholds import simulated_patience
@@ -107,7 +109,7 @@ def settle(
 def _after_passing_follow_up(first: JudgedRun, last: JudgedRun, resolved: Resolved) -> Assessment:
     """Return the assessment of a run whose follow-up had no outage, by the table at the top."""
     assessment = first.assessment
-    if _has_blamed_standbys(first, last) or _passes_with_usual_clients(first, resolved):
+    if _has_blamed_standbys(first, last) or _passes_with_other_clients(first, resolved):
         return assessment.without_outage(is_explained=True)
     if first.outcome.ending.stuck or not _has_repeated(last.outcome, first.outcome):
         return assessment
@@ -137,25 +139,29 @@ def _has_blamed_standbys(first: JudgedRun, last: JudgedRun) -> bool:
     return has_a_leader and first_trouble(facts) is None and not any(judge_keys(facts))
 
 
-def _passes_with_usual_clients(run: JudgedRun, resolved: Resolved) -> bool:
+def _passes_with_other_clients(run: JudgedRun, resolved: Resolved) -> bool:
     """Return whether a run passes if its clients behave as those of `splitbrain run` once it has trouble.
 
     Those have the usual timeout, and get patient with a slow system, which the clients of a brief case hardly
-    do.
+    do. If the system has served all along, and only some requests failed, they are patient at once. That is
+    the evidence which would also clear a proved rise (`patient_clients.py`).
     """
     outcome = run.outcome
     case = outcome.case
-    usual = as_on_processes(case, resolved.system).operation_timeout
     judgement = run.assessment.judgement
-    has_usual_clients = usual == case.operation_timeout and not case.brief
-    if has_usual_clients or judgement is None or not outcome.is_repeatable:
+    if judgement is None or not outcome.is_repeatable:
         return False
     facts = judgement.facts
+    timeout = round(as_on_processes(case, resolved.system).operation_timeout * SECOND)
+    if spans_with_a_rise(facts) and not missed_claims(facts):
+        timeout = max(timeout, facts.patience)
+    if timeout == round(case.operation_timeout * SECOND) and not case.brief:
+        return False
     if outcome.ending.stuck:  # an earlier change could keep the run from getting stuck at all
         since = (outcome.ending.healed or 0) + facts.recovery
     else:
         since = max(0, (first_trouble(facts) or 0) - PROGRESS_INTERVAL)
-    patient = with_patient_clients(replace(case, brief=UNSET), timeout=round(usual * SECOND), since=since)
+    patient = with_patient_clients(replace(case, brief=UNSET), timeout=timeout, since=since)
     again = simulate(patient, resolved)
     assessment = assess(resolved, again)
     return _has_repeated(again, outcome) and not (assessment.doubts or assessment.kinds)

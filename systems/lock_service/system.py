@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from ..contract import Member
 from ..key_value import KeyValueRequests
 from ..raft import RaftSystem
-from ..system import NotePattern, System
+from ..system import NotePattern
 from ..topology import Role, Up
 from .bugs import BUGS
 from .resource import Resource
@@ -48,7 +48,17 @@ class LockService(RaftSystem):
     recovery = 4.0
     tolerates_outsiders = False
     redirects_clients = False  # any worker serves them
-    tolerates = (*System.tolerates, "reorder", "clock-skew", "clock-jump")
+    # Not `slow` or `lossy`: it stays safe under those, but a lease may then run out before it is granted.
+    tolerates = (
+        "partition",
+        "kill",
+        "pause",
+        "power-cut",
+        "duplicate",
+        "reorder",
+        "clock-skew",
+        "clock-jump",
+    )
     membership = False
     promises = (*RaftSystem.promises, "mutual-exclusion")
     bugs = tuple(BUGS)

@@ -2,7 +2,7 @@
 
 from dataclasses import replace
 
-from splitbrain.systems import KeyValueMachine, KeyValueRequests, Node, Role, System
+from splitbrain.systems import KeyValueMachine, KeyValueRequests, Leader, Node, Role, System
 from splitbrain.systems.client import SessionClient
 from splitbrain.systems.raft import RaftSystem
 
@@ -207,6 +207,38 @@ class BacksOff(SlowToReturn):
     recovery = 3.0
 
 
+class Mirror(Node):
+    def on_ping(self, src, request, operation, mark):
+        self.send(src, "pong", request=request, operation=operation, mark=mark)
+
+
+class ChattyStore(Store):
+    def started(self):
+        super().started()
+        self.note("elected")
+
+    def serve_any(self, request, operation):
+        self.on_pong("mirror", request=request, operation=operation, mark=6)
+
+    def on_pong(self, src, request, operation, mark):
+        if mark:  # so many round trips are left
+            self.send(src, "ping", request=request, operation=operation, mark=mark - 1)
+        else:
+            super().serve_any(tuple(request), operation)
+
+
+class TalksALot(Sound):
+    """Its leader asks a mirror six times for a request. Over a slow link, that outlasts the timeout."""
+
+    roles = {"store": Role(ChattyStore, fixed=True), "mirror": Role(Mirror, fixed=True)}
+    leaders = {"leader": Leader("elected")}
+    tolerates = ("kill", "slow")
+
+    @staticmethod
+    def serves(up):
+        return up.store.all
+
+
 class StickyRequests(KeyValueRequests):
     def __call__(self, name, nodes, preferred, settings):
         return SessionClient(name, [preferred], preferred, settings, self)
@@ -230,6 +262,7 @@ HABITS = [
         SlowToReturn,
         KeepsClientsAtOneNode,
         BacksOff,
+        TalksALot,
         HoldsALease,
         LosesRequests,
     )
@@ -243,6 +276,21 @@ class DeafStore(Store):
     def serve_any(self, request, operation):
         if not self.is_just_back(self.settings["deaf"]):
             super().serve_any(request, operation)
+
+
+class ImpatientStore(ChattyStore):
+    def serve_any(self, request, operation):
+        self.send("mirror", "ping", request=request, operation=operation, mark=self.now)
+
+    def on_pong(self, src, request, operation, mark):
+        if self.now - mark < 0.1:
+            super().on_pong(src, request, operation, mark=0)
+
+
+class NeedsAFastLink(TalksALot):
+    """Its leader answers nothing for as long as its link is slow."""
+
+    roles = {**TalksALot.roles, "store": Role(ImpatientStore, fixed=True)}
 
 
 class StaysDeaf(LosesRequests):

@@ -46,6 +46,16 @@ def test_no_client_gives_up_early_while_the_system_need_not_serve():
     assert {line["type"] for line in under_fault} == {"invoke", "fail"}
 
 
+@pytest.mark.parametrize(("system", "has_outage"), [("TalksALot", False), ("NeedsAFastLink", True)])
+def test_a_leader_with_a_slow_link_has_to_serve_clients_that_wait(system, has_outage):
+    run = prepare(RunOptions(f"{HABITS}:{system}", "sim", faults=("slow",), rate=10, seed=1))
+    slow = PlannedFault("slow-1", "slow", 10.0, at=1.0, target="leader", parameters={"delay": 0.15})
+    outcome = simulate(replace(run.spec, plan=Plan(1, 12.0, 0.5, (slow,))), run.resolved)
+    assessment = assess(run.resolved, outcome)
+    assert [gate.gate for gate in assessment.failed_gates] == ["served-during-faults"] * has_outage
+    assert (bool(assessment.outage), assessment.kinds) == (has_outage, ())
+
+
 def test_a_crash_point_may_strike_the_start_with_which_a_kill_ends():
     point = CrashPoint("n1", "persist boot", 1, False, SECOND // 10)
     outcome, assessment = after_one_kill("Sound", crash_points=(point,))

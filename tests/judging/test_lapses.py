@@ -3,14 +3,11 @@
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.judging.elections import has_led
 from splitbrain.judging.rules.attempts import Attempt
 from splitbrain.judging.rules.missed_claims import missed_claims
 from splitbrain.judging.rules.roles import standbys_of
 from splitbrain.judging.rules.service import judge_service
 from splitbrain.judging.rules.waiting import has_shown_service
-from splitbrain.systems.promise import NodeNote
-from splitbrain.systems.system import Leader
 from tests.judging.stories import Store, asked, ending, facts, fault, ns, outcome
 
 ALL = "n1 n2 n3"
@@ -39,21 +36,11 @@ def test_a_lapse_counts_in_the_middle_of_a_tolerated_fault(until, expected):
     assert missed(*attempts, faults=[fault(5, 30)]) == expected
 
 
-@pytest.mark.parametrize(
-    ("roles", "is_missed"), [("follower", True), ("leader follower", True), ("leader", False)]
-)
-def test_only_the_bad_links_of_a_leader_take_the_claim_away(roles, is_missed):
-    led = type(
-        "Led", (Store,), {"leaders": {"leader": Leader("role", {"role": "leader"})}, "tolerates": ("lossy",)}
-    )
-    notes = [
-        NodeNote("n2", line, ns(line), "role", {"role": role}) for line, role in enumerate(roles.split())
-    ]
-    links = (("n2", "n1"), ("n1", "n2"), ("n2", "n3"), ("n3", "n2"))
-    lossy = fault(5, 30, name="lossy", silent=(), impaired=links, strained=links)
-    on_a_leader = [lossy.id] * has_led(led, notes, lossy.began, lossy.ended)
-    attempts = AT_FIRST, asked(ALL, 5, 30, "info"), asked(ALL, 30, 40)
-    assert bool(missed(*attempts, system=led, faults=[lossy], faults_on_a_leader=on_a_leader)) is is_missed
+@pytest.mark.parametrize(("refusing", "is_missed"), [("n2 n3", False), (ALL, True)])
+def test_a_lapse_needs_a_failure_at_a_node_that_serves(refusing, is_missed):
+    leader = asked("n1", 0, 30, functions="read"), asked("n1", 0, 10, functions="write")
+    refused = asked(refusing, 10, 20, "fail", "write")
+    assert bool(missed(*leader, refused, asked("n1", 20, 30, functions="write"))) is is_missed
 
 
 def test_a_rare_kind_whose_requests_were_lost_early_has_no_lapse():

@@ -70,7 +70,7 @@ def _find_reason(facts: Facts, outage: Lapse) -> str:
     if not unclaimed:
         if len(during) > 1:  # some fault began or ended during the outage
             return f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends"
-        return "the requests of that time were too few, or too impatient, to show that the system was down"
+        return "its failed requests don't show that the whole system was down"
     longest = max(
         unclaimed, key=lambda stretch: min(stretch.end, outage.end) - max(stretch.start, outage.start)
     )

@@ -82,8 +82,6 @@ class Facts:
     """When the injection of each fault began, by id. Its record says when that was complete."""
     unplanned: Sequence[FaultRecord] = ()
     """What disturbed the nodes beside the plan: a simulation's crash points, or its slow network."""
-    faults_on_a_leader: Collection[str] = ()
-    """The ids of those that made the links of a leader slow or lossy, as its own notes show."""
     nodes: Mapping[str, NodeRecord] = field(default_factory=dict)
     """The processes of each node."""
     ending: Ending = field(default_factory=Ending)

@@ -6,6 +6,7 @@ is a *missed claim*, unless the run has other evidence about it:
 
     too few       Fewer than `MIN_REFUSALS` requests failed. One is enough if the system served nothing at all
                   after a fault began or ended.
+    not asked     Some node had served in the stretch, and only others were asked, such as its followers.
     as usual      The run shows that such requests often fail, as those to followers do, and chance explains
                   so many in a row (`_may_be_chance`).
     only slow     The requests timed out, and clients that waited for longer were answered (`_is_only_slow`).
@@ -142,10 +143,18 @@ def _counts(facts: Facts, stretch: Stretch, lapse: Lapse, attempts: Sequence[Att
         return False
     if lapse.kind is None and lapse.is_recovery:
         return True
+    if not lapse.is_recovery and not _has_asked_a_server(lapse, attempts):
+        return False
     is_refusable = lapse.kind is not None and lapse.kind not in NEVER_REFUSED
     if (is_refusable and lapse.after is not None) or not _has_enough_failures(facts, lapse):
         return False
     return not _may_be_chance(facts, lapse, attempts)
+
+
+def _has_asked_a_server(lapse: Lapse, attempts: Sequence[Attempt]) -> bool:
+    """Return whether a lapse has a failure at a node that has served in its stretch, if any node has."""
+    servers = {attempt.node for attempt in attempts if attempt.served}
+    return lapse.before is None or not servers.isdisjoint(lapse.nodes)
 
 
 def _has_enough_failures(facts: Facts, lapse: Lapse) -> bool:

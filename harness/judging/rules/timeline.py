@@ -9,9 +9,6 @@ A run can't pass if the system doesn't serve then. But a violation needs more: t
 For that the system has to tolerate all the faults, none of them may be ending, and the nodes must still be
 enough without those whose links are slow or lossy.
 
-No service is claimed while a node that says it leads has slow or lossy links. It is still heard, so it stays
-in office, and serves only as well as those links allow.
-
 For example, three nodes claim to recover in 2 s. n1 is killed at 10 s, started at 20 s and back at 21 s:
 
     stretch       service            a violation may rest on
@@ -138,8 +135,6 @@ class _Claims:
         if active:
             for_safety_only = implied_weather(system)  # loss, delay or slow disks, which it only survives
             if any(fault.fault in for_safety_only for fault in active):
-                return False
-            if any(fault.id in self._facts.faults_on_a_leader for fault in active):
                 return False
             if not claims_service_during_faults(system, self._facts.members):
                 return False
