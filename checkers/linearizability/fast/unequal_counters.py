@@ -6,8 +6,9 @@ gap between two levels, and a wrong one would show only much later. Three rules 
 - Completed additions go first, the most urgent first.
 - An addition has a *last level*, by which it must have taken effect. All that are due by a level must fit
   below it.
-- What is left of a gap is paid with the timeouts whose amounts are least scarce, so that there is change
-  later.
+- What is left of a gap is paid with large timeouts of which there are many, so that there is change later.
+  Paying too much shows within a few reads, since completed additions no longer fit. But paying a 2 with two
+  1s shows only when a 1 is needed, and that may be thousands of reads later.
 """
 
 from __future__ import annotations
@@ -120,7 +121,7 @@ class _LikelyAdditions:
                 stack.append(((*chosen, call), left, rest - self._amounts[call]))
 
     def _change(self, timeouts: Sequence[int], most: int) -> _Change:
-        """Return the sums of some timeouts, up to `most`. The last of an amount costs the most."""
+        """Return the sums of some timeouts, up to `most`. Small and scarce amounts cost the most."""
         by_amount: dict[int, list[int]] = defaultdict(list)
         for call in reversed(timeouts):
             if self._amounts[call]:
@@ -128,7 +129,7 @@ class _LikelyAdditions:
         change: _Change = {0: (0.0, ())}
         for amount, equal in by_amount.items():
             for taken, call in enumerate(equal[: most // amount]):
-                own = 1 / (len(equal) - taken)
+                own = 1 / (amount * (len(equal) - taken))
                 for total, (cost, calls) in [*islice(change.items(), MAX_SUMS)]:
                     known = change.get(total + amount)
                     if total + amount <= most and (known is None or cost + own < known[0]):
