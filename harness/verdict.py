@@ -18,7 +18,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass, field
 from enum import StrEnum
-from pkgutil import resolve_name
+from importlib import import_module
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.result import Certificate, CheckResult, Valid, Violation, truth_of, worst
@@ -228,7 +228,7 @@ class Verdict:
     def __str__(self) -> str:
         """Return the text that the command prints, without colours."""
         # Found by name, since the reports import this module.
-        as_text: Callable[[Verdict], str] = resolve_name("splitbrain.report.output_files:verdict_as_text")
+        as_text: Callable[[Verdict], str] = import_module("splitbrain.report.output_files").verdict_as_text
         return as_text(self)
 
     def _repr_pretty_(self, printer: Any, _cycle: object) -> None:

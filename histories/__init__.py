@@ -29,15 +29,17 @@ __all__ = [
 ]
 
 
-def __getattr__(name: str) -> Any:
-    """Import the journal when it is first used. Runs write one, but a check doesn't."""
-    if name == "journal":
-        return import_module(".journal", __name__)
-    if name in ("Journal", "JournalError"):
-        return getattr(import_module(".journal", __name__), name)
-    raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
-
-
 def __dir__() -> list[str]:
     """Include the public names that are not loaded yet."""
     return sorted({*globals(), *__all__})
+
+
+if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
+
+    def __getattr__(name: str) -> Any:
+        """Import the journal when it is first used. Runs write one, but a check doesn't."""
+        if name == "journal":
+            return import_module(".journal", __name__)
+        if name in ("Journal", "JournalError"):
+            return getattr(import_module(".journal", __name__), name)
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

@@ -30,9 +30,10 @@ def are_balances(value: Any) -> bool:
     """Return whether a value is an object or a list of amounts and nulls. Null itself has no accounts."""
     if isinstance(value, Mapping):
         value = list(value.values())
-    return value is None or (
-        isinstance(value, (list, tuple)) and all(each is None or is_amount(each) for each in value)
-    )
+    if not isinstance(value, (list, tuple)):
+        return value is None
+    are_whole = set(map(type, value)) == {int}  # the usual case, and several times faster
+    return are_whole or all(each is None or is_amount(each) for each in value)
 
 
 def by_account(balances: Any) -> dict[str, Any]:

@@ -42,17 +42,18 @@ _WORDS = {
     "object": "an object",
     "null": "null",
 }
-_PLACE = re.compile(r"^(?P<what>.*?)(?: - at `\$\.?(?P<place>[^`]*)`)?$", re.DOTALL)
-_BOUNDED = re.compile(r"^Expected `(\w+)` (of length )?(>=|<=|>|<) ([-\d.e+]+)$")
+# These are compiled when they are used: every command imports this module, and few meet an error.
+_PLACE = r"(?s)^(?P<what>.*?)(?: - at `\$\.?(?P<place>[^`]*)`)?$"
+_BOUNDED = r"^Expected `(\w+)` (of length )?(>=|<=|>|<) ([-\d.e+]+)$"
 _BOUNDS = {">=": "of at least", "<=": "of at most", ">": "above", "<": "below"}
-_TYPED = re.compile(r"^Expected `([\w| ]+)`, got `(\w+)`$")
-_LENGTH = re.compile(r"^Expected `array` of (?:at least |at most )?length ([\d a-z]+), got (\d+)$")
-_UNKNOWN = re.compile(r"^Invalid enum value (.*)$")
-_FIELD = re.compile(r"^Object (missing required|contains unknown) field `(.*)`$", re.DOTALL)
-_STEP = re.compile(r"\[(\d+)\]|([\w-]+)")
-_TOML_PLACE = re.compile(r" \(at (?:line (\d+), column (\d+)|end of document)\)$")
+_TYPED = r"^Expected `([\w| ]+)`, got `(\w+)`$"
+_LENGTH = r"^Expected `array` of (?:at least |at most )?length ([\d a-z]+), got (\d+)$"
+_UNKNOWN = r"^Invalid enum value (.*)$"
+_FIELD = r"(?s)^Object (missing required|contains unknown) field `(.*)`$"
+_STEP = r"\[(\d+)\]|([\w-]+)"
+_TOML_PLACE = r" \(at (?:line (\d+), column (\d+)|end of document)\)$"
 _KEY = r"""[ \t]*+(?:[\w-]++|"(?:[^"\\\n]|\\.)*+"|'[^'\n]*+')[ \t]*+"""
-_LONG_KEY = re.compile(rf"(?m)(?:^|[\[{{,])(?:{_KEY}\.){{{limits.NESTING.most}}}")
+_LONG_KEY = rf"(?m)(?:^|[\[{{,])(?:{_KEY}\.){{{limits.NESTING.most}}}"
 
 
 class MisfitError(UsageError):
@@ -62,11 +63,11 @@ class MisfitError(UsageError):
         """`what` names the document, and `message` is msgspec's error."""
         self.sentence = f"{_explained(message)}."
         super().__init__(f"{what}: {self.sentence}")
-        found = _PLACE.match(message)
+        found = re.match(_PLACE, message)
         assert found is not None
-        steps = _STEP.findall(found["place"] or "")
+        steps = re.findall(_STEP, found["place"] or "")
         self.path: tuple[str | int, ...] = tuple(int(number) if number else name for number, name in steps)
-        named = _FIELD.match(found["what"])
+        named = re.match(_FIELD, found["what"])
         self.unknown_field = named is not None and named[1].startswith("contains")
         if named and self.unknown_field:
             self.path = (*self.path, named[2])
@@ -153,21 +154,21 @@ def parse_toml(text: str, path: Path) -> dict[str, Any]:
     """
     import tomllib
 
-    if _LONG_KEY.search(text):  # the parser needs quadratic time and memory for it
+    if re.search(_LONG_KEY, text):  # the parser needs quadratic time and memory for it
         raise UsageError(f"{path} is nested too deeply: {limits.NESTING.exceeded()}.")
     try:
         return tomllib.loads(text)
     except RecursionError as error:
         raise UsageError(f"{path} is nested too deeply: {limits.NESTING.exceeded()}.") from error
     except ValueError as error:
-        at = _TOML_PLACE.search(str(error))
+        at = re.search(_TOML_PLACE, str(error))
         end = text.count("\n") + 1, len(text) - text.rfind("\n")
         line, column = (at[1], at[2]) if at and at[1] else end
         place = f"{path}:{line}:{column}" if at else path
         found = text.split("\n")[int(line) - 1][int(column) - 1 :][:1] if at else ""
         # A no-break space or a curly quote, pasted from a page, looks right to the eye.
         odd = "" if found.isascii() else f" (it has the character {unicodedata.name(found, ascii(found))})"
-        raise UsageError(f"{place}: {_TOML_PLACE.sub('', _without_advice(error))}{odd}.") from error
+        raise UsageError(f"{place}: {re.sub(_TOML_PLACE, '', _without_advice(error))}{odd}.") from error
 
 
 def _without_advice(error: ValueError) -> str:
@@ -198,22 +199,22 @@ def check_values(document: Any, what: str) -> None:
 
 def _explained(message: str) -> str:
     """Reword a msgspec error, for example as "`faults[0].for` must be a number of at least 0"."""
-    found = _PLACE.match(message)
+    found = re.match(_PLACE, message)
     assert found is not None
     what, place = found["what"], found["place"]
     field = f"`{place}`" if place else "it"
-    if bounded := _BOUNDED.match(what):
+    if bounded := re.match(_BOUNDED, what):
         bound = f"{_BOUNDS[bounded[3]]} {float(bounded[4]):,.12g}{' values' if bounded[2] else ''}"
         return f"{field} must be {_WORDS.get(bounded[1], bounded[1])} {bound}"
-    if typed := _TYPED.match(what):
+    if typed := re.match(_TYPED, what):
         wanted = " or ".join(_WORDS.get(each.strip(), each.strip()) for each in typed[1].split("|"))
         got = "one with a decimal point" if typed[2] == "float" and "int" in typed[1] else None
         return f"{field} must be {wanted}, not {got or _WORDS.get(typed[2], typed[2])}"
-    if length := _LENGTH.match(what):
+    if length := re.match(_LENGTH, what):
         return f"{field} must be a list of {length[1]} values, not of {length[2]}"
-    if unknown := _UNKNOWN.match(what):
+    if unknown := re.match(_UNKNOWN, what):
         return f"{field} has the unknown value {unknown[1]}"
-    if named := _FIELD.match(what):
+    if named := re.match(_FIELD, what):
         verb = "needs" if named[1].startswith("missing") else "has no field"
         return f"{field} {verb} `{named[2]}`"
     return f"{field}: {what}" if place else what

@@ -81,7 +81,7 @@ def in_workload_words(
     of_key = f" of key {show(evidence['key'])}" if keyed else ""
     # The stuck operation is tried first. The first answer that can be retold decides.
     for answer in sorted(answered, key=lambda operation: operation.invoke != evidence["stuck"]):
-        before = _begun_before_its_end(history, answer, keyed=keyed)
+        before = _BegunBefore(history, answer, keyed=keyed)
         if model.name == "consensus":
             retold = _two_decisions(answer, before, of_key)
         else:
@@ -91,14 +91,33 @@ def in_workload_words(
     return violation
 
 
-def _begun_before_its_end(history: History, answer: Operation, *, keyed: bool) -> list[Operation]:
-    """Return the other operations of an answer's key that had begun when it came, the latest first."""
-    indices = reversed(range(bisect_left(history.invoke, answer.complete or 0)))
-    key = history.key[answer.index]
-    of_key = (
-        index for index in indices if index != answer.index and (not keyed or history.key[index] == key)
-    )
-    return [history[index] for index in islice(of_key, MAX_OPERATIONS)]
+class _BegunBefore:
+    """The other operations of an answer's key that had begun when it came, the latest first.
+
+    They are made on demand, since the first few usually show that the answer can't be retold.
+    """
+
+    def __init__(self, history: History, answer: Operation, *, keyed: bool) -> None:
+        self._history = history
+        self._answer = answer
+        self._keyed = keyed
+
+    def __iter__(self) -> Iterator[Operation]:
+        return map(self._history.__getitem__, self._indices())
+
+    @property
+    def is_cut_off(self) -> bool:
+        """Whether older operations may have been left out."""
+        return sum(1 for _ in self._indices()) == MAX_OPERATIONS
+
+    def _indices(self) -> Iterator[int]:
+        keys = self._history.key
+        own = self._answer.index
+        indices = reversed(range(bisect_left(self._history.invoke, self._answer.complete or 0)))
+        of_key = (
+            index for index in indices if index != own and (not self._keyed or keys[index] == keys[own])
+        )
+        return islice(of_key, MAX_OPERATIONS)
 
 
 def _with_words(evidence: Mapping[str, Any], retold: Retold) -> dict[str, Any]:
@@ -129,7 +148,7 @@ def _has_ended_before(first: Operation, second: Operation) -> bool:
     return first.status != "info" and first.complete is not None and first.complete < second.invoke
 
 
-def _two_decisions(answer: Operation, before: Sequence[Operation], of_key: str) -> Retold | None:
+def _two_decisions(answer: Operation, before: _BegunBefore, of_key: str) -> Retold | None:
     """Retell an answer of consensus that differs from another answer, or that nobody had proposed."""
     told = (other for other in before if other.status == "ok" and other.result is not ANYTHING)
     other = next((other for other in told if not same(other.result, answer.result)), None)
@@ -143,8 +162,8 @@ def _two_decisions(answer: Operation, before: Sequence[Operation], of_key: str) 
             says="it was told another value",
         )
     proposals = (proposal.value for proposal in (answer, *before) if proposal.status != "fail")
-    # If `before` was cut off, the proposal may be among the older operations.
-    if len(before) == MAX_OPERATIONS or any(same(value, answer.result) for value in proposals):
+    # The proposal may be among the older operations.
+    if before.is_cut_off or any(same(value, answer.result) for value in proposals):
         return None
     return Retold(
         f"A client was told that {show(answer.result)} was chosen as the value{of_key} {_who(answer)}, "
@@ -162,7 +181,7 @@ def _total(balances: Any) -> float:
     return reduce(plus, by_account(balances).values(), nothing)
 
 
-def _wrong_total(read: Operation, before: Sequence[Operation], opening: Any, of_key: str) -> Retold | None:
+def _wrong_total(read: Operation, before: _BegunBefore, opening: Any, of_key: str) -> Retold | None:
     """Retell a read whose total differs from that of an earlier read, or else from that of `opening`."""
     if read.f != "read" or not _has_total(read.result):
         return None
@@ -183,8 +202,7 @@ def _wrong_total(read: Operation, before: Sequence[Operation], opening: Any, of_
     transfers = _transfers_between(earlier, read, before)
     half = _half_transfer(by_account(right), by_account(read.result), surplus, transfers)
     if half is None:
-        is_complete = len(before) < MAX_OPERATIONS
-        if is_complete and (
+        if not before.is_cut_off and (
             accounts := _name_unexplained_accounts(by_account(right), by_account(read.result), transfers)
         ):
             summary += f" No choice of the transfers explains the balance of {listed(accounts, 'or')}."
@@ -204,7 +222,7 @@ def _wrong_total(read: Operation, before: Sequence[Operation], opening: Any, of_
     return Retold(summary, "transfer applied on one side", steps, transfer, one_side)
 
 
-def _transfers_between(earlier: Operation | None, read: Operation, before: Sequence[Operation]) -> Transfers:
+def _transfers_between(earlier: Operation | None, read: Operation, before: _BegunBefore) -> Transfers:
     """Sort the transfers by what they can have done between two reads, or from the start until a read."""
     transfers = Transfers([], [], [])
     for transfer in (operation for operation in before if operation.f == "transfer"):
