@@ -20,6 +20,7 @@ from __future__ import annotations
 
 from bisect import bisect_left
 from collections.abc import Iterator, Mapping, Sequence
+from functools import cached_property
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..linearizability.calls import FOREVER, NONE, Calls, Kinds
@@ -92,9 +93,15 @@ class Replay:
         """The calls whose answers reveal something about the state, including mutators."""
         changing = set(self.changes)
         self.mutators = [call for call in completed if self.places[call] in changing]
-        self._alike: dict[tuple[str, str], list[int]] = {}
-        for call in completed:
-            self._alike.setdefault(self._question(call), []).append(call)
+        self._completed = completed
+
+    @cached_property
+    def _alike(self) -> dict[tuple[str, str], list[int]]:
+        """The completed calls by what they ask. Of many keys, most are never asked for this."""
+        alike: dict[tuple[str, str], list[int]] = {}
+        for call in self._completed:
+            alike.setdefault(self._question(call), []).append(call)
+        return alike
 
     def call(self, number: int) -> Call:
         """Return a call as the model sees it."""

@@ -25,6 +25,7 @@ configurations, so the same history gives the same score everywhere, unless the 
 from __future__ import annotations
 
 from dataclasses import KW_ONLY, dataclass, replace
+from functools import cache
 from itertools import zip_longest
 from typing import TYPE_CHECKING, Any
 
@@ -250,7 +251,7 @@ class _MutationChecker:
     key_named: bool
 
     def __post_init__(self) -> None:
-        self._views = [View(replay) for replay in self._replays]
+        self._view_of = cache(View)
         self._kinds: dict[Hashable, int] = {}
         self._seen: set[Hashable] = set()
         self._work = 0
@@ -313,7 +314,7 @@ class _MutationChecker:
         return not known
 
     def _count(self, number: int, mutation: Mutation, budget: Budget) -> None:
-        outcome = self._outcome(self._views[number], mutation, budget)
+        outcome = self._outcome(self._view_of(self._replays[number]), mutation, budget)
         tally = self._tallies[mutation.way]
         tally.tried += 1
         if isinstance(outcome, Refutation):

@@ -1,8 +1,9 @@
-"""A table with something for each index of a log, which keeps only a few pages of it as objects.
+"""A table with something for each index of a log. Of a long log, it keeps only a few pages as objects.
 
 A node's notes go through its log in order, so only the pages around one index are in use at a time. The
-others are compressed, to about a twentieth. They can't be dropped: a node that was down for an hour may come
-back and contradict an old entry.
+others can be compressed, to about a twentieth. That takes a quarter of the time of judging, so it begins only
+when a table has grown large. They can't be dropped: a node that was down for an hour may come back and
+contradict an old entry.
 """
 
 from __future__ import annotations
@@ -18,7 +19,10 @@ Key = TypeVar("Key")
 Value = TypeVar("Value")
 
 PAGE_SIZE = 256
+PAGES_BEFORE_PACKING = 200
+"""At this size, all tables of a cluster of five nodes together take about 100 MB."""
 MAX_OPEN_PAGES = 3
+"""Once packing has begun."""
 
 
 class Pages(Generic[Key, Value]):
@@ -48,13 +52,17 @@ class Pages(Generic[Key, Value]):
                 yield self.at(number * PAGE_SIZE)
 
     def _open_page(self, number: int) -> dict[Key, Value]:
-        """Unpack or create a page. If `MAX_OPEN_PAGES` are open, first pack the one that was opened first."""
-        if len(self._open) >= MAX_OPEN_PAGES:
-            oldest = next(iter(self._open))
-            self._packed[oldest] = zlib.compress(pickle.dumps(self._open.pop(oldest)), level=1)
+        """Unpack or create a page. If too many are open, first pack those that were opened first."""
+        if len(self._open) >= PAGES_BEFORE_PACKING or self._packed:
+            self._make_room()
         packed = self._packed.pop(number, None)
         page: dict[Key, Value] = {}
         if packed is not None:
-            page = pickle.loads(zlib.decompress(packed))  # noqa: S301  packed just above
+            page = pickle.loads(zlib.decompress(packed))  # noqa: S301  packed by `_make_room`
         self._open[number] = page
         return page
+
+    def _make_room(self) -> None:
+        while len(self._open) >= MAX_OPEN_PAGES:
+            oldest = next(iter(self._open))
+            self._packed[oldest] = zlib.compress(pickle.dumps(self._open.pop(oldest)), level=1)

@@ -8,6 +8,7 @@ import tracemalloc
 import pytest
 
 from splitbrain.checkers.protocols.notes import NoteFile, count_kinds, load_notes, read_notes
+from splitbrain.checkers.protocols.raft import pages
 from splitbrain.checkers.protocols.raft.check import RaftSafety
 from splitbrain.systems.promise import of_kind
 
@@ -99,6 +100,25 @@ def raft_notes(entries, other_digest_at=None):
             yield json.dumps({"time": index, "kind": kind, "fields": fields}).encode() + b"\n"
 
 
+@pytest.fixture
+def packed_early(monkeypatch):
+    monkeypatch.setattr(pages, "PAGES_BEFORE_PACKING", 10)
+
+
+def test_pages_are_packed_only_when_there_are_many_and_then_all_but_a_few():
+    table = pages.Pages()
+    first = table.at(0)
+    first["kept"] = True
+    for number in range(pages.PAGES_BEFORE_PACKING):
+        table.at(number * pages.PAGE_SIZE)
+    assert table.at(0) is first
+    last = table.at((pages.PAGES_BEFORE_PACKING - 10) * pages.PAGE_SIZE)
+    table.at(pages.PAGES_BEFORE_PACKING * pages.PAGE_SIZE)
+    assert table.at((pages.PAGES_BEFORE_PACKING - 10) * pages.PAGE_SIZE) is not last
+    assert table.at(0) == {"kept": True}
+
+
+@pytest.mark.usefixtures("packed_early")
 def test_a_contradiction_of_an_entry_whose_page_was_packed_long_ago_is_found(tmp_path):
     elected = b'{"time":0,"kind":"elected","fields":{"term":2,"last":2,"digest":"%016x"}}\n' % 2
     write(tmp_path / "nodes/n1/notes.jsonl", b"".join(raft_notes(8_000)))
@@ -112,6 +132,7 @@ def test_a_contradiction_of_an_entry_whose_page_was_packed_long_ago_is_found(tmp
 
 
 @pytest.mark.slow
+@pytest.mark.usefixtures("packed_early")
 def test_checking_raft_needs_little_memory_for_each_further_entry(tmp_path):
     def peak(entries):
         write(tmp_path / "nodes/n1/notes.jsonl", b"".join(raft_notes(entries)))

@@ -235,7 +235,7 @@ def test_caught_and_missed_agree_with_brute_force_on_small_histories(small):
             found = replay.corrupt(way, rng, [replay]) if pool else None
             if found is None:
                 continue
-            outcome = trial._outcome(trial._views[0], found, Budget())
+            outcome = trial._outcome(trial._view_of(trial._replays[0]), found, Budget())
             assert isinstance(outcome, (Linearization, Refutation))
             possible = small.brute_force(_as_oracle_sees_it(replay, found))
             assert isinstance(outcome, Linearization) == possible, (found, replay.calls)
@@ -261,10 +261,12 @@ def test_what_a_window_catches_is_caught_in_the_whole(small, monkeypatch, reach)
             with monkeypatch.context() as narrow:
                 narrow.setattr(window, "MAX_WHOLE_KEY_CALLS", 0)
                 narrow.setattr(window, "MARGIN_CALLS", rng.choice((1, 4)))
-                through = trial._outcome(trial._views[0], found, Budget())
+                through = trial._outcome(trial._view_of(trial._replays[0]), found, Budget())
             if isinstance(through, Refutation):
                 caught += 1
-                assert isinstance(trial._outcome(trial._views[0], found, Budget()), Refutation), found
+                assert isinstance(
+                    trial._outcome(trial._view_of(trial._replays[0]), found, Budget()), Refutation
+                ), found
     assert caught > 20
 
 
@@ -284,9 +286,11 @@ def test_what_is_caught_where_the_bug_was_not_followed_to_its_end_is_caught_wher
             if not short or not long or not short.changed:
                 continue
             followed_less += short.until is not None
-            if isinstance(trial._outcome(trial._views[0], short, Budget()), Refutation):
+            if isinstance(trial._outcome(trial._view_of(trial._replays[0]), short, Budget()), Refutation):
                 caught += short.until is not None
-                assert isinstance(trial._outcome(trial._views[0], long, Budget()), Refutation)
+                assert isinstance(
+                    trial._outcome(trial._view_of(trial._replays[0]), long, Budget()), Refutation
+                )
     assert followed_less > 20
     assert caught > 5
 
