@@ -11,6 +11,8 @@ FILES := $(shell find harness checkers systems histories -type f -not -path '*/_
 # The files that compiled kernels are made of. What was compiled once is kept, so only a changed kernel costs time.
 KERNELS := $(shell grep -lE '^@(kernel|part)$$' $(FILES)) histories/history.py setup.py $(wildcard kernel_build/*.p*)
 KERNELS += $(addprefix harness/,$(shell sed -n 's/^    "\(.*\.py\)",$$/\1/p' harness/kernels/runtime.py))
+LINK_INPUTS := $(VENV)/files pyproject.toml constraints.txt $(KERNELS)
+LINK := PYTHONWARNINGS='ignore:Editable installation' $(PIP) --no-build-isolation --config-settings editable_mode=strict --editable .
 export SPLITBRAIN_BUILD_CACHE ?= $(abspath $(VENV))/kernels
 
 # Tests of real clusters wait more than they compute, so there are two workers more than there are cores.
@@ -55,17 +57,29 @@ $(VENV)/bin/python:
 $(VENV)/files: always | $(VENV)/bin/python
 	@echo '$(FILES)' | cmp -s - $@ || echo '$(FILES)' > $@
 
-# The pip that comes with Python 3.11 can't pin the tools that build a package.
-$(VENV)/pip: constraints.txt | $(VENV)/bin/python
-	@$(PIP) pip
+# The tools of the build stay in the environment. Otherwise pip would install them anew for each link.
+$(VENV)/setuptools $(VENV)/cython: constraints.txt | $(VENV)/bin/python
+	@$(PIP) $(@F)
 	@touch $@
 
-$(VENV)/linked: $(VENV)/files pyproject.toml constraints.txt $(KERNELS) | $(VENV)/pip
-	@echo "Installing splitbrain into $(VENV), and compiling the inner loops of its checker and its simulator."
-	@test -d $(SPLITBRAIN_BUILD_CACHE) || echo "The first time, this takes a few minutes and prints nothing. Later it compiles only what has changed."
-	@rm -rf build
-	@PYTHONWARNINGS='ignore:Editable installation' $(PIP) --build-constraint constraints.txt --config-settings editable_mode=strict --editable .
+# splitbrain also runs as plain Python, and the demo's histories are short.
+$(VENV)/runnable: $(LINK_INPUTS) | $(VENV)/setuptools
+	@echo "Installing splitbrain into $(VENV)."
+	@rm -rf build $(VENV)/linked
+	@SPLITBRAIN_BUILD_KERNELS=0 $(LINK)
 	@touch $@
+
+# This only fills the cache. pip would do that too, but it hides the progress.
+$(VENV)/built: $(KERNELS) constraints.txt | $(VENV)/setuptools $(VENV)/cython
+	@$(BIN)/python setup.py --quiet build_ext --build-temp $(VENV)/building --build-lib $(VENV)/building
+	@rm -rf $(VENV)/building
+	@touch $@
+
+$(VENV)/linked: $(LINK_INPUTS) $(VENV)/built
+	@echo "Installing splitbrain into $(VENV), with the compiled loops of its checker and its simulator."
+	@rm -rf build
+	@$(LINK)
+	@touch $(VENV)/runnable $@
 
 # The package is there, so pip adds only what these extras name. Tests load every adapter.
 $(VENV)/installed: $(VENV)/linked
@@ -73,16 +87,20 @@ $(VENV)/installed: $(VENV)/linked
 	@$(PIP) 'splitbrain[dev,servers]'
 	@touch $@
 
-demo: $(VENV)/linked
+# SPLITBRAIN_UNCOMPILED keeps a run from warning that its kernels are not compiled yet.
+demo: $(VENV)/runnable
 	@echo
 	@echo "First a correct Raft on five local processes, while its nodes are cut off, killed and paused. It should be VALID:"
-	$(BIN)/splitbrain run raft --faults partition,kill,pause --time-limit 10
+	@echo "$(BIN)/splitbrain run raft --faults partition,kill,pause --time-limit 10"
+	@SPLITBRAIN_UNCOMPILED=1 $(BIN)/splitbrain run raft --faults partition,kill,pause --time-limit 10
 	@echo
 	@echo "Now the same Raft with one rule removed (a leader answers reads without confirming that it still leads). It should be INVALID:"
 	@echo "$(BIN)/splitbrain run raft --bug unconfirmed-read"
-	@$(BIN)/splitbrain run raft --bug unconfirmed-read; test $$? -eq 1
+	@SPLITBRAIN_UNCOMPILED=1 $(BIN)/splitbrain run raft --bug unconfirmed-read; test $$? -eq 1
 	@echo
-	@echo "Both went as they should. To go on, run '. $(BIN)/activate', and read docs/tutorial/README.md."
+	@echo "Both went as they should. Long histories need the checker's compiled loops, so those are made now."
+	@$(MAKE) --silent --no-print-directory $(VENV)/linked
+	@echo "To go on, run '. $(BIN)/activate', and read docs/tutorial/README.md."
 
 demo-ssh: $(VENV)/linked
 	@$(BIN)/python -m tests.backends.hosts.demo

@@ -1,5 +1,6 @@
 """Finds the packages of the project that pyproject.toml describes, and adds its compiled modules."""
 
+import os
 import sys
 import tomllib
 from pathlib import Path
@@ -15,5 +16,7 @@ project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))
 names = project["tool"]["setuptools"]["package-dir"]
 folders = {package: ROOT / folder for package, folder in names.items()}
 subpackages = [f"{package}.{name}" for package, folder in folders.items() for name in find_packages(folder)]
-compiled = [*extensions(folders), *whole_modules(folders["splitbrain"])]
+compiled = []
+if os.environ.get("SPLITBRAIN_BUILD_KERNELS") != "0":  # `make demo` compiles them after its runs
+    compiled = [*extensions(folders), *whole_modules(folders["splitbrain"])]
 setup(packages=[*folders, *subpackages], ext_modules=compiled, cmdclass={"build_ext": BuildKernels})

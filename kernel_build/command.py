@@ -12,7 +12,7 @@ import os
 import shutil
 import sys
 import sysconfig
-from concurrent.futures import ProcessPoolExecutor, ThreadPoolExecutor
+from concurrent.futures import Future, ProcessPoolExecutor, ThreadPoolExecutor, as_completed
 from contextlib import suppress
 from functools import cached_property
 from hashlib import sha256
@@ -113,9 +113,9 @@ def extensions(folders: Mapping[str, Path]) -> list[Extension]:
 
 
 def _tell(message: str) -> None:
-    """Write to the build's log, and to the terminal too: pip shows the log only with --verbose."""
+    """Write to the build's log. pip shows that only with --verbose, so then write to the terminal too."""
     print(message, file=sys.stderr)  # noqa: T201
-    if not sys.stderr.isatty():
+    if not sys.stderr.isatty() and "build_ext" not in sys.argv:
         with suppress(OSError), Path("/dev/tty").open("w", encoding="utf-8") as terminal:
             terminal.write(f"\n  {message}\n")
 
@@ -194,10 +194,18 @@ class BuildKernels(build_ext):
         # Cython takes longer to warm up than to translate a module, so its processes are used again.
         # They are forked, since a spawned one would run setup.py once more.
         with ProcessPoolExecutor(jobs, get_context("fork")) as cython, ThreadPoolExecutor(jobs) as compilers:
-            list(compilers.map(self._compile_c, missing, cython.map(_run_cython, folders, arguments)))
+            translations = [
+                cython.submit(_run_cython, *each) for each in zip(folders, arguments, strict=True)
+            ]
+            builds = [
+                compilers.submit(self._compile_c, *each) for each in zip(missing, translations, strict=True)
+            ]
+            for count, build in enumerate(as_completed(builds), start=1):
+                build.result()
+                _tell(f"splitbrain: compiled {count} of {len(missing)}")
 
-    def _compile_c(self, extension: Kernels | WholeModule, source: Path) -> None:
-        extension.sources = [str(source)]
+    def _compile_c(self, extension: Kernels | WholeModule, translation: Future[Path]) -> None:
+        extension.sources = [str(translation.result())]
         self.build_extension(extension)
         cached = self._cached(extension)
         cached.parent.mkdir(parents=True, exist_ok=True)
