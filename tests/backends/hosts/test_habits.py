@@ -31,6 +31,7 @@ ROWS = [
     "reopens two-streams entrypoint as-nobody vendored",
     "in-pieces colours background lib-is-a-package",
     "floods nohup-by-path two-sockets",
+    "supervised reloader shares-its-port changes-folder two-streams",
     "namesakes adapter-named-like-its-library",
 ]
 

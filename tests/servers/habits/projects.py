@@ -17,6 +17,8 @@ SCRIPTS = {
     "entrypoint": 'echo "set up" >/dev/stderr\nexec "$@"',
     # As the start scripts of ZooKeeper and Kafka, with a wait that keeps it in the foreground.
     "background": 'cd "$HOME"\nnohup "$@" </dev/null &\nwait $!',
+    # As RabbitMQ's, which ignores a hang-up, passes SIGTERM on, and ends with 0 even after a crash.
+    "supervised": 'trap "" HUP\n"$@" &\nchild=$!\ntrap "kill $child" TERM\nwait $child || true',
     "merges": 'exec 2>&1\n"$@"',
 }
 

@@ -8,6 +8,7 @@ import itertools
 import os
 import queue
 import socket
+import subprocess
 import sys
 import textwrap
 import threading
@@ -58,6 +59,8 @@ def listen():
         return socket.create_server((f"::ffff:{address}", PORT), family=socket.AF_INET6, dualstack_ipv6=True)
     if "ipv6-only" in habits:
         return socket.create_server(("::", PORT), family=socket.AF_INET6)
+    if "shares-its-port" in habits:  # as gunicorn with --reuse-port
+        return socket.create_server((address, PORT), reuse_port=True)
     if "two-sockets" in habits:  # as Redis and nginx
         others.append(socket.create_server(("::", PORT), family=socket.AF_INET6))
         time.sleep(0.3)
@@ -100,12 +103,21 @@ def serve():
                 continue
 
 
+if (
+    "reloader" in habits and "IS_RELOADED" not in os.environ
+):  # as Django's runserver, which starts itself anew
+    again = subprocess.run(
+        sys.orig_argv, env={**os.environ, "IS_RELOADED": "1"}, close_fds=False, check=False
+    )
+    sys.exit(again.returncode)
+if "changes-folder" in habits:  # as gunicorn with --chdir
+    os.chdir("/")
 log("started")
 if "banner" in habits:
     log(textwrap.fill("A store of registers.", os.get_terminal_size().columns if os.isatty(1) else 80))
 if "floods" in habits:  # as Kafka prints its settings, but more than any buffer holds
     for _ in range(20_000):
         log("a setting and its value, " * 4)
-if "worker" in habits and os.fork():  # as gunicorn, and Django's runserver
+if "worker" in habits and os.fork():  # as gunicorn
     sys.exit(os.waitstatus_to_exitcode(os.wait()[1]))
 serve()
