@@ -79,6 +79,7 @@ MOVED = {
     "campaign.absent_hosts:Outages": "campaign.absent_hosts:Absences",
     "campaign.absent_hosts:read_outages": "campaign.absent_hosts:read_absences",
     "campaign.cluster:Cluster": "campaign.cluster:DaskCluster",
+    "campaign.code:code_digest": "compat.old_search:code_digest",
     "campaign.conduct": "campaign.execute",
     "campaign.execute:finished_before": "campaign.record:finished_before",
     "campaign.found": "campaign.triage",
