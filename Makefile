@@ -140,7 +140,7 @@ lint: $(VENV)/installed
 	$(BIN)/lint-imports layers.toml
 
 bench: $(VENV)/installed
-	$(BIN)/python benchmarks/compare.py
+	$(BIN)/python benchmarks/checks.py
 
 matrix: $(VENV)/installed
 	$(BIN)/python benchmarks/matrix.py

@@ -3,7 +3,6 @@
     python benchmarks/compare.py [--porcupine COMMAND [--porcupine-data DIR]] [--fastlin COMMAND]
                                  [--release COMMAND] [--only WORD] [--rounds 3] [--directory DIR]
     python benchmarks/compare.py --hard [FILE...] [--porcupine COMMAND [--porcupine-data DIR]] [--only WORD]
-    python benchmarks/compare.py --models [OPERATIONS] [--porcupine COMMAND] [--only WORD] [--limit SECONDS]
 
 Without `--release`, ours are measured alone; rows of other missing peers are left out. `--porcupine` is a
 program around that library which takes `cas-register FILE` (our JSON lines, initially 0), `etcd FILE...` or
@@ -11,12 +10,8 @@ program around that library which takes `cas-register FILE` (our JSON lines, ini
 program, and `--release` an earlier `splitbrain`. Each figure is the least of the rounds. Our bytecode is
 compiled beforehand, as pip does. Exit code 1 if a verdict of ours is not the expected one.
 
-`--models` checks every registered model instead: 10 clients, with no and with 2 % timeouts, from a correct
-and a broken store, at a tenth of the size and at the whole (`made_up_stores/`). There, `--porcupine` takes
-`MODEL FILE`, and exits with 64 for a model that it lacks.
-
 `--hard` checks what is hardest for the searches instead: broken stores, many clients, long keys with appends,
-and a user's model. The FILEs are further invalid histories. `--porcupine` takes `MODEL FILE` there too.
+and a user's model. The FILEs are further invalid histories. `--porcupine` takes `MODEL FILE` there.
 """
 
 from __future__ import annotations
@@ -37,7 +32,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from machine import machine
 from made_up_histories import as_json_lines, container, list_append, register
-from made_up_stores import STORES, history_of
+from made_up_stores import history_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -46,9 +41,6 @@ OURS = str(Path(sys.executable).with_name("splitbrain"))
 OPERATIONS = 100_000
 MAX_CPU_SECONDS = 120
 ALONE = "alone"
-VERDICTS = {0: "VALID", 1: "INVALID", 2: "UNKNOWN", 64: "refused"}
-QUADRATIC = ("comments", "monotonic-rows")
-"""Each read lists all rows, so `--models` gives these a tenth of the operations."""
 FRESH = "fresh"
 """A folder with a copy of the installed package, which is also the home folder of the check."""
 
@@ -305,38 +297,6 @@ def one_round(row: Row, directory: Path) -> tuple[Used, Used]:
     return ours, run(row.theirs, directory) if row.theirs else ours
 
 
-def compare_models(asked: argparse.Namespace, directory: Path) -> bool:
-    """Print the table of all models. Return whether a correct store's history was not called valid."""
-
-    def least(command: list[str]) -> Used:
-        rounds = [run(["sh", "-c", f'ulimit -t {asked.limit}; exec "$@"', "sh", *command], directory)]
-        if rounds[0].code in VERDICTS:
-            rounds += [run(command, directory) for _ in range(asked.rounds - 1)]
-        return min(rounds)
-
-    def shown(used: Used) -> str:
-        return f"{VERDICTS.get(used.code, 'stopped')}, {used.seconds:.2f} s, {used.megabytes:.0f} MB"
-
-    sizes = (asked.models // 10, asked.models)
-    print(f"| model | timeouts | store | {sizes[0]:,} operations | {sizes[1]:,} | growth | Porcupine |")
-    print("|---|---|---|---|---|---|---|")
-    wrong = False
-    for model, percent, store in product(STORES, (0, 2), ("correct", "broken")):
-        if not re.search(asked.only, f"{model} {percent} {store}"):
-            continue
-        fewer = 10 if model in QUADRATIC else 1
-        files = [f"model_{model}_{size // fewer}_{percent}_{store}.jsonl" for size in sizes]
-        for file in files:
-            make(file, directory)
-        small, large = (least([OURS, "check", "--model", model, file]) for file in files)
-        wrong |= store == "correct" and (small.code, large.code) != (0, 0)
-        theirs = shown(least([*shlex.split(asked.porcupine), model, files[1]])) if asked.porcupine else ""
-        growth = f"{large.seconds / small.seconds:.1f}"
-        cells = (model, f"{percent} %", store, shown(small), shown(large), growth, theirs)
-        print(f"| {' | '.join(cells)} |", flush=True)
-    return wrong
-
-
 def main() -> int:
     """Print the table."""
     parser = argparse.ArgumentParser(
@@ -346,9 +306,7 @@ def main() -> int:
         parser.add_argument(name, metavar="COMMAND")
     parser.add_argument("--porcupine-data", type=Path)
     parser.add_argument("--only", default="", help="a pattern that the work or its peer must match")
-    parser.add_argument("--models", type=int, nargs="?", const=10_000, metavar="OPERATIONS")
     parser.add_argument("--hard", type=Path, nargs="*", metavar="FILE")
-    parser.add_argument("--limit", type=int, default=10, help="processor seconds for a check of --models")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--directory", type=Path, help="where the histories are kept for the next time")
     parser.add_argument("--make", type=Path, help=argparse.SUPPRESS)
@@ -363,8 +321,6 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as temporary:
         directory = asked.directory or Path(temporary)
         directory.mkdir(parents=True, exist_ok=True)
-        if asked.models:
-            return int(compare_models(asked, directory))
         print("| work | ours | beside | theirs | ratio | goal |\n|---|---|---|---|---|---|")
         for row in rows(asked) if asked.hard is None else hard_rows(asked):
             if not (row.theirs or row.beside == ALONE) or not re.search(

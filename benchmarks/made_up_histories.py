@@ -1,4 +1,4 @@
-"""The histories that `compare.py` checks: those of correct systems, with clients that overlap."""
+"""The histories of `checks.py` and `compare.py`: those of correct systems, with clients that overlap."""
 
 from __future__ import annotations
 
@@ -22,9 +22,11 @@ def _played(
     operations: int,
     clients: int,
     crashed: float = 0,
+    *,
+    seed: int,
 ) -> Iterator[Line]:
     """Yield the lines of clients whose calls each begin, take effect and return at different moments."""
-    random = Random(0)
+    random = Random(seed)
     process = list(range(clients))
     asked: dict[int, Line] = {}
     answered: dict[int, Line] = {}
@@ -44,7 +46,7 @@ def _played(
             yield {**call, "type": "info"} if is_lost else answer
 
 
-def register(operations: int, clients: int, *, unique: bool = False) -> Iterator[Line]:
+def register(operations: int, clients: int, *, unique: bool = False, seed: int = 0) -> Iterator[Line]:
     """A cas register of five values that begins with 0, or a register of unique values with 5 % timeouts."""
     held = None if unique else 0
     numbers = count(1)
@@ -64,10 +66,10 @@ def register(operations: int, clients: int, *, unique: bool = False) -> Iterator
         held = call["value"][1] if call["f"] == "cas" else call["value"]
         return {}
 
-    return _played(choose, serve, operations, clients, 0.05 * unique)
+    return _played(choose, serve, operations, clients, 0.05 * unique, seed=seed)
 
 
-def container(name: str, operations: int, crashed: float) -> Iterator[Line]:
+def container(name: str, operations: int, crashed: float, *, seed: int = 0) -> Iterator[Line]:
     """A `fifo-queue` or a `stack` of unique values."""
     put, take, end = ("push", "pop", -1) if name == "stack" else ("enqueue", "dequeue", 0)
     held = deque[int]()
@@ -92,10 +94,10 @@ def container(name: str, operations: int, crashed: float) -> Iterator[Line]:
             del held[end]
         return {"value": found}
 
-    return _played(choose, serve, operations, 10, crashed)
+    return _played(choose, serve, operations, 10, crashed, seed=seed)
 
 
-def list_append(transactions: int) -> Iterator[Line]:
+def list_append(transactions: int, *, seed: int = 0) -> Iterator[Line]:
     """Transactions of one to five reads and appends. A list that is full is replaced by a new one."""
     active = list(range(LISTS))
     names = count(LISTS)
@@ -120,7 +122,7 @@ def list_append(transactions: int) -> Iterator[Line]:
     def choose(random: Random) -> Line:
         return {"f": "txn", "value": [action(random) for _ in range(random.randint(1, 5))]}
 
-    return _played(choose, serve, transactions, 20)
+    return _played(choose, serve, transactions, 20, seed=seed)
 
 
 def as_json_lines(lines: Iterator[Line]) -> str:

@@ -12,6 +12,7 @@ FOLDER = Path(__file__).parents[2] / "benchmarks"
 
 IN_CI = {
     "acceptor_restart": "100",
+    "checks": "--only ^1,000.op|^kv.0.correct|^echo --seeds 1",
     "findings": "quorum-kv --failures 1",
     "invalid_memory": "2000",
     "lines": "kv --time 0.2 --only seeded",
