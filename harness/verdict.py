@@ -81,19 +81,24 @@ def kind_in_words(kind: str, summary: str = "") -> str:
 
 
 GATES = {
-    "operations-completed": "each kind of operation succeeded at least once",
+    "operations-completed": (
+        "each kind of operation that was tried succeeded, bad luck aside, "
+        "and a write did if the workload has any"
+    ),
     "operations-overlapped": "at least two operations were concurrent",
     "protocol-moved": "the nodes emitted each note that the system lists in `progress`",
-    "faults-took-effect": "each fault began, and was seen to take effect",
-    "faults-ended": "each fault was seen to end",
+    "faults-took-effect": "a fault of each kind that the run claims to test was seen to take effect",
+    "faults-ended": "each fault that began was seen to end",
     "triggers-fired": "the trigger of each triggered fault fired",
     "trials-ran": "each trial of the plan reached its steps, and the system answered afterwards",
-    "attempted-during-faults": "each kind of fault met all kinds of operation, or lacked some only by chance",
-    "served-during-faults": "operations succeeded during the faults that the system claims to tolerate",
+    "attempted-during-faults": (
+        "each kind of fault met all kinds of operation, or lacked some only by chance or because it was brief"
+    ),
+    "served-during-faults": "the system served again in time during the faults that it claims to tolerate",
     "served-after-faults": "the system served again in time after each fault",
     "served-while-healthy": "most operations were served while there was no fault",
     "requests-answered": "every type of request succeeded once, and no reply was malformed",
-    "final-reads-answered": "every key was read at the end, and every node answered a final read",
+    "final-reads-answered": "every key was read at the end, and every node that serves answered a final read",
     "final-phase-completed": "the workload's final operations ran to their end",
     "harness-sound": "the harness itself had no error",
     "trace-repeats": "the simulation produced the same trace in another process",
@@ -102,7 +107,10 @@ GATES = {
     "built-program-ran": "the nodes ran the program that the adapter built",
     "files-complete": "the run's files are complete and unchanged",
 }
-"""The condition of each sanity check. All must hold for a run to be valid."""
+"""The condition of each sanity check. All must hold for a run to be valid.
+
+Each sentence has an example and a counter-example in `tests/judging/test_conditions.py`.
+"""
 
 
 BEFORE_ANY_FAULT = "Another violation came earlier, before any fault:"

@@ -360,7 +360,9 @@ def _verdicts() -> str:
         "## Sanity checks",
         paragraph(
             """Sanity checks show that a run could have found a bug. If one fails, a run that would have been
-            VALID is UNKNOWN. Not every check applies to every run, so their number varies."""
+            VALID is UNKNOWN. Not every check applies to every run, so their number varies.
+            The faults of a `dense` plan count as one kind, and their triggers need not fire. In a long run,
+            one recovery in a hundred may be late."""
         ),
         table(("check", "it passes if"), [(f"`{name}`", said) for name, said in verdict.GATES.items()]),
         "## Causes of UNKNOWN",

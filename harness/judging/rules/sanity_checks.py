@@ -4,7 +4,7 @@ A valid verdict means that no violation was found; the sanity checks show that t
 Each is a `Gate`, with a name, a result and its observations. A failed one turns valid into unknown, and never
 hides invalid. `availability.py` has those on service, and this module has these:
 
-    operations-completed      each kind of operation succeeded at least once
+    operations-completed      each kind of operation that was tried succeeded, unless chance explains it
     operations-overlapped     some operations were concurrent
     protocol-moved            the nodes noted each event that the system names as `progress`
     faults-took-effect        each kind of fault was seen to act
