@@ -114,17 +114,22 @@ def execute_run(
 def _execute(
     prepared: Prepared, store: Path, watch: Watcher, *, fail_fast: bool
 ) -> tuple[Verdict, RunDirectory]:
-    file = Path(prepared.spec.system.rpartition(":")[0])
-    if file in LOADING:  # each process of the run would load it, and so start a run of its own
-        raise UsageError(
-            f'{file} starts a run whenever it is loaded; put that under `if __name__ == "__main__":`.'
-        )
+    check_not_loading(prepared.spec.system)
     if prefix := as_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project):
         again = partial(_execute_again, prepared.spec, prepared.require, store, fail_fast=fail_fast)
         directory = RunDirectory(call_in_child(again, prefix=prefix))
         return judge(directory), directory
     carry_out = execute_simulated if is_simulated(prepared.spec.on) else execute
     return carry_out(prepared, store, datetime.now(UTC), watch, fail_fast=fail_fast)
+
+
+def check_not_loading(system: str) -> None:
+    """Raise `UsageError` if a system's file is being loaded. Each process of its run would start another."""
+    file = Path(system.rpartition(":")[0])
+    if file in LOADING:
+        raise UsageError(
+            f'{file} starts a run whenever it is loaded; put that under `if __name__ == "__main__":`.'
+        )
 
 
 def _execute_again(spec: RunSpec, require: str | None, store: Path, *, fail_fast: bool) -> Path:

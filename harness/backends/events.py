@@ -94,6 +94,10 @@ class Aborted(NamedTuple):
     why: str
 
 
+class Woken(NamedTuple):
+    """Somebody else who shares the cluster's selector has work, so the loop has to take a turn."""
+
+
 class Triggered(NamedTuple):
     """A node stopped after the effect that an armed trigger names, and is waiting.
 
@@ -125,6 +129,7 @@ BackendEvent: TypeAlias = (
     | Aborted
     | Triggered
     | ActionDone
+    | Woken
 )
 
 

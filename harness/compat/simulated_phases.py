@@ -28,7 +28,7 @@ from ..judging.gather import claims_of
 from ..judging.rules.thresholds import WAIT_FACTOR, simulated_patience
 from ..runner.loop import HEAL_TIMEOUT_NS
 from ..runner.read_back import Round, visit_keys
-from ..simulation.script import script
+from ..runner.script import script
 from ..spec.ending import Ending
 from .stuck_nodes import StuckNodes
 

@@ -219,6 +219,10 @@ class Nemesis:
         """Return the leaders by kind, one for each group, as a fault's target would find them."""
         return self._nodes.leading()
 
+    def down(self) -> frozenset[str]:
+        """Return the nodes whose process is dead, or not ready yet."""
+        return self._nodes.down
+
     def _refresh(self) -> None:
         """Work out `next_wake` and the flags of `status` after a change."""
         status = self.status

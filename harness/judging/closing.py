@@ -22,7 +22,7 @@ from splitbrain.checkers.values import name_of_key
 from ..faults.occurrence import FaultRecord
 from ..verdict import Cause
 from .rules.attempts import FOREVER, commonest_errors
-from .rules.excuses import excuse_for_errors
+from .rules.excuses import excuse_for_errors, starvation
 from .rules.keys import FINAL_READS, judge_keys
 from .rules.lapses import has_lasted
 from .rules.objections import Doubt, Objection, seconds, unless
@@ -89,7 +89,8 @@ def _judge_silence(facts: Facts, began: int) -> Iterator[Objection]:
         )
         evidence = {"time": attempts[0].ended, "to": attempts[-1].ended, "last_success": earlier[-1].ended}
         nodes = sorted({attempt.node for attempt in attempts})
-        yield unless(excuse_for_errors(attempts), Violation("LIVE", summary, {**evidence, "nodes": nodes}))
+        excuse = excuse_for_errors(attempts) or starvation(facts)
+        yield unless(excuse, Violation("LIVE", summary, {**evidence, "nodes": nodes}))
     used_keys = {repr(attempt.key) for attempt in earlier}
     for tries in _reads(facts, attempts):
         if repr(tries[0].key) in used_keys and not any(attempt.status == "ok" for attempt in tries):

@@ -16,6 +16,7 @@ from ..spec.run_spec import is_quick, settled_at
 from .checks import RecordedRun, check_clients, check_nodes
 from .closing import check_closing, remarks_on_closing
 from .gather import facts_of
+from .real_scenarios import as_real_scenario
 from .remarks.final_reads import unless_one_node_was_read
 from .rules.exits import crashes
 from .rules.judgement import Judgement, judge_facts
@@ -47,7 +48,8 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     if run.spec.closing and not any(check.valid is False for check in checks):
         checks = [*checks, *check_closing(facts)]
         judgement = replace(judgement, remarks=[*judgement.remarks, *remarks_on_closing(facts)])
-    return replace(judgement, checks=[*checks, *check_words(run.outcome.words, checks)])
+    judgement = replace(judgement, checks=[*checks, *check_words(run.outcome.words, checks)])
+    return judgement if run.spec.scenario is UNSET else as_real_scenario(judgement)
 
 
 def for_checkers(run: FinishedRun, facts: Facts) -> RecordedRun:

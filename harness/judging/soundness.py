@@ -43,7 +43,8 @@ def gates_of_run(
     gates = _check_repetition(outcome)
     if outcome.wrong_program:
         gates.append(Gate("built-program-ran", held=False, observed=outcome.wrong_program.removesuffix(".")))
-    gates += _check_seeded_bug(record.spec.bugs, results)
+    if not record.spec.scenario:  # its test knows whether it should meet the bug
+        gates += _check_seeded_bug(record.spec.bugs, results)
     gates.append(Gate("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end"))
     gates.append(_check_files(damaged, record))
     return gates

@@ -10,7 +10,7 @@ The driver decides nothing about the system. Whether to wait, to go on or to sto
 judge the run (`waits.py`). What the phases share is in `ongoing_run.py`.
 
 Other kinds of run replace some phases. A sweep carries out its trials in place of the first two, and a run
-that lists its operations has a driver of its own (`script_driver.py`).
+that lists its operations or follows a test has a driver of its own (`script_driver.py`, `real_scenario.py`).
 """
 
 from __future__ import annotations
@@ -81,11 +81,15 @@ class Driver:
         run.phases.drain()
         final.send()
         final.read_back()
-        if not run.ending.stuck:  # a node may have exited under those last operations
-            stay_up = stay_up_time(run.facts())
-            question = partial(waiting.after_faults, since=run.now(), stay_up=stay_up, is_asking=False)
-            self.waits.for_judge("final", question)
+        if not run.ending.stuck:
+            self.wait_for_nodes_to_stay_up()
         run.record(
             cut=run.ending.cut or run.stopped, moves=tuple(run.recorder.moves), busy=run.machine.load()
         )
         return run.ending_so_far()
+
+    def wait_for_nodes_to_stay_up(self) -> None:
+        """Wait after the last operations, under which a node may have exited."""
+        stay_up = stay_up_time(self.run.facts())
+        question = partial(waiting.after_faults, since=self.run.now(), stay_up=stay_up, is_asking=False)
+        self.waits.for_judge("final", question)

@@ -244,6 +244,12 @@ class Interpreter:
         """Let the threads go on as new processes on the same nodes. None may be busy."""
         return [Retire(name) for name in self._sessions.renew()]
 
+    def reconnect_thread(self, thread: int) -> Action:
+        """Do the same for one thread."""
+        session = self._sessions.of(thread)
+        self._sessions.replace(session)
+        return Retire(session.name)
+
     def time_out(self, invocation: Invocation, now: int) -> None:
         """Bring the deadline of an open operation forward, so that the next `advance` ends it."""
         session = self._sessions.of(invocation.process)

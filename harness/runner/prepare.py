@@ -61,6 +61,8 @@ from .memory import check_memory
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
+    from .scenario_stage import Director
+
 DEFAULT_TIME_LIMIT = 30.0
 """The default duration of the fault phase, in seconds."""
 
@@ -97,6 +99,8 @@ class Prepared:
     """If the cluster is to stay up after the run, what tells the user about it (`inspection.py`)."""
     ignored: tuple[str, ...] = ()
     """The flags that have no effect because a plan decides what they would. The verdict names them."""
+    director: Director | None = None
+    """The test that gives the steps of its `scenario`, if they are not recorded yet."""
 
 
 def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:

@@ -64,7 +64,11 @@ from .inspection import hold
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .ongoing_run import OngoingRun
 from .open_files import make_room_for
+from .real_scenario import RealScenarioDriver
 from .saved_folders import drop_fetched_data, keep_what_matters, write_starts
+from .scenario_replay import RecordedSteps
+from .scenario_stage import KeptLines, Stage
+from .script import with_tied_clients
 from .script_driver import ScriptDriver
 from .stalled_clients import StalledClients
 from .starvation import RealMachine
@@ -78,7 +82,9 @@ if TYPE_CHECKING:
     from ..backends.process_cluster import ProcessCluster
     from ..verdict import Verdict
     from ..workloads.base import Workload
+    from .interpreter import Interpreter
     from .prepare import Prepared
+    from .scenario_stage import Director
 
 FAILED_START = "failed-start"
 
@@ -113,6 +119,9 @@ def execute(
         raise
     beside = {file.original: file.sha256 for file in record.code if file.program}
     tested = add_programs(tested, system, outcome.programs, beside, on_hosts=bool(prepared.spec.hosts))
+    if prepared.director is not None:
+        record = replace(record, spec=prepared.director.recorded(record.spec))
+        remember_own_run(record.identity, record.originals)
     finish(directory, replace(record, tested=tested), outcome)
     gc.collect()  # the parts of the session refer to each other, and hold every operation of the run
     verdict = judge_and_keep(directory)
@@ -203,7 +212,9 @@ class _Session:
         self._spec, self._resolved = prepared.spec, prepared.resolved
         self._interrupted = interrupted
         self._fail_fast = fail_fast
-        self.backend = cluster_for(self._resolved, self._spec, directory.nodes)
+        self._director = prepared.director or (RecordedSteps(self._spec) if self._spec.scenario else None)
+        needs = self._director.needs if self._director else ()
+        self.backend = cluster_for(self._resolved, self._spec, directory.nodes, needs)
         # Returns a sentence if the nodes run other code than the user means to test.
         self._wrong_program = source_of_launches(self._resolved, self._spec).program_check(self.backend)
         # A plan with *trials* strikes single messages, one after another, in place of the usual load.
@@ -225,23 +236,12 @@ class _Session:
         # One workload serves all phases: its last operations depend on the earlier ones.
         workload = self._resolved.workload_for(self._spec)
         recorder = self._make_recorder(workload)
-        phases = self._make_phases(workload, recorder, watch)
-        self._run = run = OngoingRun(
-            phases,
-            recorder,
-            self.backend.records,
-            self._spec,
-            workload,
-            machine=RealMachine(phases),
-            violation=self._violation,
-        )
-        waits = Waits(run, parts.IdleTime(phases, self.backend) if self.backend.skipper else None)
-        if self._trials:
-            self._trials.drive(phases, workload)
-            run.record(warm=0)
-            ending = Driver(run, waits).finish(FinalOperations(run, waits))
+        if self._director is None:
+            ending = self._drive_load(workload, recorder, watch)
         else:
-            ending = (Driver if self._spec.operations is None else ScriptDriver)(run, waits).drive()
+            ending = self._drive_scenario(self._director, workload, recorder, watch)
+        assert self._run is not None
+        phases = self._run.phases
         course = phases.course()
         stopped = self._reason_to_stop()
         nodes = deepcopy(tuple(self.backend.records.values()))  # before the tear-down ends them
@@ -258,6 +258,43 @@ class _Session:
             ending=ending,
             remarks=(*remarks, *phases.interpreter.remarks),
         )
+
+    def _drive_load(self, workload: Workload, recorder: FactRecorder, watch: Watcher) -> Ending:
+        spec = self._spec
+        resolved = self._resolved
+        trials = self._trials
+        # The wrappers vary the workload's operations: some go out in pairs, a node that hangs on reads also
+        # gets writes, and each kind of operation is sent during and after each fault.
+        stalled = StalledClients(spec, resolved, recorder.attempts)
+        operations = stalled.with_writes(with_pairs(PAIR_PERIOD, paced_operations(spec, workload)))
+        interpreter = interpreter_for(
+            spec,
+            resolved,
+            with_every_kind(operations, spec, resolved, lambda: run.phases.nemesis.status.last_change),
+            trials.recording(recorder) if trials else recorder,
+        )
+        watch = stalled.watching(FreshClients(spec, resolved, recorder).watching(watch))
+        run: OngoingRun = self._connect(interpreter, workload, recorder, watch)
+        waits = self._waits(run)
+        if trials:
+            trials.drive(run.phases, workload)
+            run.record(warm=0)
+            return Driver(run, waits).finish(FinalOperations(run, waits))
+        return (Driver if spec.operations is None else ScriptDriver)(run, waits).drive()
+
+    def _drive_scenario(
+        self, director: Director, workload: Workload, recorder: FactRecorder, watch: Watcher
+    ) -> Ending:
+        history = KeptLines(recorder)
+        known_nodes: dict[str, tuple[str, ...]] = {}
+        with_clients = with_tied_clients(self._resolved, replace(self._spec, known_nodes=known_nodes))
+        interpreter = interpreter_for(self._spec, with_clients, None, history)
+        run = self._connect(interpreter, workload, recorder, watch)
+        stage = Stage(run, self._resolved, self.backend, history.lines, known_nodes)
+        return RealScenarioDriver(stage, self._waits(run), director).drive()
+
+    def _waits(self, run: OngoingRun) -> Waits:
+        return Waits(run, parts.IdleTime(run.phases, self.backend) if self.backend.skipper else None)
 
     def hold_for_inspection(self) -> None:
         """Keep the nodes running, if the user has asked for that."""
@@ -304,27 +341,17 @@ class _Session:
         self.backend.on_note = take_note
         return recorder
 
-    def _make_phases(self, workload: Workload, recorder: FactRecorder, watch: Watcher) -> Phases:
+    def _connect(
+        self, interpreter: Interpreter, workload: Workload, recorder: FactRecorder, watch: Watcher
+    ) -> OngoingRun:
         """Connect the clients and the nemesis to the cluster."""
         spec = self._spec
-        resolved = self._resolved
         backend = self.backend
-        trials = self._trials
-        # The wrappers vary the workload's operations: some go out in pairs, a node that hangs on reads also
-        # gets writes, and each kind of operation is sent during and after each fault.
-        stalled = StalledClients(spec, resolved, recorder.attempts)
-        operations = stalled.with_writes(with_pairs(PAIR_PERIOD, paced_operations(spec, workload)))
-        interpreter = interpreter_for(
-            spec,
-            resolved,
-            with_every_kind(operations, spec, resolved, lambda: nemesis.status.last_change),
-            trials.recording(recorder) if trials else recorder,
-        )
         # The nemesis starts with no faults. The driver hands them over once the nodes are at work.
         without_faults = replace(spec, plan=replace(spec.plan, faults=()))
         nemesis = nemesis_for(
             without_faults,
-            resolved,
+            self._resolved,
             backend,
             interpreter,
             self._faults.append,
@@ -332,14 +359,19 @@ class _Session:
             probes=not spec.plan.safety_only,
             repeats_lost_probes=True,
         )
-        return Phases(
+        phases = Phases(
             backend,
             interpreter,
             nemesis,
             lambda: self._interrupted() or self._reason_to_stop() is not None,
-            stalled.watching(FreshClients(spec, resolved, recorder).watching(watch)),
+            watch,
             fail_fast=False,
         )
+        machine = RealMachine(phases)
+        self._run = OngoingRun(
+            phases, recorder, backend.records, spec, workload, machine=machine, violation=self._violation
+        )
+        return self._run
 
     @cached_property
     def _live_check(self) -> LiveCheckProcess:

@@ -22,7 +22,7 @@ from .. import generators as gen
 from ..generators.base import Wrapper
 from ..judging.closing import as_closing
 from ..judging.rules import waiting
-from ..judging.rules.thresholds import MIN_REFUSALS, WAIT_FACTOR
+from ..judging.rules.thresholds import MIN_REFUSALS, SETTLE, WAIT_FACTOR
 from ..plugins.source_files import is_ours
 from ..workloads.final import FIRST_PROBE, RETRY_SECONDS
 from .read_back import Round, visit_keys
@@ -106,12 +106,13 @@ class ScenarioDriver(ScriptDriver):
         began = run.now()
         patience = run.facts().patience
         attempts = run.recorder.attempts.all
+        recovered_by = (run.ending.healed or 0) + run.facts().recovery
 
         def must_go_on() -> bool:
             if run.now() >= began + self._longest_wait:
                 return False
             so_far = attempts.invoked_during(began, run.now())
-            if not any(attempt.status == "ok" for attempt in so_far):
+            if run.now() < recovered_by or not any(attempt.status == "ok" for attempt in so_far):
                 return True
             return waiting.must_serve_kind(as_closing(run.facts()), so_far[0].kind, began)
 
@@ -146,9 +147,14 @@ class ScenarioDriver(ScriptDriver):
         def is_silent() -> bool:
             return run.now() >= max(began, run.recorder.last_news) + silence
 
+        def is_over() -> object:
+            if run.now() > began + SETTLE:
+                run.measure_machine(run.now())
+            return interpreter.done or until() or is_silent()
+
         run.recorder.watch_for_news()
         interpreter.go_on(_OnlyThreads(gen.lift(operations), self._threads))
-        self.waits.until("final", lambda: interpreter.done or until() or is_silent())
+        self.waits.until("final", is_over)
         if is_silent():
             run.record(cut="the final operations brought no new result any more")
         run.phases.drain()

@@ -82,6 +82,8 @@ def real_case(directory: RunDirectory) -> RunSpec:
         raise UsageError(f"{directory.path} is already a simulated run; `{command}` makes it smaller.")
     system = resolve(spec).system
     check_simulable(system, "To make its run smaller, use `splitbrain shrink`.")
+    if spec.scenario:
+        raise UsageError(f"{directory.path} is a test's scenario; to simulate it, leave out `on`.")
     return replace(spec, on="sim", real_phases=True, patience=3 * system.recovery, environment=USUAL)
 
 

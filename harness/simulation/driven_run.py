@@ -26,16 +26,15 @@ from splitbrain.systems.contract import SECOND
 from ..backends.external_nodes import prepare_nodes
 from ..backends.sim.trace import Trace
 from ..backends.sim.watchdog import watching_steps
-from ..errors import UsageError
 from ..faults.lookup import find_fault
 from ..faults.nemesis import AddFault, EndFault
 from ..faults.occurrence import Phase
 from ..faults.plan import Plan, PlannedFault
-from ..limits import DURATION
-from ..runner.prepare import prepare_again
+from ..runner.scenario_clients import ScenarioClients
+from ..runner.scenario_faults import checked_entry
+from ..runner.script import script
 from ..spec.run_spec import ScriptedOperation
 from .programs import refusals_as_usage_errors, simulated_classes
-from .script import script
 from .simulate import Session, cluster_of, simulate
 
 if TYPE_CHECKING:
@@ -51,8 +50,6 @@ if TYPE_CHECKING:
 
 TICK = 1_000
 """Nanoseconds from an order to its effect. Orders at one instant would not keep their sequence in a case."""
-OPEN_END = 100_000.0
-"""The seconds for which a fault is planned while its end is not known."""
 SAMPLES = 64
 """The most operations that `sample_operations` returns."""
 MAX_SAMPLE_CHARACTERS = 200
@@ -62,9 +59,8 @@ MAX_SAMPLE_CHARACTERS = 200
 def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int, *, recovers: bool = True) -> RunSpec:
     """Return a case without operations or faults, with which a driven run can begin.
 
-    Each node has `clients_per_node` clients that are *tied* to it, and as many that may try other nodes. The
-    tied threads come first, and are dealt out in turn: with three nodes and two clients each, threads 0 and 3
-    are tied to the first node, and threads 6 to 11 to none.
+    Each node has `clients_per_node` clients that are *tied* to it, and as many that may try other nodes
+    (`runner/scenario_clients.py`).
 
     The system need not serve during the steps, since a test may ask only nodes that have to refuse. If it
     `recovers`, it must serve afterwards (`runner/scenario_driver.py`).
@@ -135,11 +131,32 @@ class DrivenRun:
             world.close()
             raise
         self.nemesis = self._phases.nemesis
+        served = resolved.served(case)
+        self._clients = ScenarioClients(case, served, self._phases.interpreter, self._known_nodes)
+
+    def now(self) -> int:
+        return self.world.now()
+
+    def up(self) -> tuple[str, ...]:
+        """Return the nodes that are not down."""
+        return tuple(name for name, host in self.world.processes.hosts.items() if host.node is not None)
+
+    def leading(self) -> Mapping[str, tuple[str, ...]]:
+        """Return the nodes that claim to lead, by kind."""
+        return self.nemesis.leading()
+
+    def abandon(self) -> None:
+        """End the run wherever it is."""
+        self.world.close()
 
     @property
     def lines(self) -> Sequence[Mapping[str, Any]]:
         """The history so far."""
         return self._session.lines
+
+    def history(self) -> Sequence[Mapping[str, Any]]:
+        """Return the same, as a real run does that has to ask for it."""
+        return self.lines
 
     @property
     def own_lines(self) -> list[Mapping[str, Any]]:
@@ -177,22 +194,16 @@ class DrivenRun:
         self._advance(is_over, wake_at)
         return holds
 
-    def invoke(self, f: str, key: Any, value: Any, nodes: Sequence[str]) -> Mapping[str, Any]:
+    def invoke(
+        self, f: str, key: Any, value: Any, nodes: Sequence[str], *, must_succeed: bool = False
+    ) -> Mapping[str, Any]:
         """Begin an operation, and return its line of the history. Its client knows only the `nodes`, if any.
 
         Raises:
             UsageError: all clients that could send it are busy.
         """
-        node = nodes[0] if nodes else None
-        threads = self._free_threads_knowing(nodes) if len(nodes) > 1 else self.free_threads(node)
-        if not threads:
-            raise UsageError(
-                f"All clients{f' of {node}' if node else ''} have an open operation; wait for one of them, "
-                "or give the cluster more `clients`."
-            )
-        if len(nodes) > 1:
-            self._known_nodes[str(threads[0])] = tuple(nodes)
-        operation = ScriptedOperation(self.world.now() + TICK, threads[0], f, key, value)
+        del must_succeed  # a simulation repeats exactly, so its replay need not be told
+        operation = ScriptedOperation(self.world.now() + TICK, self._clients.take(nodes), f, key, value)
         self._operations.append(operation)
         first_line = len(self.lines)
         self._phases.interpreter.go_on(script([operation], self._case.concurrency))
@@ -214,20 +225,10 @@ class DrivenRun:
             UsageError: there is no such fault, or it does not fit the cluster or the simulator.
         """
         start = (self.world.now() + TICK) / SECOND
-        short_name = name.rpartition(":")[2]
-        entry = PlannedFault(
-            f"{short_name}-{self._fault_counts[short_name] + 1}",
-            name,
-            OPEN_END if seconds is None else seconds,
-            at=start if when is None else None,
-            when=None if when is None else replace(when, after=start),
-            target=target,
-            parameters=parameters,
+        entry = checked_entry(
+            self._case, self._fault_counts, name, target, parameters, at=start, seconds=seconds, when=when
         )
-        with_only_this_fault = replace(self._case, plan=Plan(self._case.seed, DURATION.most, faults=(entry,)))
-        prepare_again(with_only_this_fault)  # only for its errors
         self._fault_kinds[name] = find_fault(self.resolved.system, name).make()
-        self._fault_counts[short_name] += 1
         self._faults[entry.id] = entry
         self.nemesis.deliver(AddFault(entry), self.world.now())
         self._tick()
@@ -306,23 +307,4 @@ class DrivenRun:
 
     def free_threads(self, node: str | None) -> list[int]:
         """Return the idle threads that are tied to a node, or with None the idle ones that are not tied."""
-        return [thread for thread in self._idle_threads(node) if str(thread) not in self._known_nodes]
-
-    def _free_threads_knowing(self, nodes: Sequence[str]) -> list[int]:
-        """Return the idle threads that know just these nodes, and then the unused ones of the first node."""
-        used = {operation.thread for operation in self._operations}
-        idle = self._idle_threads(nodes[0])
-        knowing = [thread for thread in idle if self._known_nodes.get(str(thread)) == tuple(nodes)]
-        return knowing + [thread for thread in idle if thread not in used]
-
-    def _idle_threads(self, node: str | None) -> list[int]:
-        case = self._case
-        tied_threads = case.tied_threads or 0
-        served = self.resolved.served(case)
-        if node is None:
-            threads = range(tied_threads, case.concurrency)
-        else:
-            threads = range(served.index(node), tied_threads, len(served))
-        open_operations = self._phases.interpreter.open_operations
-        busy = {operation.process % case.concurrency for operation in open_operations}
-        return [thread for thread in threads if thread not in busy]
+        return self._clients.free_threads(node)

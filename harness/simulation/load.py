@@ -16,9 +16,9 @@ from splitbrain.systems.contract import SECOND
 from ..generators import Liftable, lift
 from ..generators.timing import PAIR_PERIOD, with_pairs
 from ..runner.loop import paced_operations
+from ..runner.script import script
 from ..spec.run_spec import is_quick
 from .bursts import Bursty
-from .script import script
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -38,6 +38,7 @@ from ..runner.fresh_clients import FreshClients
 from ..runner.loop import Phases, Watcher, interpreter_for, nemesis_for
 from ..runner.ongoing_run import OngoingRun
 from ..runner.scenario_driver import ScenarioDriver
+from ..runner.script import with_tied_clients
 from ..runner.script_driver import ScriptDriver
 from ..runner.stalled_clients import StalledClients
 from ..runner.starvation import Machine
@@ -48,7 +49,6 @@ from ..spec.run_spec import RunSpec, settled_at
 from .load import Load, excuse_for_silence
 from .mishaps import mishaps_of
 from .programs import refusals_as_usage_errors, simulated_classes
-from .script import with_tied_clients
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence

@@ -29,6 +29,7 @@ from ..support.adversary_actions import FAULTS_OF_ACTION
 from ..support.server_settings import skip_idle_seconds
 from ..support.typed_json import Count, Positive
 from ..workloads.mix import Mix
+from .scenario import Step
 
 if TYPE_CHECKING:
     from splitbrain.systems.system import System
@@ -117,8 +118,11 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     hosts: tuple[NamedHost, ...] = ()
     """The hosts of its nodes, if they are not local."""
     operations: tuple[ScriptedOperation, ...] | None = None
+    scenario: tuple[Step, ...] | UnsetType = UNSET
+    """The steps of a test on real processes, which begin its operations and the plan's faults in place of any
+    times. Left out of files if unset."""
     closing: bool | UnsetType = UNSET
-    """Whether a simulation reads back what its `operations` wrote, and the system must serve that, as at the
+    """Whether the run reads back what its listed operations wrote, and the system must serve that, as at the
     end of a test's scenario (`runner/scenario_driver.py`). Left out of files if unset."""
     plan: Plan
     probes: bool | UnsetType = UNSET

@@ -7,7 +7,7 @@
 
 `simulate` searches simulated runs, `deploy` makes one run on real processes, `replay` repeats a failure that
 you have kept, and `assert_consistent` checks a history. Each raises an `AssertionError` unless the verdict is
-VALID. A `Cluster` is a simulated cluster that a test drives step by step.
+VALID. A `Cluster` is a simulated or real cluster that a test drives step by step.
 
 With Hypothesis, draw simulated runs from the strategy `cases`, and pass each to `simulate_case`. Hypothesis
 then shrinks your own operations and settings together with the faults. Switch Hypothesis's `deadline` off,

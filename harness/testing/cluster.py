@@ -1,9 +1,9 @@
-"""`Cluster`: a simulated cluster that a test drives step by step.
+"""`Cluster`: a simulated or real cluster that a test drives step by step.
 
 This module reads its options. Its methods are in `driving/`, one module for each job, in classes that each
 extend the previous one: `Lifecycle`, `Inspection`, `Waiting`, `Messages`, `Faults` and `Clients`.
 
-The options become a *case*, the description of a simulated run, which has no operations or faults yet. Each
+The options become a *case*, the description of a run, which has no operations or faults yet. Each
 step of the test is added to that case, so that the run can be repeated without the test.
 """
 
@@ -13,7 +13,10 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..errors import UsageError
+from ..api import check_not_loading
+from ..backends.capabilities import SIM, STEPS, can, is_adapter, is_simulated
+from ..errors import UsageError, check_limit
+from ..limits import REAL_CLIENTS
 from ..plugins import registry
 from ..runner.prepare import named_bugs, prepare
 from ..simulation.driven_run import empty_case
@@ -21,11 +24,12 @@ from ..spec.keywords import run_options
 from ..spec.resolve import resolve
 from .driving.clients import Clients
 from .operations import Names, listed
+from .real.set_up import NamedFaults, set_up_for
 from .session_defaults import first_seed
-from .simulating import named, subject_of
+from .simulating import Subject, named, require_findable, subject_of
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Iterable, Mapping, Sequence
     from pathlib import Path
 
     from splitbrain.systems.contract import BaseNode, Client
@@ -37,10 +41,13 @@ CLIENTS_PER_NODE = 8
 
 
 class Cluster(Clients):
-    """A simulated cluster that a test drives step by step. Use it in a `with` statement.
+    """A cluster that a test drives step by step. Use it in a `with` statement.
 
-    Time passes only while the test runs the cluster or waits. A message takes 1 ms, and a sync 0.5 ms. When
-    the block ends, open operations run to their end. Then all faults end, the system must serve again,
+    It is simulated unless `on` says otherwise. Simulated time passes only while the test runs the cluster or
+    waits. A message then takes 1 ms, and a sync 0.5 ms. Real nodes go on whatever the test does, but their
+    messages, timers and state are out of its reach.
+
+    When the block ends, open operations run to their end. Then all faults end, the system must serve again,
     and what was written is read back. A violation raises `ViolationFound`. Any exception in the block also
     leaves the run and its page. A step that did nothing gives the warning `IdleStep`.
 
@@ -48,17 +55,25 @@ class Cluster(Clients):
     `call` or `run_until` for what must succeed.
 
     Args:
-        tested: a system, a node class or a name, as for `simulate`.
+        tested: a system, a node class or a name, as for `simulate`. With `on`, also an adapter.
+        on: "sim", or as for `splitbrain run` "local", "netns" or "ssh". It is "ssh" if there are `hosts`.
+            Servers can't be simulated, so they run where `splitbrain run` has them by default.
+        hosts: the names of SSH hosts, or the file that lists them.
+        faults: those for which real hosts are prepared, besides partitions and tolerated power cuts. A fault
+            that needs this says so. Parameters can be given as `{"partition": {"hold": True}}`.
         nodes: how many, or how many of each role: `{"acceptor": 5}`. By default the system's usual size.
         workload: the workload whose model judges the answers; by default the system's first.
+        workload_options: options of that workload.
         bugs: seeded bugs of the system. They change nothing but its code.
         settings: node settings that override the system's own.
         seed: for the nodes' random choices; by default that of `--splitbrain-seed`, or 0.
-        operation_timeout: seconds after which a client gives up; by default the system's own, or 1.
+        operation_timeout: seconds after which a client gives up; by default the system's own, or 1. For
+            an adapter it is at least its `recovery`.
         clients: how many operations can be open at each node.
         recovers: False if the test means to leave the cluster broken. Nothing is then read back.
         client: of a bare node class.
         directory: where a failure is kept; by default that of `--splitbrain-replays`, or a temporary one.
+            A real run that passes is kept too, unless the folder is temporary.
 
     Raises:
         UsageError: the arguments don't fit together.
@@ -68,8 +83,12 @@ class Cluster(Clients):
         self,
         tested: type[System | BaseNode] | str,
         *,
+        on: str | None = None,
+        hosts: Sequence[str] | Path | None = None,
+        faults: NamedFaults = (),
         nodes: int | str | Mapping[str, int] | None = None,
         workload: str | type[Workload] | None = None,
+        workload_options: Mapping[str, Any] | None = None,
         bugs: Names = (),
         settings: Mapping[str, Any] | None = None,
         seed: int | None = None,
@@ -87,19 +106,42 @@ class Cluster(Clients):
         # The test's own classes. A case names classes by text, so they are lent to the registry while it is
         # read.
         lent = {**subject.lent, **lent_workloads}
+        if on is None and not hosts and can(subject.system, STEPS):
+            on = SIM
         asked: dict[str, Any] = {
-            "on": "sim",
+            "on": on,
+            "hosts": hosts,
             "faults": [],
             "nodes": nodes,
             "workload": next(iter(workloads), None),
+            "workload_options": workload_options,
             "settings": settings,
             "seed": first_seed() if seed is None else seed,
             "operation_timeout": operation_timeout,
         }
+        is_real = on is None or not is_simulated(on)
+        if is_real:
+            _check_deployable(tested, subject, lent_workloads.values())
         with registry.lending(lent):
             # The bugs are added afterwards. `prepare` would also apply the cluster size and the settings
             # that a bug prefers, and so change the scenario.
             spec = prepare(run_options(subject.name, asked)).spec
             spec = replace(spec, bugs=tuple(bug.name for bug in named_bugs(subject.system, listed(bugs))))
             resolved = resolve(spec)
-        super().__init__(empty_case(spec, resolved, clients, recovers=recovers), resolved, lent, directory)
+            set_up = set_up_for(resolved.system, spec.on, faults) if is_real else None
+        if is_adapter(resolved.system) and operation_timeout is None:
+            # A server opens its port before it serves, and a test's call has no second chance.
+            spec = replace(spec, operation_timeout=max(spec.operation_timeout, resolved.system.recovery))
+        case = empty_case(spec, resolved, clients, recovers=recovers)
+        if set_up is not None:
+            check_limit(REAL_CLIENTS, case.concurrency, "give the cluster fewer `clients`")
+            case = replace(case, scenario=())
+        super().__init__(case, resolved, lent, directory, set_up)
+
+
+def _check_deployable(tested: type | str, subject: Subject, workloads: Iterable[type]) -> None:
+    """Raise `UsageError` unless other processes can load the classes of a real cluster."""
+    require_findable([*workloads, *([] if isinstance(tested, str) else [tested])])
+    if not subject.findable:
+        raise UsageError("Real nodes can't be given a `client`; name it in a subclass of `System` instead.")
+    check_not_loading(subject.name)

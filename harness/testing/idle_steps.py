@@ -56,7 +56,9 @@ class Steps:
         return list(found.items())
 
 
-def why_fault_was_idle(fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord]) -> str:
+def why_fault_was_idle(
+    fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord], *, is_real: bool
+) -> str:
     """Say why a fault did nothing, or return "". The nodes in `down` were so when the test began it."""
     name = fault.entry.fault
     trigger = fault.entry.when
@@ -73,7 +75,11 @@ def why_fault_was_idle(fault: Occurrence, down: frozenset[str], nodes: Mapping[s
         missed = list(fault.nodes)
     else:
         missed = []
-    return f"The fault {name} did nothing to {' and '.join(missed)}, which was down." if missed else ""
+    if missed:
+        return f"The fault {name} did nothing to {' and '.join(missed)}, which was down."
+    if is_real and fault.took_effect is False:  # a simulated fault can't fail to work
+        return f"The fault {name} had no effect. {fault.error or ''}".rstrip()
+    return ""
 
 
 def _has_started(node: NodeRecord, fault: Occurrence) -> bool:

@@ -1,6 +1,6 @@
 """What a test holds of a driven cluster (`cluster.py`): its operations, and its choices of messages.
 
-A *driven cluster* is a simulation that a test runs step by step. Its history is a growing list of lines: one
+A *driven cluster* is one that a test runs step by step. Its history is a growing list of lines: one
 for each invocation, and one for each completion.
 """
 
@@ -25,7 +25,9 @@ Names: TypeAlias = "str | Collection[str]"
 class Operation:
     """An operation that a test has begun. It follows the run: its `outcome` is None until it has ended."""
 
-    def __init__(self, invocation: Mapping[str, Any], history: Sequence[Mapping[str, Any]]) -> None:
+    def __init__(
+        self, invocation: Mapping[str, Any], history: Callable[[], Sequence[Mapping[str, Any]]]
+    ) -> None:
         self._invocation = invocation
         self._history = history
         self._next_line: int = invocation["index"] + 1
@@ -59,8 +61,9 @@ class Operation:
 
         A process has one operation open at a time, so that is the next line of the same process.
         """
-        while not self._completion and self._next_line < len(self._history):
-            line = self._history[self._next_line]
+        history = () if self._completion else self._history()
+        while not self._completion and self._next_line < len(history):
+            line = history[self._next_line]
             self._next_line += 1
             if line["process"] == self._invocation["process"]:
                 self._completion = line

@@ -279,6 +279,16 @@ def named(kind: str, things: Sequence[str | type]) -> tuple[tuple[str, ...], Map
     return tuple(thing if isinstance(thing, str) else reference(thing)[0] for thing in things), lent
 
 
+def require_findable(classes: Iterable[type]) -> None:
+    """Raise `UsageError` unless other processes can find some classes."""
+    for each in classes:
+        if not reference(each)[1]:
+            raise UsageError(
+                f"{each.__qualname__} can't be used with real nodes: define it at the top level of a file, "
+                "so that other processes can import it."
+            )
+
+
 def reference(value: type) -> tuple[str, bool]:
     """Return the reference of a class, and whether it is one that finds the class in another process.
 

@@ -93,7 +93,8 @@ def remarks_on_errors(
 
 def other_size(spec: RunSpec, system: type[System]) -> str:
     """Say so if a search or the shrinker gave a simulated run another number of nodes than the system has."""
-    if spec.operations is None and spec.environment in (EVEN, USUAL):  # as `run` makes it, on any backend
+    is_as_run_makes_it = spec.operations is None and spec.environment in (EVEN, USUAL)
+    if is_as_run_makes_it or spec.scenario:
         return ""
     sizes = []
     for name, role in system.roles.items():

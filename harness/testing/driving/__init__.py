@@ -7,5 +7,6 @@
     faults.py      beginning and ending faults, early timeouts and forged messages
     clients.py     operations, and the requests of an administrator
 
-This is the test's side: names, waits and failures. `simulation/driven_run.py` carries the steps out.
+This is the test's side: names, waits and failures. `simulation/driven_run.py` carries the steps out, or on
+real processes `testing/real`.
 """

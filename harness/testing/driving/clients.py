@@ -1,8 +1,8 @@
 """Sends the operations of clients, and the requests of an administrator, to a driven cluster.
 
-A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
+A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
 of it. From the layers below it uses `run_until`, which lets simulated time pass, and `begin` and `end` of
-faults. `_run` is the simulation, and `_case` its description.
+faults. `_run` is its run, and `_case` its description.
 
 An administrator's request is carried out as a fault, `Administration`, so that it is in the run's plan and
 replays. A *span* is an entry of the plan without actions, which only tells the judge that something is going
@@ -13,6 +13,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
+from msgspec.structs import replace
+
+from ...backends.capabilities import SIM, check_simulable, is_adapter
 from ...errors import UsageError, meant
 from ...faults.interventions import Removal
 from ...plugins import registry
@@ -36,8 +40,13 @@ class Clients(Faults):
 
         With `at`, the client asks only that node, and tries again until its timeout if it is refused. Given
         several nodes, it knows only those, and asks the first one first. Without `at`, it is the system's
-        usual client, which goes from node to node.
+        usual client, which goes from node to node. An adapter's client stays with one node, so it is given
+        one that no fault has hit, the leader if possible.
         """
+        __tracebackhide__ = True
+        return self._invoke(f, key, value, at, must_succeed=False)
+
+    def _invoke(self, f: str, key: Any, value: Any, at: Names | None, *, must_succeed: bool) -> Operation:
         __tracebackhide__ = True
         workload = self._resolved.workload
         known = (*workload.functions, *workload.other_functions)
@@ -52,8 +61,9 @@ class Clients(Faults):
         for node in nodes:
             if node not in self.served:
                 raise UsageError(f"{node} takes no operations; clients ask {', '.join(self.served)}.")
-        invocation = self._run.invoke(f, as_json(key, "key"), as_json(value, "value"), nodes)
-        return Operation(invocation, self._run.lines)
+        run = self._run
+        line = run.invoke(f, as_json(key, "key"), as_json(value, "value"), nodes, must_succeed=must_succeed)
+        return Operation(line, run.history)
 
     def wait(self, operation: Operation) -> Operation:
         """Let time pass until an operation has ended in any way, and return it."""
@@ -69,7 +79,7 @@ class Clients(Faults):
             NeverHappened: it did not succeed.
         """
         __tracebackhide__ = True
-        operation = self.wait(self.invoke(f, key, value, at=at))
+        operation = self.wait(self._invoke(f, key, value, at, must_succeed=True))
         if operation.outcome != "ok":
             place = f" at {' or '.join(listed(at))}" if at else ""
             raise self._failure(f"{operation}{place} ended as {operation.outcome}: {operation.error}.")
@@ -98,6 +108,11 @@ class Clients(Faults):
         Return its answer, or None if none came `within` so many seconds. It is no part of the history.
         """
         __tracebackhide__ = True
+        if is_adapter(self.system):
+            raise UsageError(
+                "A server takes no requests in splitbrain's own protocol. Give its adapter a `@maintenance` "
+                "method and `begin` that, or connect to the server's `address`."
+            )
         seconds = as_seconds(within, "`within`")
         asked = self.begin(
             Administration.name, self._node(at), seconds=seconds, request=request, within=seconds
@@ -121,5 +136,6 @@ class Clients(Faults):
 
     def sample_operations(self) -> list[dict[str, Any]]:
         """Return operations of the workload on one key, each as the arguments of `invoke`."""
+        check_simulable(self.system, "`splitbrain run` writes the workload's operations to history.jsonl.")
         with registry.lending(self._lent):
-            return sample_operations(self._case, self._resolved)
+            return sample_operations(replace(self._case, on=SIM, hosts=(), scenario=UNSET), self._resolved)

@@ -1,8 +1,8 @@
 """Begins and ends the faults of a driven cluster.
 
-A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
+A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
 of it. From the layers below it uses `run_until`, which lets simulated time pass, and `_members`, which turns
-names of nodes and roles into nodes. `_run` is the simulation.
+names of nodes and roles into nodes. `_run` is its run.
 
 All methods go through `begin` and `end`. An `Occurrence` is one fault of the run. Its `Phase` is ARMED while
 it waits for a trigger, WAITING and BEGINNING until it is ON, and ENDING while it is being undone.
@@ -11,7 +11,6 @@ it waits for a trigger, WAITING and BEGINNING until it is ON, and ENDING while i
 from __future__ import annotations
 
 from collections.abc import Mapping
-from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.system import node_classes
@@ -28,7 +27,7 @@ from ...support.typed_json import from_json
 from ..idle_steps import why_fault_was_idle
 from ..message_types import why_dropped
 from ..operations import Load, Names, as_json
-from ..simulating import named
+from ..simulating import named, require_findable
 from .messages import Messages
 
 if TYPE_CHECKING:
@@ -51,7 +50,7 @@ class Faults(Messages):
         when: str | Mapping[str, Any] | None = None,
         **parameters: Any,
     ) -> Occurrence:
-        """Begin any fault that `splitbrain faults` lists for the simulator, and return it for `end`.
+        """Begin any fault that `splitbrain faults` lists, or one of an adapter's, and return it for `end`.
 
         Args:
             fault: its name, or its class.
@@ -68,7 +67,9 @@ class Faults(Messages):
         __tracebackhide__ = True
         down = frozenset(self.nodes).difference(self.up)
         begun = self._begin(fault, target, seconds, when, parameters)
-        self._steps.watch(partial(why_fault_was_idle, begun, down, self._seen.world.processes.records))
+        self._steps.watch(
+            lambda: why_fault_was_idle(begun, down, self._node_records(), is_real=self._is_real)
+        )
         return begun
 
     def _begin(
@@ -83,6 +84,8 @@ class Faults(Messages):
         __tracebackhide__ = True
         # A fault that is given as a class is lent to the registry, so that the plan can name it.
         (name,), lent = named("faults", [fault])
+        if self._is_real:
+            require_findable(lent.values())
         self._lent.update(lent)
         planned_target = target if target is None or isinstance(target, str) else self._members(target)
         trigger = None
@@ -117,7 +120,7 @@ class Faults(Messages):
         Messages that are held stay so until `deliver`.
         """
         __tracebackhide__ = True
-        rules = self._run.messages.rules
+        rules = self._rules
         rules[:] = [rule for rule in rules if rule not in ended]
         self._loads = [load for load in self._loads if load not in ended]
         faults = [fault for fault in ended if not isinstance(fault, Rule | Load)]
@@ -145,7 +148,7 @@ class Faults(Messages):
         Messages that are held stay so until `deliver`.
         """
         __tracebackhide__ = True
-        self.end(*self._faults_on(), *self._run.messages.rules)
+        self.end(*self._faults_on(), *self._rules)
 
     def isolate(self, *nodes: str) -> Occurrence:
         """Cut the links between these nodes and all others. Clients still reach both sides."""
@@ -178,6 +181,7 @@ class Faults(Messages):
         __tracebackhide__ = True
         if keep is None:
             return self._stop("power-cut", nodes)
+        self._simulation("Choosing the writes to `keep`")
         return self._stop(ExactPowerCut.name, nodes, keep=keep)
 
     def replace_disk(self, *nodes: str) -> None:
@@ -187,6 +191,7 @@ class Faults(Messages):
         is lost by accident, begin the fault "wiped-disk".
         """
         __tracebackhide__ = True
+        self._simulation("`replace_disk`")
         self._stop(NewDisk.name, nodes)
         self.restart(*nodes)
 
@@ -214,8 +219,9 @@ class Faults(Messages):
             UsageError: the node does not run, or has no such timer.
         """
         __tracebackhide__ = True
+        world = self._simulation("`time_out`").world
         timers = self.timers(node)
-        if not self._run.world.processes.hosts[self._node(node)].running:
+        if not world.processes.hosts[self._node(node)].running:
             raise UsageError(f"{node} is down or paused, so none of its timers can run out.")
         # A timer is listed as its name, followed by a space and its arguments if it has any.
         matching = [name for name in timers if timer in (name, name.partition(" ")[0])]
@@ -232,6 +238,7 @@ class Faults(Messages):
         The run is judged as usual, so a message that no node would send can make a correct system fail.
         """
         __tracebackhide__ = True
+        self._simulation("`forge`")
         if not _is_message(body):
             raise UsageError(f"A message is a dict with a `type`, and not {body!r}.")
         if self._uses_sockets:

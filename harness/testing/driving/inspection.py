@@ -1,7 +1,7 @@
 """What a test can see of a driven cluster. Nothing here changes the run.
 
-A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
-of it. `Lifecycle` supplies `_case`, the description of the run, and `_seen`, the simulation, which can be
+A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
+of it. `Lifecycle` supplies `_case`, the description of the run, and `_seen`, the run itself, which can be
 looked at even after its end. In the simulation's `world`, each node has a *host* with its timers and its
 disk. A host's `node` is None while it is down.
 
@@ -19,6 +19,7 @@ from splitbrain.systems.contract import SECOND
 from ...backends.sim.host import ROTTEN
 from ...errors import UsageError
 from ...faults.occurrence import Phase
+from ...simulation.driven_run import DrivenRun
 from ..operations import Names, members_named
 from .lifecycle import Lifecycle
 
@@ -57,12 +58,12 @@ class Inspection(Lifecycle):
     @property
     def up(self) -> tuple[str, ...]:
         """The names of the nodes that are not down."""
-        return tuple(name for name, host in self._seen.world.processes.hosts.items() if host.node is not None)
+        return self._seen.up()
 
     @property
     def now(self) -> float:
-        """The simulated seconds since the nodes started."""
-        return self._seen.world.now() / SECOND
+        """The seconds since the nodes started, simulated or real."""
+        return self._seen.now() / SECOND
 
     @property
     def history(self) -> list[Mapping[str, Any]]:
@@ -71,10 +72,22 @@ class Inspection(Lifecycle):
 
     def __getitem__(self, name: str) -> Any:
         """Return a node's own object. A restart makes a new one. If you change it, the run won't replay."""
-        node = self._seen.world.processes.hosts[self._node(name)].node
+        node = self._simulation("Looking into a node").world.processes.hosts[self._node(name)].node
         if node is None:
             raise UsageError(f"{name} is down, so it has no state to look at; `up` lists the other nodes.")
         return node
+
+    def address(self, node: str) -> tuple[str, int]:
+        """Return the host and the port at which a client of your own reaches a real node.
+
+        What such a client does is not in the history, so let it write only keys of its own. With
+        `on="netns"` this is a port of this machine that is forwarded to the node. The addresses that the
+        nodes have for each other are private, so don't let your client follow them.
+        """
+        run = self._run
+        if isinstance(run, DrivenRun):
+            raise UsageError("A simulated node has no address; give the cluster `on`, or use `call`.")
+        return run.address(self._node(node))
 
     def others(self, *nodes: str) -> list[str]:
         """Return the names of all nodes but these."""
@@ -87,14 +100,14 @@ class Inspection(Lifecycle):
         Each has a `kind`, a `node`, `fields` and a `time` in nanoseconds. Nodes don't declare their kinds, so
         a misspelt one gives an empty list: look at `notes()` to learn them.
         """
-        notes = self._seen.world.notes
+        notes = self._simulation("`notes`").world.notes
         names = self.nodes if node is None else self._members(node)
         found = [note for name in names for note in notes[name] if kind in (None, note.kind)]
         return sorted(found, key=lambda note: note.time)
 
     def timers(self, node: str) -> dict[str, float]:
         """Return a node's timers, each with the seconds until it runs out, the next one first."""
-        world = self._seen.world
+        world = self._simulation("`timers`").world
         timers = world.processes.hosts[self._node(node)].timers
         return {
             name: (timers[name] - world.now()) / SECOND for name in sorted(timers, key=timers.__getitem__)
@@ -102,13 +115,13 @@ class Inspection(Lifecycle):
 
     def records(self, node: str) -> list[Any]:
         """Return the records that a node's disk has synced, without those that have rotted."""
-        disk = self._seen.world.processes.hosts[self._node(node)].disk
+        disk = self._simulation("`records`").world.processes.hosts[self._node(node)].disk
         return [json.loads(record) for record in disk.records if record is not ROTTEN]
 
     def written(self, node: str) -> list[Any]:
         """Return all records that a node has written so far, even unsynced, lost or replaced ones."""
         name = self._node(node)
-        trace = self._seen.world.trace
+        trace = self._simulation("`written`").world.trace
         assert trace is not None
         records = []
         for entry in trace.entries:
@@ -132,8 +145,8 @@ class Inspection(Lifecycle):
             raise UsageError(f"There is no leader of the kind {kind!r}; there is {', '.join(kinds)}.")
         kind = kind or next(iter(kinds))
         flag = getattr(kinds[kind], "flag", None)
-        claiming = self._seen.nemesis.leading()[kind]
-        if flag is None:
+        claiming = self._seen.leading()[kind]
+        if flag is None or self._is_real:
             return claiming
         return tuple(node for node in claiming if node in self.up and getattr(self[node], flag))
 

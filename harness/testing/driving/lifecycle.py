@@ -1,6 +1,6 @@
 """The start of a driven cluster, and its end with a verdict or without.
 
-A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. `Lifecycle` is its lowest
+A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. `Lifecycle` is its lowest
 layer, and holds the state that the other layers share. How a `with` block ends decides how the run does:
 
     without an error      `check` judges it
@@ -19,16 +19,20 @@ from ...simulation.driven_run import DrivenRun
 from ..driven_failures import judge_driven_run, keep_for_reading, kinds_of_violations
 from ..failures import SimulationFailure
 from ..idle_steps import Place, Steps
+from ..real.failures import RealEnding, RealStore
+from ..real.real_run import RealRun
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
     from types import TracebackType
 
+    from ...backends.lives import NodeRecord
     from ...faults.occurrence import Occurrence
     from ...spec.resolve import Resolved
     from ...spec.run_spec import RunSpec
     from ..operations import Load
+    from ..real.set_up import SetUp
 
 
 class Lifecycle:
@@ -36,7 +40,7 @@ class Lifecycle:
 
     `case` describes the run, and names its classes by text; `resolved` has those classes. `lent` has the
     test's own classes among them, which the registry finds only within `registry.lending`. The files of a
-    failure go to `directory`.
+    failure go to `directory`. Only a run on real processes has a `set_up`.
     """
 
     def __init__(
@@ -45,14 +49,18 @@ class Lifecycle:
         resolved: Resolved,
         lent: Mapping[tuple[str, str], type],
         directory: Path | str | None,
+        set_up: SetUp | None = None,
     ) -> None:
+        self._set_up = set_up
+        self._is_real = set_up is not None
         self._case = case
         self._resolved = resolved
         self._lent = dict(lent)
         self._directory = directory
         self._sets = {**{node: (node,) for node in case.names}, **resolved.cluster(case).sets}
         """The nodes that the name of each node, role and group stands for."""
-        self._started: DrivenRun | None = None
+        self._started: DrivenRun | RealRun | None = None
+        self._real_ending: RealEnding | None = None
         self._is_over = False
         self._faults: list[Occurrence] = []
         self._spans: dict[object, Occurrence] = {}
@@ -84,8 +92,14 @@ class Lifecycle:
         """Start the nodes, where a `with` statement does not fit. Call `check` in the end."""
         if self._started is not None:
             raise UsageError("The cluster was started before; make a new one.")
-        with registry.lending(self._lent):
-            self._started = DrivenRun(self._case, self._resolved)
+        if self._set_up is None:
+            with registry.lending(self._lent):
+                self._started = DrivenRun(self._case, self._resolved)
+        else:
+            self._store = RealStore(self._directory)
+            self._started = RealRun(
+                self._case, self._resolved, self._set_up, self._store.path, self._fail_after_crash
+            )
         return self
 
     def check(self) -> None:
@@ -105,7 +119,26 @@ class Lifecycle:
         with ExitStack() as ending:
             ending.callback(self.close)
             ending.enter_context(registry.lending(self._lent))
-            return judge_driven_run(self._run, self._directory)
+            if isinstance(run := self._run, RealRun):
+                return self._finish_real(run).require_pass()
+            return judge_driven_run(run, self._directory)
+
+    def _finish_real(self, run: RealRun) -> RealEnding:
+        __tracebackhide__ = True
+        self._real_ending = RealEnding(run, self._store)
+        return self._real_ending
+
+    def _fail_after_crash(self) -> None:
+        """End a run that can't go on. This raises if its crash is a violation, and a subclass in any case."""
+        __tracebackhide__ = True
+        self._judge()
+
+    def _node_records(self) -> Mapping[str, NodeRecord]:
+        """Return the processes that each node has had, after the run."""
+        if isinstance(run := self._seen, DrivenRun):
+            return run.world.processes.records
+        assert self._real_ending is not None
+        return self._real_ending.nodes
 
     def _warn(self, remarks: list[str]) -> None:
         """Warn of what a run that has passed did not test."""
@@ -130,7 +163,13 @@ class Lifecycle:
         with ExitStack() as ending:
             ending.callback(self.close)
             ending.enter_context(registry.lending(self._lent))
-            kinds, remarks = kinds_of_violations(run)
+            if isinstance(run, RealRun):
+                ended = self._finish_real(run)
+                kinds = ended.kinds
+                remarks = [] if kinds else ended.require_pass()
+                self._store.discard()
+            else:
+                kinds, remarks = kinds_of_violations(run)
         if not kinds:
             self._warn(remarks)
         return kinds
@@ -148,33 +187,51 @@ class Lifecycle:
             ending.callback(self.close)
             ending.enter_context(registry.lending(self._lent))
             try:
-                keep_for_reading(self._run, error, self._directory)
+                if isinstance(run := self._run, RealRun):
+                    self._finish_real(run).keep_for_reading(error)
+                else:
+                    keep_for_reading(run, error, self._directory)
             except SimulationFailure:
                 raise
             except Exception as second:  # noqa: BLE001  such as the same mistake in a `where` once more
                 error.add_note(f"The run could not be judged: {second!r}")
+                if self._is_real:
+                    return
         for place, sentence in self._steps.idle():
             error.add_note(f"{sentence} ({place.file}, line {place.line})")
 
     def close(self) -> None:
         """End the run without a verdict."""
         if self._started is not None and not self._is_over:
-            self._started.world.close()
+            is_dropped = isinstance(self._started, RealRun) and not self._started.is_over
+            self._started.abandon()
+            if is_dropped:
+                self._store.discard()
         self._is_over = True
 
     @property
-    def _seen(self) -> DrivenRun:
+    def _seen(self) -> DrivenRun | RealRun:
         """The run, to look at."""
         if self._started is None:
             raise UsageError("The cluster has not started: write `with Cluster(...) as cluster:`.")
         return self._started
 
     @property
-    def _run(self) -> DrivenRun:
+    def _run(self) -> DrivenRun | RealRun:
         """The run, to go on with."""
         if self._is_over:
             raise UsageError("The cluster's run is over; do this inside its `with` block.")
         return self._seen
+
+    def _simulation(self, what: str) -> DrivenRun:
+        """Return the run to look at, for something that only a simulation can do."""
+        __tracebackhide__ = True
+        if isinstance(run := self._seen, DrivenRun):
+            return run
+        raise UsageError(
+            f'{what} works only in simulation. With on="{self._case.on}" the nodes are real processes, whose '
+            "messages, timers and state splitbrain does not control; use faults such as `isolate` and `kill`."
+        )
 
 
 def _leaves_no_verdict(error: BaseException) -> bool:

@@ -1,7 +1,7 @@
 """Chooses which messages of a driven cluster arrive. `backends/sim/chosen_messages.py` applies the rules.
 
-A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
-of it. `_run` is the simulation, and `_seen` is the same for looking only, which also works after its end.
+A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
+of it. `_run` is its run, and `_seen` is the same for looking only, which also works after its end.
 
 A `Rule` is an action and a `MessageChoice`, the predicate that selects its messages. The first rule that
 matches applies, so a new one is put in front. While a rule harms messages, the run's plan has a *span* for
@@ -11,7 +11,7 @@ it: an entry without actions, without which the verdict would say that there wer
 from __future__ import annotations
 
 from functools import cached_property
-from typing import TYPE_CHECKING, Literal, Unpack
+from typing import TYPE_CHECKING, Literal, Unpack, cast
 
 from splitbrain.systems.external import OWN_SOCKETS
 
@@ -28,8 +28,11 @@ from .waiting import Waiting
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from ...simulation.driven_run import DrivenRun
+
 EXCHANGE_SECONDS = 0.02
 """Enough for several round trips, each with its syncs."""
+CHOOSING = "Choosing single messages"
 SPANS: dict[str, type[Span]] = {"hold": HeldMessages, "drop": DroppedMessages, "copy": DuplicatedMessages}
 
 
@@ -40,6 +43,17 @@ class Messages(Waiting):
     def message_types(self) -> tuple[str, ...] | None:
         """The types of the messages between nodes, or None unless all nodes are made of `on_` handlers."""
         return handled_types(self.system, self._case.bugs)
+
+    @property
+    def _network(self) -> DrivenRun:
+        """The run, to choose its messages."""
+        self._simulation(CHOOSING)
+        return cast("DrivenRun", self._run)
+
+    @property
+    def _rules(self) -> list[Rule]:
+        """The rules that are on. A real cluster has none."""
+        return [] if self._is_real else self._network.messages.rules
 
     @property
     def _uses_sockets(self) -> bool:
@@ -67,11 +81,11 @@ class Messages(Waiting):
 
     def held(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
         """Return the messages that are held, or some of them, the oldest first."""
-        return list(filter(self._choice(kind, which), self._seen.messages.held))
+        return list(filter(self._choice(kind, which), self._simulation(CHOOSING).messages.held))
 
     def sent(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
         """Return the messages that nodes have sent so far, or some of them, whether or not they arrived."""
-        return list(filter(self._choice(kind, which), self._seen.messages.sent()))
+        return list(filter(self._choice(kind, which), self._simulation(CHOOSING).messages.sent()))
 
     def deliver(self, kind: Names | Message | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
         """Let one held message arrive, or all that match, and return them. If none is held yet, wait for one.
@@ -83,23 +97,23 @@ class Messages(Waiting):
         """
         __tracebackhide__ = True
         if isinstance(kind, Message):
-            if kind not in self._run.messages.held:
+            if kind not in self._network.messages.held:
                 raise UsageError(f"{kind} is not held. It may have been delivered before.")
             messages = [kind]
         else:
             choice = self._choice(kind, which)
-            held = self._run.messages.held
+            held = self._network.messages.held
             self.run_until(lambda: any(map(choice, held)), what=f"held {choice}")
             messages = self.held(kind, **which)
         for message in messages:
-            self._run.deliver(message)
+            self._network.deliver(message)
         return messages
 
     def lose(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
         """Give up the messages that are held, or some of them, and return them."""
         messages = self.held(kind, **which)
         for message in messages:
-            self._run.messages.lose(message)
+            self._network.messages.lose(message)
         return messages
 
     def exchange(
@@ -116,11 +130,11 @@ class Messages(Waiting):
         """
         __tracebackhide__ = True
         rule = self._add_rule("pass", kind, which)
-        rules = self._run.messages.rules
+        rules = self._network.messages.rules
         try:
             for message in self.held(kind, **which):
-                self._run.messages.applied.add(rule)
-                self._run.deliver(message)
+                self._network.messages.applied.add(rule)
+                self._network.deliver(message)
             self.run(seconds)
         finally:
             if rule in rules:  # a crash of a node ends the run, and all rules with it
@@ -129,12 +143,13 @@ class Messages(Waiting):
     def _add_rule(
         self, action: Literal["hold", "drop", "copy", "pass"], kind: Names | None, which: MessageKeywords
     ) -> Rule:
+        self._simulation(CHOOSING)
         if self._uses_sockets:
             raise UsageError("These nodes use sockets, whose messages can't be chosen; use a partition.")
         choice = self._choice(kind, which)
         rule = Rule(action, choice)
-        self._run.messages.rules.insert(0, rule)
-        applied = self._run.messages.applied
+        self._network.messages.rules.insert(0, rule)
+        applied = self._network.messages.applied
         self._steps.watch(lambda: "" if rule in applied else f"The rule to {action} {choice} met no message.")
         if action in SPANS:
             receivers = tuple(node for node in choice.destinations if node != CLIENTS)
@@ -174,7 +189,7 @@ class Messages(Waiting):
     def _check_type(self, kind: str) -> None:
         """Refuse a type of message that no node handles, and none has sent to another."""
         known = self.message_types
-        if known is None or kind in known or any(message.type == kind for message in self.sent()):
+        if known is None or kind in known or self._is_real or any(each.type == kind for each in self.sent()):
             return
         have = f"there are {', '.join(known)}" if known else "they handle none"
         raise UsageError(

@@ -1,7 +1,7 @@
 """Lets the time of a driven cluster pass. A wait that is in vain says what may be in the way.
 
-A *driven cluster* is a simulation that a test runs step by step, through `Cluster`. This class is one layer
-of it. `_run` is the simulation, whose times are nanoseconds. `_loads` are the clients of `keep_busy`, which
+A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
+of it. `_run` is its run, whose times are nanoseconds. `_loads` are the clients of `keep_busy`, which
 get their next operations during each wait.
 """
 
@@ -15,6 +15,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...errors import UsageError
 from ...replay.replay import MAX_CASE_SECONDS
+from ...simulation.driven_run import DrivenRun
 from ...support.durations import as_seconds
 from ..failures import NeverHappened
 from .inspection import Inspection
@@ -27,6 +28,7 @@ if TYPE_CHECKING:
 
 WAIT_SECONDS = 10.0
 """The simulated time after which a wait fails, unless it names another."""
+REAL_WAIT_SECONDS = 30.0
 RECENT_MESSAGES = 200
 """A failed wait names the types among so many of the last messages."""
 
@@ -35,23 +37,23 @@ class Waiting(Inspection):
     """The waits, through which all time passes."""
 
     def run(self, seconds: float | str) -> None:
-        """Let simulated time pass."""
+        """Let time pass."""
         __tracebackhide__ = True
         self._wait(lambda: False, seconds)
 
     def run_until(
-        self, condition: Callable[[], object], *, within: float | str = WAIT_SECONDS, what: str = ""
+        self, condition: Callable[[], object], *, within: float | str | None = None, what: str = ""
     ) -> None:
         """Let time pass until a function returns something true. `what` names that for a failure.
 
         Raises:
-            NeverHappened: it did not, `within` so many simulated seconds.
+            NeverHappened: it did not, `within` so many seconds: by default 10 simulated or 30 real ones.
         """
         __tracebackhide__ = True
         if not callable(condition):
             raise UsageError(f"`run_until` takes a function, such as `lambda: ...`, and not {condition!r}.")
         began = self.now
-        if not self._wait(condition, within):
+        if not self._wait(condition, self._patience if within is None else within):
             raise self._failure(f"Waited {self.now - began:.6g} s in vain for {what or _source(condition)}.")
 
     def leader(
@@ -60,12 +62,12 @@ class Waiting(Inspection):
         *,
         other_than: Names = (),
         kind: str | None = None,
-        within: float | str = WAIT_SECONDS,
+        within: float | str | None = None,
     ) -> str:
         """Wait until one of some nodes leads, by default any, and return its name.
 
         Raises:
-            NeverHappened: none did, `within` so many simulated seconds.
+            NeverHappened: none did, `within` so many seconds.
         """
         __tracebackhide__ = True
         left_out = self._members(other_than)
@@ -73,11 +75,21 @@ class Waiting(Inspection):
             node for node in self._members(self.nodes if among is None else among) if node not in left_out
         ]
 
-        def found() -> list[str]:
-            return [node for node in self.leaders(kind) if node in wanted]
+        found: list[str] = []
 
-        self.run_until(found, within=within, what=f"a leader among {', '.join(wanted)}")
-        return found()[0]
+        def has_found() -> bool:
+            found[:] = [node for node in self.leaders(kind) if node in wanted]
+            return bool(found)
+
+        self.run_until(has_found, within=within, what=f"a leader among {', '.join(wanted)}")
+        if not isinstance(run := self._run, DrivenRun):
+            run.found_leader(kind or next(iter(self.system.leaders)), wanted, found[0])
+        return found[0]
+
+    @property
+    def _patience(self) -> float:
+        """The seconds after which a wait fails, unless it names others."""
+        return max(REAL_WAIT_SECONDS, 3 * self.system.recovery) if self._is_real else WAIT_SECONDS
 
     def _wait(self, condition: Callable[[], object], seconds: float | str) -> bool:
         """Run until a condition holds or the time is up, and return whether it holds.
@@ -87,13 +99,17 @@ class Waiting(Inspection):
         __tracebackhide__ = True
         run = self._run
         limit = self.now + (as_seconds(seconds, "The time to wait") if seconds else 0)
-        if limit + 2 * self._case.plan.recovery >= MAX_CASE_SECONDS:
+        if not self._is_real and limit + 2 * self._case.plan.recovery >= MAX_CASE_SECONDS:
             raise UsageError(f"A simulated run may last {MAX_CASE_SECONDS:,} s, with its recovery.")
         holds = self._run_with_loads(condition, round(limit * SECOND))
         if run.has_crashed:
-            self._judge()  # raises if the crash is a violation
-            raise self._failure("A node crashed, after a fault that its system need not survive.")
+            self._fail_after_crash()
         return holds
+
+    def _fail_after_crash(self) -> None:
+        __tracebackhide__ = True
+        super()._fail_after_crash()
+        raise self._failure("A node crashed, after a fault that its system need not survive.")
 
     def _run_with_loads(self, condition: Callable[[], object], limit: int) -> bool:
         """Run as `_wait` does, and stop on the way whenever a busy client needs its next operation."""
@@ -107,7 +123,7 @@ class Waiting(Inspection):
 
         # That returns False when the time is up.
         while run.run_until(has_to_stop, limit):
-            if holds or run.has_crashed or run.world.now() >= limit:
+            if holds or run.has_crashed or run.now() >= limit:
                 break
             for load in self._loads:
                 load.go_on()
@@ -120,12 +136,14 @@ class Waiting(Inspection):
             "leading": [node for kind in self.system.leaders for node in self.leaders(kind)],
             "down": [node for node in self.nodes if node not in self.up],
             "faults": [f"{fault.entry.fault} of {' and '.join(fault.nodes)}" for fault in self._faults_on()],
-            "rules": [f"{rule.action} {rule.matches}" for rule in run.messages.rules],
-            "held messages": _counted(run.messages.held),
-            "last messages": _counted(run.messages.sent()[-RECENT_MESSAGES:]),
         }
+        if isinstance(run, DrivenRun):
+            facts["rules"] = [f"{rule.action} {rule.matches}" for rule in run.messages.rules]
+            facts["held messages"] = _counted(run.messages.held)
+            facts["last messages"] = _counted(run.messages.sent()[-RECENT_MESSAGES:])
+        clock = "the run" if self._is_real else "simulated time"
         lines = [f"  {name}: {', '.join(items)}" for name, items in facts.items() if items]
-        return NeverHappened("\n".join([sentence, f"At {self.now:.3f} s of simulated time:", *lines]))
+        return NeverHappened("\n".join([sentence, f"At {self.now:.3f} s of {clock}:", *lines]))
 
 
 def _counted(messages: Iterable[Message]) -> list[str]:

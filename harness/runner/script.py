@@ -1,6 +1,6 @@
 """The generator and the clients of a case that lists its operations, instead of drawing them from a workload.
 
-The shrinker makes such cases, and so does a test that drives a run step by step (`driven_run.py`).
+The shrinker makes such cases, and so does a test that drives a run step by step (`simulation/driven_run.py`).
 """
 
 from __future__ import annotations
@@ -10,9 +10,11 @@ from functools import cache
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.contract import Client
+from splitbrain.systems.contract import SECOND, Client, Complete, Invoke, SetTimer, TimerFired
 
+from ..backends.capabilities import is_adapter
 from ..generators import Answer, Context, Generator, Invocation, Pending
+from ..judging.rules.attempts import was_served
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -21,6 +23,8 @@ if TYPE_CHECKING:
 
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec, ScriptedOperation
+
+RETRY = SECOND // 10
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +70,27 @@ class _MadeOnFirstUse(Client):
         return self._make().step(event, now)
 
 
+class _Insisting(Client):
+    """Repeats an operation that an adapter's server has refused, as the clients of our own nodes do.
+
+    It gives up after half of the operation's time, so that the last attempt can end before the timeout.
+    """
+
+    def __init__(self, client: Client) -> None:
+        self._client = client
+
+    def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
+        if isinstance(event, Invoke):
+            self._invocation = event
+            self._until = (now + event.deadline) // 2
+        effects = self._client.step(self._invocation if isinstance(event, TimerFired) else event, now)
+        is_refused = any(
+            isinstance(effect, Complete) and effect.type == "fail" and not was_served("fail", effect.error)
+            for effect in effects
+        )
+        return [SetTimer("retry", RETRY)] if is_refused and now + RETRY < self._until else effects
+
+
 def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
     """Return `resolved` with a subclass of its system, whose first `tied_threads` clients know only one node.
 
@@ -86,7 +111,8 @@ def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
         def make() -> Client:
             chosen = case.known_nodes.get(str(thread), ()) if case.known_nodes else ()
             known = [node for node in nodes if node == preferred or node in chosen]
-            return system.client(name, known, preferred, settings)
+            made = system.client(name, known, preferred, settings)
+            return _Insisting(made) if is_adapter(system) else made
 
         return _MadeOnFirstUse(make)
 

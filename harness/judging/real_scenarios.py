@@ -1,0 +1,43 @@
+"""Fits the sanity checks to a scenario on real processes, so that its test and `check` agree.
+
+A scenario is about one thing. It sends a handful of operations, so it can't meet the checks that ask for a
+load, and need not give every checker something to decide. Its own evidence is the closing (`closing.py`). A
+step that did nothing is remarked, as a test is warned of it.
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from ..verdict import GATES, Cause
+
+if TYPE_CHECKING:
+    from .rules.judgement import Judgement
+
+ASKING_FOR_A_LOAD = (
+    "operations-completed",
+    "operations-overlapped",
+    "protocol-moved",
+    "attempted-during-faults",
+    "final-reads-answered",
+)
+OF_IDLE_STEPS = ("faults-took-effect", "triggers-fired")
+
+
+def as_real_scenario(judgement: Judgement) -> Judgement:
+    """Return a judgement without the objections that a scenario can't avoid."""
+    checks = []
+    remarks = []
+    for check in judgement.checks:
+        if check.valid == "unknown" and check.cause == Cause.TESTED_TOO_LITTLE:
+            remarks.append(check.reason)
+        else:
+            checks.append(check)
+    gates = []
+    for gate in judgement.gates:
+        if gate.gate in OF_IDLE_STEPS and not gate.held:
+            remarks.append(f"The scenario does not show that {GATES[gate.gate]}.")
+        elif gate.gate not in ASKING_FOR_A_LOAD:
+            gates.append(gate)
+    return replace(judgement, checks=checks, gates=gates, remarks=[*remarks, *judgement.remarks])

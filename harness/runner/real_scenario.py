@@ -1,0 +1,50 @@
+"""Drives a scenario on real processes: its steps, and then the end that a simulated one has too.
+
+A simulated scenario always waits for the system's whole `recovery` before its closing. Here that takes true
+time, so the closing begins at once, and its clients insist for that long.
+"""
+
+from __future__ import annotations
+
+from random import Random
+from typing import TYPE_CHECKING
+
+from .scenario_driver import ScenarioDriver
+
+if TYPE_CHECKING:
+    from ..spec.ending import Ending
+    from .scenario_stage import Director, Stage
+    from .waits import Waits
+
+
+class RealScenarioDriver(ScenarioDriver):
+    """Drives one such run."""
+
+    def __init__(self, stage: Stage, waits: Waits, director: Director) -> None:
+        super().__init__(stage.run, waits, stage.lines)
+        self._stage = stage
+        self._director = director
+
+    def drive(self) -> Ending:
+        """Take the steps, let the open operations end under the faults, heal, and carry out the closing."""
+        run = self.run
+        run.record(warm=0)
+        self._director.direct(self._stage)
+        self.waits.until("main", lambda: run.phases.interpreter.is_idle)
+        self.waits.for_healing()
+        run.machine.forget()
+        if run.phases.nemesis.status.settled:
+            run.record(healed=run.now())
+        if run.spec.closing:
+            self._let_replicas_catch_up()
+            self.close()
+        self.wait_for_nodes_to_stay_up()
+        run.record(cut=run.ending.cut or run.stopped, busy=run.machine.load())
+        return run.ending_so_far()
+
+    def _let_replicas_catch_up(self) -> None:
+        """Wait before final reads. They may ask a replica, and nobody sees when that has caught up."""
+        run = self.run
+        has_final_operations = run.workload.final_generator(self._options, Random(0)) is not None
+        if has_final_operations and len(run.spec.members) > 1:
+            self.waits.until("recovery", at_most=run.now() + run.facts().recovery)

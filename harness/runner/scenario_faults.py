@@ -1,0 +1,50 @@
+"""Turns a fault that a test begins into an entry of the run's plan, whether that is real or simulated."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from msgspec.structs import replace
+
+from ..faults.plan import Plan, PlannedFault
+from ..limits import DURATION
+from .prepare import prepare_again
+from .scenario_stage import OPEN_END
+
+if TYPE_CHECKING:
+    from collections import Counter
+    from collections.abc import Mapping
+
+    from ..faults.plan import Target, Trigger
+    from ..spec.run_spec import RunSpec
+
+
+def checked_entry(
+    spec: RunSpec,
+    counts: Counter[str],
+    name: str,
+    target: Target,
+    parameters: Mapping[str, Any],
+    *,
+    at: float,
+    seconds: float | None,
+    when: Trigger | None,
+) -> PlannedFault:
+    """Return the entry of a fault that begins or is armed `at` some second. `counts` numbers the entries.
+
+    Raises:
+        UsageError: there is no such fault, or it does not fit the cluster or the backend.
+    """
+    short_name = name.rpartition(":")[2]
+    entry = PlannedFault(
+        f"{short_name}-{counts[short_name] + 1}",
+        name,
+        OPEN_END if seconds is None else seconds,
+        at=at if when is None else None,
+        when=None if when is None else replace(when, after=at),
+        target=target,
+        parameters=parameters,
+    )
+    prepare_again(replace(spec, plan=Plan(spec.seed, DURATION.most, faults=(entry,))))  # only for its errors
+    counts[short_name] += 1
+    return entry

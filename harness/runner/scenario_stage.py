@@ -1,0 +1,164 @@
+"""`Stage`: what the steps of a scenario can do to a real cluster, and see of it.
+
+The steps come from a *director*: a test that is running, or the record of one (`scenario_replay.py`). No
+method here waits. Times are nanoseconds since the run began.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any, Protocol
+
+from splitbrain.systems.contract import SECOND
+
+from ..backends.capabilities import is_adapter
+from ..faults.nemesis import AddFault, EndFault
+from ..faults.occurrence import ACTIVE, Phase
+from ..spec.run_spec import ScriptedOperation
+from .interpreter import NEMESIS
+from .pacing import delayed
+from .scenario_clients import ScenarioClients
+from .script import script
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Mapping, Sequence
+
+    from ..backends.process_cluster import ProcessCluster
+    from ..faults.plan import PlannedFault
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+    from ..spec.scenario import InvokeStep
+    from .interpreter import Recorder
+    from .ongoing_run import OngoingRun
+
+OPEN_END = 100_000.0
+"""The seconds for which a fault is planned while its end is not known."""
+
+
+class Director(Protocol):
+    """Gives the steps of a real scenario."""
+
+    @property
+    def needs(self) -> Collection[str]:
+        """The capabilities for which the hosts are set up, besides those of the plan."""
+
+    def direct(self, stage: Stage) -> None:
+        """Take all steps, and turn the run's loop meanwhile."""
+
+    def recorded(self, spec: RunSpec) -> RunSpec:
+        """Return the run with the steps that were taken."""
+
+
+def end_of(number: int) -> str:
+    """Return the milestone (`spec/scenario.py`) at which an operation has ended."""
+    return f"operation {number} ended"
+
+
+class KeptLines:
+    """Stands before the journal of a history, and keeps its lines."""
+
+    def __init__(self, journal: Recorder) -> None:
+        self.lines: list[Mapping[str, Any]] = []
+        self._journal = journal
+
+    def append(self, line: Mapping[str, Any], /) -> int:
+        position = self._journal.append(line)
+        self.lines.append(line)
+        return position
+
+
+class Stage:
+    """One real run during its steps. `lines` is its history, and `known_nodes` is that of its clients."""
+
+    def __init__(
+        self,
+        run: OngoingRun,
+        resolved: Resolved,
+        cluster: ProcessCluster,
+        lines: Sequence[Mapping[str, Any]],
+        known_nodes: dict[str, tuple[str, ...]],
+    ) -> None:
+        self.run = run
+        self.cluster = cluster
+        self.lines = lines
+        self.nemesis = run.phases.nemesis
+        self.served = resolved.served(run.spec)
+        self.clients = ScenarioClients(run.spec, self.served, run.phases.interpreter, known_nodes)
+        self.completions: dict[int, Mapping[str, Any]] = {}
+        """The last line of each operation that has ended, by its number, up to the last `milestones`."""
+        self._has_sessions = is_adapter(resolved.system)
+        self._invoked = 0
+        self._open: dict[int, int] = {}
+        """By process, the number of its open operation."""
+        self._lines_read = 0
+        self._milestones: dict[str, int] = {}
+        self._lives: dict[int, int] = {}
+        """By thread, how often its node had been started when it was last used."""
+
+    @property
+    def is_over(self) -> bool:
+        """Whether the run can't go on, as after a crash or an interrupt."""
+        return self.run.look(self.run.now()) or self.run.phases.cut_short
+
+    def invoke(self, step: InvokeStep) -> Mapping[str, Any]:
+        """Begin an operation, and return its line of the history.
+
+        Raises:
+            UsageError: all clients that could send it are busy.
+        """
+        phases = self.run.phases
+        thread = self._take_session(step.nodes) if self._has_sessions else self.clients.take(step.nodes)
+        first_line = len(self.lines)
+        operation = ScriptedOperation(0, thread, step.f, step.key, step.value)
+        phases.interpreter.go_on(script([operation], self.run.spec.concurrency))
+        phases.act(phases.interpreter.advance(self.run.now()))
+        return next(line for line in self.lines[first_line:] if line["type"] == "invoke")
+
+    def _take_session(self, nodes: Sequence[str]) -> int:
+        """Return a thread of an adapter. Its session stays with one node, so choose the best."""
+        leading = {node for leaders in self.nemesis.leading().values() for node in leaders}
+        hit = {node for fault in self.nemesis.status.in_phase(*ACTIVE) for node in fault.nodes}
+        down = self.nemesis.down()
+
+        def obstacles(node: str) -> tuple[bool, ...]:
+            return node in down, node in hit, node not in leading, not self.clients.free_threads(node)
+
+        node = min(nodes or self.served, key=obstacles)
+        thread = self.clients.take([node])
+        # A connection to a process that has ended would fail once, which tells nothing of the new process.
+        lives = len(self.run.nodes[node].lives)
+        if self._lives.setdefault(thread, lives) != lives and self.run.workload.may_reconnect():
+            self._lives[thread] = lives
+            self.run.phases.act([self.run.phases.interpreter.reconnect_thread(thread)])
+        return thread
+
+    def begin(self, entry: PlannedFault) -> PlannedFault:
+        """Begin a fault now, or arm its trigger. Return its entry with that time."""
+        now = self.run.now()
+        entry = delayed(entry, now / SECOND - entry.instant)
+        self.nemesis.deliver(AddFault(entry), now)
+        return entry
+
+    def end(self, ids: Iterable[str]) -> None:
+        """Begin to end those of some faults that are on."""
+        now = self.run.now()
+        for name in ids:
+            if self.nemesis.status.occurrences[name].phase is Phase.ON:
+                self.nemesis.deliver(EndFault(name, now), now)
+        self.nemesis.advance(now)
+
+    def milestones(self) -> Mapping[str, int]:
+        """Return the milestones so far with their times. New ones are added at the end."""
+        for line in self.lines[self._lines_read :]:
+            if line["type"] == "invoke":
+                self._open[line["process"]] = self._invoked
+                self._invoked += 1
+            elif line["process"] != NEMESIS:
+                number = self._open.pop(line["process"])
+                self.completions[number] = line
+                self._milestones[end_of(number)] = line["time"]
+        self._lines_read = len(self.lines)
+        for name, fault in self.nemesis.status.occurrences.items():
+            for word, time in (("began", fault.began), ("ended", fault.cleared)):
+                if time is not None:
+                    self._milestones[f"{name} {word}"] = time
+        return self._milestones

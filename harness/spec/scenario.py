@@ -1,0 +1,67 @@
+"""The steps of a scenario on real processes, as `run.json` keeps them for a replay.
+
+A real run doesn't repeat its timing, so a step has no time of its own. It says what had happened before it,
+as *milestones*: "operation 3 ended", "kill-1 began" or "kill-1 ended". Operations count from 0.
+"""
+
+from __future__ import annotations
+
+from typing import Any, TypeAlias
+
+from msgspec import Struct
+
+from ..support.typed_json import Count, Seconds
+
+
+class _Step(
+    Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True, tag_field="step"
+):
+    """What all steps have. Times are nanoseconds."""
+
+    gap: Count = 0
+    """The time since the previous step."""
+    after: tuple[str, ...] = ()
+    """The milestones that were reached in that time."""
+    rest: Count = 0
+    """The time since the last of them."""
+
+
+class InvokeStep(_Step, frozen=True, kw_only=True, tag="invoke"):
+    """An operation begins. Its client knows only the `nodes`, if there are any."""
+
+    f: str
+    key: Any = None
+    value: Any = None
+    nodes: tuple[str, ...] = ()
+    must_succeed: bool = False
+    """Whether the test went on only because it succeeded."""
+    result_of: Count | None = None
+    """The earlier operation whose result is the `value`, as the ID of a lease is. A replay gets another."""
+
+
+class BeginStep(_Step, frozen=True, kw_only=True, tag="begin"):
+    """The plan's entry with this `id` begins, or is armed. Without `seconds`, a later step ends it."""
+
+    id: str
+    seconds: Seconds | None = None
+
+
+class EndStep(_Step, frozen=True, kw_only=True, tag="end"):
+    """Some entries of the plan end."""
+
+    ids: tuple[str, ...]
+
+
+class LeaderStep(_Step, frozen=True, kw_only=True, tag="leader"):
+    """The test has waited for a leader of some `kind` among some nodes, and has `found` one."""
+
+    kind: str
+    among: tuple[str, ...]
+    found: str
+
+
+class LastStep(_Step, frozen=True, kw_only=True, tag="finish"):
+    """The test's block ends."""
+
+
+Step: TypeAlias = InvokeStep | BeginStep | EndStep | LeaderStep | LastStep

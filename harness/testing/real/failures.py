@@ -1,0 +1,89 @@
+"""Ends a scenario on real processes. The test's result is the verdict in the run's folder, and no more."""
+
+from __future__ import annotations
+
+import shutil
+from typing import TYPE_CHECKING
+
+from ...judging.closing import CLOSING
+from ...report.run_page import write_report
+from ...report.verdict import render_verdict
+from ...spec.record import read_record
+from ...verdict import Verdict
+from ..deploying import WIDTH
+from ..driven_failures import IF_MEANT
+from ..failures import Inconclusive, ViolationFound
+from ..session_defaults import chosen_folder, failure_folder
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from pathlib import Path
+
+    from ...backends.lives import NodeRecord
+    from .real_run import RealRun
+
+
+class RealStore:
+    """Where one scenario is stored: in the folder that the test has chosen, or else only if it fails."""
+
+    def __init__(self, directory: Path | str | None) -> None:
+        self.path = failure_folder(directory).absolute()
+        self._is_temporary = chosen_folder(directory) is None
+
+    def discard(self) -> None:
+        """Remove it if it is temporary."""
+        if self._is_temporary:
+            shutil.rmtree(self.path, ignore_errors=True)
+
+
+class RealEnding:
+    """A run that has been finished and judged."""
+
+    def __init__(self, run: RealRun, store: RealStore) -> None:
+        __tracebackhide__ = True
+        self._store = store
+        self._folder = run.finish()
+        self._record = read_record(self._folder)
+        self._verdict = Verdict.from_json(self._folder.read("verdict.json"))
+        self.kinds = tuple(dict.fromkeys(violation.kind for violation in self._verdict.violations))
+
+    @property
+    def nodes(self) -> Mapping[str, NodeRecord]:
+        """The processes that each node has had."""
+        return {node.name: node for node in self._record.outcome.nodes} if self._record.outcome else {}
+
+    def require_pass(self) -> list[str]:
+        """Fail unless the run is valid. Return what its verdict says was not tested.
+
+        Raises:
+            ViolationFound: a property was violated.
+            Inconclusive: the verdict is unknown.
+        """
+        __tracebackhide__ = True
+        if self.kinds:
+            raise self._violation()
+        if self._verdict.valid is not True:
+            is_broken = any(check.checker == CLOSING for check in self._verdict.checks)
+            raise Inconclusive(f"{self._in_words()}\n{IF_MEANT}" if is_broken else self._in_words())
+        self._store.discard()
+        return list((self._verdict.context or {}).get("idle", ()))
+
+    def keep_for_reading(self, error: BaseException) -> None:
+        """Name the run in a note on the error with which its test has failed.
+
+        Raises:
+            ViolationFound: a property was violated too.
+        """
+        __tracebackhide__ = True
+        if self.kinds:
+            raise self._violation() from error
+        error.add_note(f"The run violated no property of the system.\n{self._in_words()}")
+
+    def _violation(self) -> ViolationFound:
+        text = self._in_words()
+        seed = self._record.spec.seed
+        return ViolationFound(text, kinds=self.kinds, seed=seed, narrative=text, path=self._folder.path)
+
+    def _in_words(self) -> str:
+        page, _ = write_report(self._folder)
+        return f"{render_verdict(self._verdict.to_json(), width=WIDTH, colour=False)}\npage:   {page}"

@@ -1,0 +1,91 @@
+"""What the hosts of a real scenario are prepared for.
+
+A firewall, a faulty disk or a clock has to be in place before the first node starts, when the test has not
+begun any fault yet. So the hosts get what the usual faults need, as far as they can, and what the test names.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, TypeAlias
+
+from ...agent.network.link_policy import LINK_CAPABILITIES
+from ...backends.capabilities import SEPARATE_HOSTS, has, is_adapter
+from ...errors import UsageError
+from ...faults.base import check_usable
+from ...faults.claims import needs_of
+from ...faults.lookup import find_fault
+from ...faults.plan import PlannedFault
+from ..operations import Names, listed
+
+if TYPE_CHECKING:
+    from splitbrain.systems.system import System
+
+    from ...faults.base import Fault
+
+NamedFaults: TypeAlias = "Names | Mapping[str, Mapping[str, Any]]"
+"""The names of faults, or each with its parameters."""
+
+ALWAYS_THERE = frozenset({"files"})
+
+
+@dataclass(frozen=True)
+class SetUp:
+    """The capabilities (`backends/capabilities.py`) that a test has `asked` for, and the `usual` ones."""
+
+    asked: frozenset[str]
+    usual: frozenset[str]
+
+    @property
+    def needs(self) -> frozenset[str]:
+        """All of them."""
+        return self.asked | self.usual
+
+
+def set_up_for(system: type[System], on: str, faults: NamedFaults) -> SetUp:
+    """Return the set-up for the `faults` of a cluster.
+
+    Raises:
+        UsageError: there is no such fault, or the backend or the system can't have it.
+    """
+    asked: set[str] = set()
+    named = faults if isinstance(faults, Mapping) else {name: {} for name in listed(faults)}
+    for name, parameters in named.items():
+        entry = PlannedFault(name, name, 1.0, at=0.0, parameters=parameters)
+        fault = find_fault(system, name).make().with_parameters(entry)
+        check_usable(name, fault, on, system)
+        asked |= needs_of(fault, system)
+    usual: set[str] = set()
+    if has(on, SEPARATE_HOSTS):
+        usual |= {"cut", "loss"}
+    elif not is_adapter(system):
+        usual |= LINK_CAPABILITIES  # such links go through a proxy anyway
+    if "power-cut" in system.tolerated():
+        usual |= needs_of(find_fault(system, "power-cut").make(), system)
+    return SetUp(frozenset(asked), frozenset(usual))
+
+
+def check_set_up(
+    entry: PlannedFault, kind: Fault, system: type[System], needs: frozenset[str], lacks: Mapping[str, str]
+) -> None:
+    """Raise `UsageError` unless the hosts are prepared for a fault.
+
+    They are prepared for the `needs`. `lacks` says why they could not be for some others.
+    """
+    of_fault = needs_of(kind.with_parameters(entry), system) - needs - ALWAYS_THERE
+    of_trigger = {"disks"} - needs if entry.when is not None and entry.when.on_disk else set()
+    for capability in sorted((of_fault | of_trigger) & lacks.keys()):
+        raise UsageError(f"The fault {entry.fault} can't be used here. {lacks[capability]}")
+    if of_fault:
+        is_name_enough = of_fault <= needs_of(kind, system)
+        named = [entry.fault] if is_name_enough else {entry.fault: dict(entry.parameters)}
+        raise UsageError(
+            f"The fault {entry.fault} has to be prepared before real nodes start; give the cluster "
+            f"`faults={named!r}`."
+        )
+    if of_trigger:
+        raise UsageError(
+            "A trigger on the disk has to be prepared before real nodes start; give the cluster "
+            "`faults=['power-cut']`."
+        )
