@@ -7,6 +7,8 @@ from splitbrain.testing import Cluster
 
 
 class OneRedis(Servers):
+    """One server, which logs its writes."""
+
     nodes = 1
     port = 6379
     workloads = ("read-write",)

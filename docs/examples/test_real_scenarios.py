@@ -2,7 +2,7 @@
 
 import pytest
 
-from splitbrain.testing import Cluster, ViolationFound
+from splitbrain.testing import Cluster
 
 
 @pytest.mark.parametrize(
@@ -25,9 +25,8 @@ def test_a_deposed_leader_answers_no_read(system, where):
         cluster.invoke("read", "x", at=old)
 
 
-def test_a_watch_of_etcd_misses_a_compacted_delete():
-    cluster = Cluster("etcd", on="netns", nodes=1, workload="watch")
-    with pytest.raises(ViolationFound, match="missed revision"), cluster:
+def test_a_watch_sees_a_delete_at_the_compacted_revision():
+    with Cluster("etcd", on="netns", nodes=1, workload="watch") as cluster:
         cluster.call("put", "watch/k", 1)
         revision = cluster.call("delete", "watch/k")
         cluster.end(cluster.begin("compact", "n1"))

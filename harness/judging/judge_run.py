@@ -49,7 +49,7 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
         checks = [*checks, *check_closing(facts)]
         judgement = replace(judgement, remarks=[*judgement.remarks, *remarks_on_closing(facts)])
     judgement = replace(judgement, checks=[*checks, *check_words(run.outcome.words, checks)])
-    return judgement if run.spec.scenario is UNSET else as_real_scenario(judgement)
+    return judgement if run.spec.scenario is UNSET else as_real_scenario(judgement, run.resolved)
 
 
 def for_checkers(run: FinishedRun, facts: Facts) -> RecordedRun:

@@ -1,8 +1,8 @@
 """Fits the sanity checks to a scenario on real processes, so that its test and `check` agree.
 
 A scenario is about one thing. It sends a handful of operations, so it can't meet the checks that ask for a
-load, and need not give every checker something to decide. Its own evidence is the closing (`closing.py`). A
-step that did nothing is remarked, as a test is warned of it.
+load, and need not give every property of the protocol something to decide. Its own evidence is the closing
+(`closing.py`). A step that did nothing is remarked, as a test is warned of it.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from ..verdict import GATES, Cause
 
 if TYPE_CHECKING:
+    from ..spec.resolve import Resolved
     from .rules.judgement import Judgement
 
 ASKING_FOR_A_LOAD = (
@@ -25,12 +26,15 @@ ASKING_FOR_A_LOAD = (
 OF_IDLE_STEPS = ("faults-took-effect", "triggers-fired")
 
 
-def as_real_scenario(judgement: Judgement) -> Judgement:
+def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:
     """Return a judgement without the objections that a scenario can't avoid."""
+    # Without a model, the properties are all that could have failed.
+    optional = [promise.name for promise in resolved.promises] if resolved.model else []
     checks = []
     remarks = []
     for check in judgement.checks:
-        if check.valid == "unknown" and check.cause == Cause.TESTED_TOO_LITTLE:
+        lacks_evidence = check.valid == "unknown" and check.cause in ("", Cause.NOT_CHECKED)
+        if lacks_evidence and check.checker in optional:
             remarks.append(check.reason)
         else:
             checks.append(check)

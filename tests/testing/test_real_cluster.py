@@ -173,4 +173,5 @@ def test_the_manuals_adapter_passes_its_scenario():
 @pytest.mark.needs("etcd", "ip", "nft")
 def test_the_manuals_scenarios_of_etcd_end_as_it_says():
     test_real_scenarios.test_a_deposed_leader_answers_no_read("etcd", {"on": "netns"})
-    test_real_scenarios.test_a_watch_of_etcd_misses_a_compacted_delete()
+    with pytest.raises(ViolationFound, match=r"missed\s+revision"):
+        test_real_scenarios.test_a_watch_sees_a_delete_at_the_compacted_revision()

@@ -9,6 +9,7 @@ pytestmark = [pytest.mark.cluster, pytest.mark.slow, pytest.mark.needs("nft")]
 
 
 def test_a_scenario_shows_a_stale_read_and_leaves_nothing_behind(servers, folder, tmp_path):
+    folder.mkdir()
     hosts = [f"{name} config={servers.config} folder={folder}/{name}" for name in servers.names]
     where = {"on": "ssh", "hosts": hosts, "bugs": ["unconfirmed-read"], "directory": tmp_path / "store"}
     with pytest.raises(ViolationFound, match="not linearizable"):
