@@ -18,6 +18,8 @@ machine that has become slower since the baseline looks like a regression.
 from __future__ import annotations
 
 import re
+from bisect import bisect_left, bisect_right, insort
+from itertools import product
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..errors import UsageError
@@ -31,7 +33,11 @@ SHARE = re.compile(r"^\s*([\w-]+)\s*(>=|<=)\s*(\d+(?:\.\d+)?)\s*%\s*$")
 ALLOWED_MISS_SHARE = 0.1
 """The share of runs that may miss a limit which is kept."""
 GRID_POINTS = 50
-"""Shares of misses, or exponents, over which a stake is spread."""
+"""Shares of misses over which a stake is spread."""
+MARKS = (0.0, 0.25, 0.5)
+"""The bets are that a run is worse than the baseline's worst run, its lower quartile, or its median."""
+SHARES_AT_RISK = (0.25, 0.5, 0.75, 0.95)
+"""How much of its stake a bet risks on each run. With the boldest, ten runs can show a large loss."""
 
 
 class Bound(NamedTuple):
@@ -98,20 +104,18 @@ def evidence_of_change(
     `random` breaks ties, without which equal measurements would count as evidence.
     """
     worse = 1.0 if bound.at_least else -1.0
-    before = [worse * each * bound.limit for each in baseline]
-    exponents = [(step + 0.5) / GRID_POINTS for step in range(GRID_POINTS)]
-    stakes = [1.0 / GRID_POINTS] * GRID_POINTS
+    earlier = sorted(worse * each * bound.limit for each in baseline)
+    marks = [earlier[int(share * len(earlier))] for share in MARKS]
+    bets = list(product(marks, SHARES_AT_RISK))
+    stakes = [1.0 / len(bets)] * len(bets)
     most = 1.0
     for value in measured:
         new = float("-inf") if value is None else worse * value
-        below = sum(each < new for each in before)
-        ties = 1 + sum(each == new for each in before)
-        place = (below + random.random() * ties) / (len(before) + 1)  # near 0: worse than all
-        # Each exponent e bets e * place ** (e - 1), whose mean is 1 if places are uniform.
-        stakes = [
-            stake * each * max(place, 1e-12) ** (each - 1)
-            for stake, each in zip(stakes, exponents, strict=True)
-        ]
+        rank = random.randint(bisect_left(earlier, new), bisect_right(earlier, new))  # 0 is worse than all
+        for number, (mark, at_risk) in enumerate(bets):
+            winning_ranks = bisect_left(earlier, mark) + 1
+            fair_odds = (len(earlier) + 1) / winning_ranks
+            stakes[number] *= 1 - at_risk + at_risk * fair_odds * (rank < winning_ranks)
         most = max(most, sum(stakes))
-        before.append(new)
+        insort(earlier, new)
     return most

@@ -51,6 +51,13 @@ def test_a_loss_beyond_what_is_allowed_is_seen_and_one_within_is_not():
     assert change(Random(4), 0.95) < 100
 
 
+@pytest.mark.parametrize("seed", range(5))
+def test_ten_runs_show_a_large_loss_against_the_smallest_baseline(seed):
+    random = Random(seed)
+    baseline, measured = ([random.gauss(mean, 10) for _ in range(10)] for mean in (300, 60))
+    assert evidence_of_change(read_bound("throughput>=90%"), baseline, measured, random) >= 100
+
+
 def test_a_run_in_which_nothing_could_be_measured_missed_its_limit():
     assert misses(read_bound("p99<=50ms"), [40.0, 60.0, None]) == [False, True, True]
 
