@@ -15,8 +15,9 @@ LINK_INPUTS := $(VENV)/files pyproject.toml constraints.txt $(KERNELS)
 LINK := PYTHONWARNINGS='ignore:Editable installation' $(PIP) --no-build-isolation --config-settings editable_mode=strict --editable .
 export SPLITBRAIN_BUILD_CACHE ?= $(abspath $(VENV))/kernels
 
+CORES := $(shell getconf _NPROCESSORS_ONLN)
 # Tests of real clusters wait more than they compute, so there are two workers more than there are cores.
-WORKERS ?= $(shell expr $$(getconf _NPROCESSORS_ONLN) + 2)
+WORKERS ?= $(shell expr $(CORES) + 2)
 
 # More arguments for pytest, such as a folder or --shuffle=1.
 TESTS =
@@ -32,10 +33,10 @@ unexport PYTHONDONTWRITEBYTECODE
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
 	@echo "make demo-ssh as root: make three bare SSH hosts of this machine, test five systems on them, and remove them"
-	@echo "make test     set up, then run the tests but the slow ones"
-	@echo "make test-slow  the slow ones; with TESTS=tests/judging, only those of that package"
-	@echo "make test-all the quick and the slow ones"
-	@echo "make test-push  the tests of .ci/run: the quick ones, and those marked every_push"
+	@echo "make test     set up, then run the quick tests"
+	@echo "make test-slow  the costly and the slow ones; with TESTS=tests/judging, only those of that package"
+	@echo "make test-all all of those"
+	@echo "make test-push  the tests of .ci/run: the quick and the costly ones, and those marked every_push"
 	@echo "make lint     ruff, one thought a line, strict mypy, the layer contract"
 	@echo "make nightly  the long tests, as root: installs their servers, and goes on with a night that was stopped"
 	@echo "make mutants  which small mistakes in the checkers the tests miss: before a release"
@@ -105,18 +106,15 @@ demo: $(VENV)/runnable
 demo-ssh: $(VENV)/linked
 	@$(BIN)/python -m tests.backends.hosts.demo
 
-# Otherwise each worker compiles all tests, and all that they import, at the same time.
-$(VENV)/compiled: $(VENV)/installed
-	-$(BIN)/pytest --collect-only >/dev/null
-	touch $@
-
-test: $(VENV)/compiled
-	$(BIN)/pytest -m 'not slow and not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
+# The quick tests hardly wait, and each further worker would have to collect them all.
+test: WORKERS = $(CORES)
+test: $(VENV)/installed
+	$(BIN)/pytest -m 'not (costly or slow or nightly)' -n $(WORKERS) --dist worksteal $(TESTS)
 
 test-slow: $(VENV)/installed
-	$(BIN)/pytest -m 'slow and not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
+	$(BIN)/pytest -m '(costly or slow) and not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
-test-all: $(VENV)/compiled
+test-all: $(VENV)/installed
 	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
 test-push: $(VENV)/installed

@@ -11,7 +11,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
-PHASES = {"set-up": ".venv/compiled", "tests": "test"}
+PHASES = {"set-up": ".venv/installed", "tests": "test"}
 """The targets of make, in their order."""
 
 

@@ -29,6 +29,7 @@ def test_it_holds_the_agent_the_systems_and_nothing_of_the_controller(tmp_path):
     assert others == {*ours, *(f"splitbrain/compat/{name}" for name in FORWARDING)}
 
 
+@pytest.mark.costly
 def test_every_module_in_it_imports_without_anything_installed(tmp_path):
     archive = build_archive(tmp_path / "a.pyz")
     modules = [
@@ -50,6 +51,7 @@ def test_every_module_in_it_imports_without_anything_installed(tmp_path):
     assert done.returncode == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("magic", "ending"), [(MAGIC_NUMBER, ".pyc"), (b"else", ".py")], ids=["ours", "other"]
 )

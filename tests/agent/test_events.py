@@ -128,6 +128,7 @@ def judged(node, *calls):
     return result, notes
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("call", ["always(False, ", "always_or_unreachable(False, ", "unreachable("])
 def test_a_failed_assertion_of_the_real_sdk_is_a_violation_with_message_place_and_details(node, call):
     result, _ = judged(node, "always(True, 'sums agree')", call + "'sums agree!', {'sum': 3})")
@@ -137,6 +138,7 @@ def test_a_failed_assertion_of_the_real_sdk_is_a_violation_with_message_place_an
     assert '{"sum": 3}' in result.reason
 
 
+@pytest.mark.costly
 def test_a_sometimes_that_never_held_is_not_covered_and_no_violation(node):
     calls = ["setup_complete()", "sometimes(False, 'retried')", "sometimes(True, 'paid')", "reachable('ran')"]
     result, notes = judged(node, *calls, "send_event('tick', {'n': 1})")
@@ -148,6 +150,7 @@ def test_a_sometimes_that_never_held_is_not_covered_and_no_violation(node):
     assert [note.kind for note in notes["n1"] if note.kind != "assertion"] == ["setup-complete", "tick"]
 
 
+@pytest.mark.costly
 def test_an_assertion_that_can_not_be_read_keeps_the_run_from_passing(node):
     result, _ = judged(node, "always(True, 'small')", "always(False, 'huge', {'dump': 'x' * 3_000_000})")
     assert result.valid == "unknown"

@@ -77,6 +77,7 @@ def test_a_copy_made_by_hand_is_used_only_if_it_is_equal(tmp_path, content):
     assert (wanted, Path(f"{bundle.place}{copy}").exists()) == ([], content == CONTENT)
 
 
+@pytest.mark.costly
 @pytest.mark.needs("cc")
 def test_a_program_that_does_not_fit_is_explained(tmp_path):
     def compile_to(name, source, *flags):

@@ -181,6 +181,7 @@ def test_a_shape_that_no_option_reads_is_sent_to_the_manual(lines):
         splitbrain.check(lines)
 
 
+@pytest.mark.costly
 def test_a_cell_may_be_long_but_a_time_may_not(tmp_path):
     file = tmp_path / "log.csv"
     cell = "x" * 200_000

@@ -38,6 +38,7 @@ values = (
 marking_the_fault = st.tuples(values | st.none(), values).map(lambda two: [two[at == 2] for at in range(5)])
 
 
+@pytest.mark.costly
 @settings(max_examples=200)
 @given(
     history=st.sampled_from(list(HISTORIES)),

@@ -45,17 +45,20 @@ def campaign(monkeypatch, capfd):
     return carry_out
 
 
+@pytest.mark.costly
 def test_a_run_that_a_host_refused_or_lost_is_made_again_and_the_verdict_says_so(campaign):
     code, summary, seeds = campaign([None, ("h2", "unknown"), ("h2", "failed")])
     assert (code, summary["runs"], seeds) == (0, 3, [0, 1, 1, 1, 2])
     assert summary["reason"].count("The host h2 was away from") == 1
 
 
+@pytest.mark.costly
 def test_a_run_that_loses_a_host_each_time_counts_in_the_end(campaign):
     _, summary, seeds = campaign([("h1", "unknown")] * 3)
     assert (seeds, summary["tests"][0]["unknown"]) == ([0, 0, 0, 1, 2], 1)
 
 
+@pytest.mark.costly
 def test_a_host_that_stays_away_stops_the_campaign_which_then_resumes(campaign):
     code, summary, _ = campaign([None, ("h1", "failed")], "--host-wait=0")
     assert (code, summary["runs"]) == (2, 1)

@@ -43,6 +43,7 @@ def night(tmp_path):
     return night
 
 
+@pytest.mark.costly
 def test_a_loss_of_throughput_is_missed_and_a_small_one_is_not(night):
     first, summary = night(0, 500)
     assert summary["exit_code"] == 0
@@ -56,12 +57,14 @@ def test_a_loss_of_throughput_is_missed_and_a_small_one_is_not(night):
     assert "throughput>=90%" in render_campaign(summary)
 
 
+@pytest.mark.costly
 def test_a_bound_without_a_baseline_is_not_called_kept(night):
     _, summary = night(0, 500)
     assert [each["state"] for each in summary["bounds"]] == ["undecided", "kept"]
     assert 'skipped="1"' in render_campaign_junit(summary)
 
 
+@pytest.mark.costly
 def test_a_baseline_stays_until_it_is_renewed(night):
     assert keep_baseline(night(0, 500)[0], renew=False)
     slower, _ = night(1, 300)
@@ -71,12 +74,14 @@ def test_a_baseline_stays_until_it_is_renewed(night):
     assert night(3, 300)[1]["exit_code"] == 0
 
 
+@pytest.mark.costly
 def test_a_limit_that_every_run_misses_is_missed(night):
     _, summary = night(0, 500, latency=70.0)
     assert summary["exit_code"] == 3
     assert "p99<=50ms: was missed in 40 of 40 runs" in summary["reason"]
 
 
+@pytest.mark.costly
 def test_the_night_that_writes_a_baseline_is_not_compared_with_itself(night, tmp_path):
     first, _ = night(0, 500)
     summary = finish(
@@ -87,6 +92,7 @@ def test_the_night_that_writes_a_baseline_is_not_compared_with_itself(night, tmp
     assert (tmp_path / "store/baseline.json").is_file()
 
 
+@pytest.mark.costly
 def test_a_baseline_that_a_release_left_beside_the_plan_counts_until_it_is_renewed(night, tmp_path):
     keep_baseline(night(0, 500)[0], renew=False)
     (tmp_path / "store/baseline.json").rename(tmp_path / "night.baseline.json")
@@ -96,6 +102,7 @@ def test_a_baseline_that_a_release_left_beside_the_plan_counts_until_it_is_renew
     assert night(2, 300)[1]["exit_code"] == 0
 
 
+@pytest.mark.costly
 def test_a_test_has_one_baseline_in_every_checkout(tmp_path):
     names = []
     for checkout in (tmp_path / "one", tmp_path / "other"):

@@ -18,6 +18,7 @@ RATE = 0.05
 CAMPAIGNS, RUNS = 400, 60
 
 
+@pytest.mark.costly
 def test_a_limit_that_is_just_kept_is_seldom_called_missed():
     random = Random(1)
     alarms = sum(

@@ -172,6 +172,7 @@ def test_a_campaign_that_was_cut_short_is_left_if_its_plan_has_changed(tmp_path,
     )
 
 
+@pytest.mark.costly
 def test_campaigns_on_two_days_share_no_seed(tmp_path):
     plan = tmp_path / "night.toml"
     plan.write_text('runs = 1\n[[tests]]\nsystem = "kv"\n')
@@ -191,6 +192,7 @@ def test_campaigns_on_two_days_share_no_seed(tmp_path):
     assert later.record.first == second.record.first + 8
 
 
+@pytest.mark.costly
 def test_a_campaign_is_known_by_its_file_and_not_by_the_name_of_that(tmp_path):
     one = tmp_path / "a/night.toml"
     other = tmp_path / "b/night.toml"

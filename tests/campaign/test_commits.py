@@ -32,6 +32,7 @@ def system(tmp_path, monkeypatch):
     return registry.find("systems", "./mine.py:Volatile").value
 
 
+@pytest.mark.costly
 def test_a_page_names_the_commits_since_the_last_night(system):
     Path("night.toml").write_text('runs = 1\n[[tests]]\nsystem = "./mine.py:Volatile"\n')
     for messages in (["Begin"], ["Cache <reads>", "Fix a typo"]):

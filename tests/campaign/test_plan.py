@@ -124,6 +124,7 @@ def test_a_dry_run_names_the_mistakes_of_all_entries_with_their_systems(tmp_path
     assert (":4:11: kv: " in first, ":7:8: paxos has no" in second) == (True, True)
 
 
+@pytest.mark.costly
 def test_a_dry_run_lists_the_tests_warns_of_a_short_budget_and_writes_nothing(tmp_path, capsys):
     plan = tmp_path / "night.toml"
     plan.write_text('runs = 1\n[[tests]]\nsystem = ["paxos", "kv"]\n')

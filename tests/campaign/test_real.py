@@ -75,6 +75,7 @@ def test_a_campaign_and_explore_begin_with_the_same_cases(tmp_path):
     }
 
 
+@pytest.mark.costly
 def test_an_open_outage_is_followed_up_by_the_next_slice_even_after_a_restart(tmp_path, monkeypatch):
     system = modelled_space(tmp_path).fixed.system
     plan, (test, _canary) = read_plan(write_plan(tmp_path, system, 'faults = "kill,pause"', runs=1))
@@ -95,6 +96,7 @@ def test_an_open_outage_is_followed_up_by_the_next_slice_even_after_a_restart(tm
     assert [start_and_stop_after_one_run(), start_and_stop_after_one_run()] == ["open", "cleared"]
 
 
+@pytest.mark.costly
 def test_a_slice_with_no_time_left_still_makes_a_run_that_can_be_carried_out(tmp_path, monkeypatch):
     system = modelled_space(tmp_path).fixed.system
     _, (test, _canary) = read_plan(write_plan(tmp_path, system, "", runs=9))

@@ -80,33 +80,39 @@ def keep(store, name, violations, needs):
     }
 
 
+@pytest.mark.costly
 def test_a_new_finding_outranks_everything(conclude):
     summary = conclude(LOST, {"verdict": "failed", "reason": "died"}, canary="valid")
     assert (summary["exit_code"], summary["valid"]) == (1, False)
 
 
+@pytest.mark.costly
 def test_a_run_that_was_refused_is_a_mistake_of_the_set_up(conclude):
     refused = {"verdict": "failed", "reason": "a file is missing", "causes": ("never-came-up", "set-up")}
     summary = conclude(refused, plan='on = "local"')
     assert (summary["exit_code"], "outage" in render_campaign(summary)) == (64, False)
 
 
+@pytest.mark.costly
 def test_a_night_repeats_the_alarm_of_a_run_that_passed(conclude):
     summary = conclude({**VALID, "alarm": ".env was left out."}, plan='on = "local"')
     assert ".env was left out." in render_campaign(summary, width=1000)
 
 
+@pytest.mark.costly
 def test_the_page_has_no_control_characters_of_a_crash(conclude):
     page = render_campaign_page(conclude(({"kind": "CRASH", "summary": "a\x1b\x9b\u202eb", "evidence": {}},)))
     assert set(page).isdisjoint("\x1b\x9b\u202e")
 
 
+@pytest.mark.costly
 def test_runs_that_could_not_be_carried_out_are_no_pass(conclude):
     summary = conclude(VALID, {"verdict": "failed", "reason": "died"})
     assert summary["exit_code"] == 70
     assert '<error message="died"' in render_campaign_junit(summary)
 
 
+@pytest.mark.costly
 def test_junit_keeps_its_names_from_night_to_night_and_has_the_reason_in_its_text(conclude, tmp_path):
     def report(*runs):
         summary = conclude(*runs) | {"campaign": f"night of {len(runs)} runs"}
@@ -121,12 +127,14 @@ def test_junit_keeps_its_names_from_night_to_night_and_has_the_reason_in_its_tex
     assert next(red.iter("error")).text == "died"
 
 
+@pytest.mark.costly
 def test_junit_gives_two_alike_tests_names_of_their_own(conclude):
     report = ET.fromstring(render_campaign_junit(conclude(plan='[[tests]]\nsystem = "raft"\n')))
     names = [(case.get("classname"), case.get("name")) for case in report.iter("testcase")]
     assert len(names) == len(set(names))
 
 
+@pytest.mark.costly
 def test_a_known_wrong_answer_excuses_no_outage_of_the_same_run(conclude):
     summary = conclude(BOTH, VALID, plan=KNOWN.format(what=f'finding = "{STALE_ID}"', until="2026-11-21"))
     assert [(found["kind"], found["wanting"]) for found in summary["findings"]] == [
@@ -136,6 +144,7 @@ def test_a_known_wrong_answer_excuses_no_outage_of_the_same_run(conclude):
     assert (summary["exit_code"], summary["excused"]) == (1, 0)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("consequences", "code"), [([STALE_ID], 0), ([], 1), (None, 0)])
 def test_a_mark_excuses_only_the_consequences_that_it_was_made_for(conclude, consequences, code):
     def mark(store):
@@ -145,6 +154,7 @@ def test_a_mark_excuses_only_the_consequences_that_it_was_made_for(conclude, con
     assert (summary["exit_code"], len(summary["findings"])) == (code, 1 + code)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("excused", "valid", "code"), [(1, 0, 2), (10, 1, 2), (9, 1, 0)])
 def test_excused_runs_are_counted_and_are_no_evidence_for_a_pass(conclude, excused, valid, code):
     plan = KNOWN.format(what=f'finding = "{LOST_ID}"', until="2026-11-21")
@@ -153,6 +163,7 @@ def test_excused_runs_are_counted_and_are_no_evidence_for_a_pass(conclude, excus
     assert f"Known findings excuse {excused} failed run" in summary["reason"]
 
 
+@pytest.mark.costly
 def test_a_cluster_that_never_came_up_is_no_error_of_ours(conclude):
     summary = conclude(
         {"verdict": "failed", "reason": "No port.", "causes": ("never-came-up",)}, plan='on = "local"'
@@ -160,6 +171,7 @@ def test_a_cluster_that_never_came_up_is_no_error_of_ours(conclude):
     assert (summary["exit_code"], summary["reason"]) == (2, "raft on local could not be run: No port.")
 
 
+@pytest.mark.costly
 def test_a_pass_names_the_workloads_and_faults_of_which_no_run_passed(conclude):
     run = {**VALID, "workload": "kv", "faults": ("kill", "pause"), "tested": ("kill",)}
     summary = conclude(run, plan='on = "local"\nfaults = "kill,pause"')
@@ -173,6 +185,7 @@ def test_a_pass_names_the_workloads_and_faults_of_which_no_run_passed(conclude):
     )
 
 
+@pytest.mark.costly
 def test_nothing_is_green_while_the_canary_lives(conclude):
     summary = conclude(VALID, canary="valid")
     assert (summary["exit_code"], summary["valid"]) == (2, "unknown")
@@ -180,6 +193,7 @@ def test_nothing_is_green_while_the_canary_lives(conclude):
     assert conclude(VALID)["exit_code"] == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("what", "until", "run", "code"),
     [
@@ -195,12 +209,14 @@ def test_what_is_known_is_expected_until_its_day_and_excuses_nothing_else(conclu
     assert conclude(run, VALID, plan=KNOWN.format(what=what, until=until))["exit_code"] == code
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("known", "code"), [(LOST_ID, 0), (f"{LOST_ID}-crash", 0), (f"{STALE_ID}-crash", 1)])
 def test_a_plan_may_know_a_finding_by_an_old_id(conclude, known, code):
     plan = KNOWN.format(what=f'finding = "{known}"', until="2026-11-21")
     assert conclude(LOST, VALID, plan=plan, needs="crash")["exit_code"] == code
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("needs", ["", "crash"])
 def test_what_people_said_of_a_finding_holds_for_campaigns(conclude, needs):
     def say(store):
@@ -213,6 +229,7 @@ def test_what_people_said_of_a_finding_holds_for_campaigns(conclude, needs):
     assert (found["id"], found["state"], found["in_campaign"]["runs"]) == (LOST_ID, "known", 2)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("known", "code"), [(0, 1), (1, 1), (2, 0)])
 def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known, code):
     run = tuple(
@@ -226,6 +243,7 @@ def test_a_known_finding_does_not_excuse_another_of_the_same_run(conclude, known
     assert ("1 of 2 runs failed" in summary["reason"]) == bool(code)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("days_ago", [1, -1])
 def test_a_fixed_finding_that_returns_is_excused_neither_by_the_plan_nor_by_a_clock(conclude, days_ago):
     def say(store):
@@ -236,11 +254,13 @@ def test_a_fixed_finding_that_returns_is_excused_neither_by_the_plan_nor_by_a_cl
     assert (summary["exit_code"], summary["findings"][0]["state"]) == (1, "returned")
 
 
+@pytest.mark.costly
 def test_a_campaign_whose_failures_were_removed_is_no_pass(conclude):
     summary = conclude(LOST, VALID, before=lambda store: shutil.rmtree(store / "raft"))
     assert (summary["exit_code"], summary["valid"]) == (2, "unknown")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("undecided", "code"), [(1, 0), (2, 2)])
 def test_more_than_half_the_runs_undecided_is_no_pass(conclude, undecided, code):
     summary = conclude(
@@ -252,6 +272,7 @@ def test_more_than_half_the_runs_undecided_is_no_pass(conclude, undecided, code)
     assert ("too few operations" in summary["reason"]) is bool(code)
 
 
+@pytest.mark.costly
 def test_one_violation_that_did_not_repeat_is_no_pass(conclude):
     unrepeated = {"verdict": "unknown", "repeated": False, "kinds": ("LIN",), "reason": "A stale read."}
     summary = conclude(VALID, VALID, unrepeated)
@@ -259,6 +280,7 @@ def test_one_violation_that_did_not_repeat_is_no_pass(conclude):
     assert "did not recur when repeated. It was: A stale read." in summary["reason"]
 
 
+@pytest.mark.costly
 def test_every_report_names_the_finding_and_none_runs_what_a_system_said(conclude):
     summary = conclude(LOST, {"verdict": "valid", "workload": "kv", "faults": ("kill",)})
     reports = [render(summary) for render in (render_campaign, render_campaign_junit, render_campaign_page)]
@@ -267,6 +289,7 @@ def test_every_report_names_the_finding_and_none_runs_what_a_system_said(conclud
     assert 'failures="1"' in reports[1]
 
 
+@pytest.mark.costly
 def test_a_campaign_has_the_shape_of_every_verdict_and_verbose_adds_its_tables(conclude):
     summary = conclude(LOST, {**VALID, "faults": tuple(f"fault-{number}" for number in range(20))})
     verdict, evidence, limits, commands = render_campaign(summary, width=100).split("\n\n")
@@ -278,6 +301,7 @@ def test_a_campaign_has_the_shape_of_every_verdict_and_verbose_adds_its_tables(c
     assert render_campaign(conclude(VALID), width=100).count("\n") < 12
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("runs", "barely"), [(1, True), (LEAST_RUNS - 1, True), (LEAST_RUNS, False)])
 def test_a_pass_says_when_explore_would_call_its_runs_too_few(conclude, runs, barely):
     summary = conclude(*[VALID] * runs, plan='faults = "kill"\n')
@@ -288,11 +312,13 @@ def test_a_pass_says_when_explore_would_call_its_runs_too_few(conclude, runs, ba
     assert ("barely searched" in render_campaign_junit(summary)) is barely
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("plan", "run"), [('on = "local"\n', VALID), ('bug = "forget-vote"\n', LOST)])
 def test_real_runs_and_those_that_showed_their_seeded_bug_are_never_too_few(conclude, plan, run):
     assert conclude(run, plan=plan)["tests"][0]["too_few"] == ""
 
 
+@pytest.mark.costly
 def test_the_page_says_how_far_a_test_looked(conclude):
     summary = conclude({**VALID, "nodes": 3, "states": (1, 2)}, {**VALID, "nodes": 5, "states": (3,)})
     section = render_campaign_page(summary).partition("Extent of the search")[2]
@@ -303,6 +329,7 @@ def test_the_page_says_how_far_a_test_looked(conclude):
     assert "It had 2 runs, which are too few" in section
 
 
+@pytest.mark.costly
 def test_the_verdict_counts_the_runs_that_were_unknown(conclude):
     summary = conclude(
         VALID, VALID, {"verdict": "unknown", "causes": ("not-decided",)}, plan='faults = "kill"\n'
@@ -332,6 +359,7 @@ def earlier(*changes, tonight=None):
     return before
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("nights", "replay", "run", "code", "told"),
     [
@@ -355,6 +383,7 @@ def test_a_night_tells_what_became_of_an_earlier_finding(conclude, nights, repla
     assert (told or "No finding is new") in render_campaign_page(summary)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("what", [f'finding = "{LOST_ID}"', 'system = "raft"\nkind = "LC"'])
 def test_a_known_finding_whose_replay_fails_does_not_fail_the_night(conclude, what):
     plan = KNOWN.format(what=what, until="2026-11-21")
@@ -363,6 +392,7 @@ def test_a_known_finding_whose_replay_fails_does_not_fail_the_night(conclude, wh
     assert summary["findings"][0]["told"].startswith("still failing, known until")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("nights", [["new", "gone"], ["new", "gone", "returned"]])
 @pytest.mark.parametrize(("marked_on", "code"), [(None, 1), (15, 1), (18, 0)])
 def test_a_finding_that_has_returned_is_excused_only_by_a_newer_mark(conclude, nights, marked_on, code):
@@ -376,6 +406,7 @@ def test_a_finding_that_has_returned_is_excused_only_by_a_newer_mark(conclude, n
     assert (summary["exit_code"], summary["findings"][0]["state"]) == (code, "returned" if code else "known")
 
 
+@pytest.mark.costly
 def test_findings_are_summed_up_as_they_are_listed(conclude, tmp_path):
     conclude(VALID, before=earlier("new", tonight="still failing"))
     text = render_findings(findings_of_store(tmp_path / "store"), [], "store")
@@ -383,6 +414,7 @@ def test_findings_are_summed_up_as_they_are_listed(conclude, tmp_path):
     assert "1 finding: 1 still failing." in text
 
 
+@pytest.mark.costly
 def test_outages_are_counted_over_the_night_and_are_a_finding_that_can_be_marked(tmp_path):
     store = tmp_path / "store"
     (tmp_path / "night.toml").write_text("runs = 9\n" + '[[tests]]\nsystem = "raft"\non = "local"\n' * 2)
@@ -413,6 +445,7 @@ def test_a_torn_line_costs_no_later_night(tmp_path):
     assert read_nights(tmp_path) == [night]
 
 
+@pytest.mark.costly
 def test_a_folded_journal_is_smaller_and_counts_the_same(conclude, tmp_path):
     summary = conclude(LOST, {"verdict": "invalid", "findings": (LOST_ID,)}, *[VALID] * 7)
     (before,) = findings_of_store(tmp_path / "store")

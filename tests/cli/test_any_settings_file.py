@@ -152,6 +152,7 @@ def test_any_plan_runs_or_is_refused(file, content):
         assert run_plan(file).duration <= 1_000_000
 
 
+@pytest.mark.costly
 @SEEDED
 @given(damaged(HOSTS))
 def test_any_hosts_file_is_read_as_it_would_be_written_or_is_refused(file, content):

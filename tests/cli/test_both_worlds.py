@@ -47,6 +47,18 @@ def plan(ended):
     return json.loads((ended.run / "run.json").read_text())["spec"]["plan"]
 
 
+@pytest.mark.parametrize("on", ["sim", "local"])
+@pytest.mark.parametrize("system", ["kv", "paxos", "raft", "two-phase-commit"])
+def test_a_short_run_with_a_kill_is_valid(system, on, judged, tmp_path):
+    """These are costly, but `make test` has to show that the four main systems run from end to end."""
+    kill = {"id": "kill-1", "fault": "kill", "at": 1.5, "for": 0.3}
+    (tmp_path / "plan.json").write_text(
+        json.dumps({"seed": 1, "duration": 3, "recovery": 1, "faults": [kill]})
+    )
+    ended = judged("run", system, "--on", on, "--plan", tmp_path / "plan.json", "--rate", 40, "--seed", 1)
+    assert ended.code == 0, ended.verdict["reason"]
+
+
 @pytest.mark.slow
 @pytest.mark.every_night
 @pytest.mark.parametrize("system", [*BY_DAY, *AT_NIGHT])

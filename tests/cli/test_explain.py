@@ -120,6 +120,7 @@ def test_of_a_model_of_ones_own_no_certificate_is_promised(tmp_path, capsys, mon
     assert "can't re-check this verdict" in " ".join(capsys.readouterr().out.split())
 
 
+@pytest.mark.costly
 def test_sensitivity_is_told_of_a_valid_history_on_request(history, capsys):
     path = str(history(("write", 1), ("read", 1), ("write", 2), ("read", 2)))
     assert main(["check", path, "--sensitivity"]) == 0

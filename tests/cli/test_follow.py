@@ -17,6 +17,7 @@ def lines(*calls, process=0):
     return "".join(json.dumps(entry) + "\n" for entry in entries)
 
 
+@pytest.mark.costly
 def test_a_violation_ends_it_while_the_file_is_still_being_written(tmp_path):
     file = tmp_path / "history.jsonl"
     file.write_text(lines(("write", 1, 1)))
@@ -31,6 +32,7 @@ def test_a_violation_ends_it_while_the_file_is_still_being_written(tmp_path):
     assert "read 2 (process 0, position 4) observed 2, which no operation writes" in " ".join(told.split())
 
 
+@pytest.mark.costly
 def test_a_short_file_that_grows_no_more_is_judged_without_a_model(tmp_path):
     file = tmp_path / "history.jsonl"
     file.write_text(lines(("write", 1, 1), ("read", None, 2)))
@@ -40,6 +42,7 @@ def test_a_short_file_that_grows_no_more_is_judged_without_a_model(tmp_path):
     assert "The history is not linearizable: read 2" in " ".join(ended.stdout.split())
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("text", "code", "words"),
     [

@@ -98,6 +98,7 @@ def test_a_copy_is_searched_like_its_original(splitbrain, tmp_path, system):
     assert copy.verdict["node_steps"] == original.verdict["node_steps"] > 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("arguments", "said"),
     [

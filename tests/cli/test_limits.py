@@ -132,6 +132,7 @@ def test_an_array_on_one_line_may_be_longer_than_a_line(tmp_path, monkeypatch):
     assert len(read_history(tmp_path / "long")) == 100
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("pack", PACKERS)
 def test_a_file_that_would_unpack_past_the_limit_is_refused_from_its_start(tmp_path, monkeypatch, pack):
     monkeypatch.setattr(packed, "SAMPLE_BYTES", MEGABYTE)

@@ -29,6 +29,7 @@ def test_every_data_type_is_guessed_decided_and_verified(splitbrain, written, tm
     assert splitbrain("verify", proof, history).code == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("options", "words"),
     [
@@ -48,6 +49,7 @@ def test_where_no_model_fits_the_operation_is_named_and_nothing_is_decided(
     assert "Traceback" not in ended.err
 
 
+@pytest.mark.costly
 def test_an_initial_state_that_is_none_is_refused(splitbrain, written):
     ended = splitbrain("check", written(("enqueue", 1, 1)), "--initial", "7")
     assert ended.code == 64

@@ -73,6 +73,7 @@ def named(verdict):
     return gate["observed"]
 
 
+@pytest.mark.costly
 def test_an_untouched_copy_is_judged_like_the_original(healthy, judged):
     code, verdict = judged(healthy)
     assert (code, verdict["run"]) == (0, str(healthy))

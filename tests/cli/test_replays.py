@@ -172,6 +172,7 @@ def test_a_replay_file_of_another_version_is_refused(refused, replay_file):
     assert "written by splitbrain 7.0" in sentence
 
 
+@pytest.mark.costly
 def test_a_replay_file_in_words_that_the_system_has_not_is_refused(refused, replay_file):
     document = json.loads(replay_file.read_text())
     scribbled = {"node": "n1", "after": "send scribble", "ordinal": 0, "power": True, "for": 1, "seed": 0}

@@ -232,6 +232,7 @@ def broken(tmp_path):
     return path
 
 
+@pytest.mark.costly
 @pytest.mark.needs("ps")
 def test_a_node_that_does_not_start_exits_70_with_the_end_of_its_log(splitbrain, broken, tmp_path):
     ended = splitbrain("run", f"{broken}:StartSystem", "--faults", "none", "--time-limit", 1)
@@ -249,6 +250,7 @@ def test_a_node_that_dies_by_itself_is_a_crash_violation(splitbrain, broken):
     assert "ten is too many" in json.dumps(ended.verdict["violations"])
 
 
+@pytest.mark.costly
 def test_a_store_that_cannot_be_written_is_said_before_anything_starts(tmp_path, splitbrain):
     (tmp_path / "store").write_text("a file where the folder should be")
     ended = splitbrain("run", "kv", "--faults", "none", "--time-limit", 1)
@@ -256,6 +258,7 @@ def test_a_store_that_cannot_be_written_is_said_before_anything_starts(tmp_path,
     assert "--store" in ended.err
 
 
+@pytest.mark.costly
 def test_a_full_disk_is_said_before_anything_starts(tmp_path):
     def small_disk():
         resource.setrlimit(resource.RLIMIT_FSIZE, (300_000, 300_000))

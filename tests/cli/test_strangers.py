@@ -94,6 +94,7 @@ def test_a_contradiction_in_the_log_itself_is_refused(tmp_path, capsys):
     assert "invoked with 1 and completed with 2" in capsys.readouterr().err
 
 
+@pytest.mark.costly
 def test_standard_input_is_a_history_too(invalid):
     done = subprocess.run(
         [*COMMAND, "check", "-"], input=invalid.read_bytes(), capture_output=True, check=False
@@ -114,11 +115,13 @@ def ended(shell, *arguments):
     return done.returncode, done.stderr
 
 
+@pytest.mark.costly
 def test_closed_output_changes_no_verdict(invalid):
     assert ended(">&-", "check", invalid)[0] == 1
     assert ended(">&- 2>&-", "check", invalid)[0] == 1
 
 
+@pytest.mark.costly
 def test_a_reader_that_goes_away_changes_no_verdict(invalid):
     code, error = ended("| true; exit ${PIPESTATUS[0]}", "check", invalid)
     assert code == 1
@@ -127,6 +130,7 @@ def test_a_reader_that_goes_away_changes_no_verdict(invalid):
     )
 
 
+@pytest.mark.costly
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
 def test_output_that_cannot_be_written_is_said_in_a_sentence(invalid):
     code, error = ended("> /dev/full", "check", invalid)
@@ -135,6 +139,7 @@ def test_output_that_cannot_be_written_is_said_in_a_sentence(invalid):
     assert "No space left" in error
 
 
+@pytest.mark.costly
 def test_sigterm_while_checking_is_an_interrupt(tmp_path):
     pipe = tmp_path / "pipe"
     os.mkfifo(pipe)

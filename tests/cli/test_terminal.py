@@ -36,6 +36,7 @@ def steers(text):
     return re.search(r"[\x1b\x07\x85\x9b\u202e\ud800]|\r(?!\n)|##(vso)?\[|(?m:^\s*::[a-z])", text)
 
 
+@pytest.mark.costly
 @given(PARTS)
 def test_nothing_steers_however_it_is_split_into_writes(parts):
     stream = PlainStream(io.StringIO(newline=""))
@@ -43,6 +44,7 @@ def test_nothing_steers_however_it_is_split_into_writes(parts):
     assert not steers(stream.getvalue())
 
 
+@pytest.mark.costly
 @given(PARTS.map("".join), st.sampled_from([None, 1]))
 def test_json_keeps_its_values(text, indent):
     assert json.loads(plain(json.dumps({text: [text]}, ensure_ascii=False, indent=indent))) == {text: [text]}

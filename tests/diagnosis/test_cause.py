@@ -35,6 +35,7 @@ def test_a_future_is_the_same_run_up_to_its_moment_and_another_one_after_it(cont
     assert taken(seen)[step:] != taken(past)[step:]
 
 
+@pytest.mark.costly
 def test_a_future_depends_on_its_number_alone():
     resolved = resolve(STALE_READ)
     past = simulate(STALE_READ, resolved, trace=True)

@@ -71,6 +71,7 @@ def unchanged(top):
     assert state() == before
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kind", [linked, sparse, shallow, submodule, with_a_fixed_worktree])
 def test_a_hook_gets_another_revision_and_the_right_commit(kind, shop, tmp_path, monkeypatch):
     top = kind(shop.path)
@@ -93,6 +94,7 @@ def test_a_tree_that_has_lost_its_link_is_not_taken_for_the_checkout_around_it(s
         tree.check_out(shop.commits[0])
 
 
+@pytest.mark.costly
 def test_each_revision_has_its_own_version_of_a_submodule_even_after_a_move(shop, tmp_path):
     top = submodule(shop.path).parent
     git(top / "the lib", "checkout", shop.commits[0])
@@ -105,12 +107,14 @@ def test_each_revision_has_its_own_version_of_a_submodule_even_after_a_move(shop
         assert not (tree.path / "moved").exists()
 
 
+@pytest.mark.costly
 def test_submodules_may_be_nested(shop, tmp_path):
     top = submodule(submodule(shop.path).parent).parent
     with linked_worktree(top, tmp_path / "tree") as tree:
         assert (tree.path / "the lib/the lib/NEWS").read_text() == "change 2\n"
 
 
+@pytest.mark.costly
 def test_a_submodule_that_lacks_a_commit_is_named(shop, tmp_path):
     top = submodule(shop.path, "--depth=1").parent
     git(top, "update-index", "--cacheinfo", f"160000,{shop.commits[0]},the lib")

@@ -37,6 +37,7 @@ def messages(path):
             yield str(node.value)
 
 
+@pytest.mark.costly
 def test_pages_and_messages_use_the_words_of_the_glossary():
     texts = [
         (

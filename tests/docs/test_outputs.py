@@ -25,6 +25,7 @@ def cases():
             yield pytest.param(page, marks=marks, id=page.stem)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("page", list(cases()))
 def test_a_page_shows_what_its_commands_print(page):
     assert outputs.updated(page) == PAGES[page], f"run: make docs PAGES={page.relative_to(outputs.ROOT)}"

@@ -84,6 +84,7 @@ def test_held_answers_reach_a_node_that_is_still_cut_off():
     assert last_server(outcome, held.planned_end) != deposed
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", [2, 5, *(pytest.param(n, marks=pytest.mark.slow) for n in range(8, 60, 3))])
 def test_the_strikes_alone_repeat_the_run(seed):
     case = draw_chase(open_space("raft", (), Limits()), seed)

@@ -81,6 +81,7 @@ def test_every_plan_places_each_fault_twice_with_quiet_between_and_ends_in_time(
     assert plan.recovery > recovery
 
 
+@pytest.mark.costly
 @given(chosen_faults, st.integers(2, 9), st.integers(0, 10**6))
 @settings(max_examples=100, deadline=None)
 def test_every_plan_is_valid_and_survives_its_file(faults, size, seed):
@@ -89,6 +90,7 @@ def test_every_plan_is_valid_and_survives_its_file(faults, size, seed):
     assert from_json(Plan, to_json(plan), "The plan") == plan
 
 
+@pytest.mark.costly
 @given(chosen_faults, st.integers(2, 9), st.integers(0, 10**6))
 @settings(max_examples=30, deadline=None)
 def test_a_seed_always_draws_the_same_plan(faults, size, seed):
@@ -99,6 +101,7 @@ def test_seeds_draw_different_plans():
     assert len({str(draw(seed=seed)) for seed in range(30)}) == 30
 
 
+@pytest.mark.costly
 @given(st.integers(3, 9), st.integers(0, 10**6), st.sampled_from([System.serves, bool]))
 @settings(max_examples=100, deadline=None)
 def test_the_first_occurrence_of_each_fault_leaves_the_system_what_it_needs(size, seed, needs):
@@ -263,6 +266,7 @@ def test_a_plan_too_short_for_the_claim_gives_one_fault_half_its_time_if_it_can(
     assert min(Counter(fault.fault for fault in plan.faults).values()) >= 2
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("paced", [False, True])
 def test_the_last_of_eight_hours_has_faults_as_many_and_as_long_as_five_minutes_have(paced):
     short = [entry.lasts for entry in draw(duration=300.0, paced=paced).faults]

@@ -142,6 +142,7 @@ def test_advice_after_a_fatal_error_does_not_name_the_crash():
     assert cause_of("exit status 1", log).title == 'FATAL:  lock file "postmaster.pid" is empty'
 
 
+@pytest.mark.costly
 def test_a_crash_in_a_task_group_is_named_by_the_error_of_its_task(tmp_path):
     (tmp_path / "worker.py").write_text(
         "import asyncio\n"

@@ -45,6 +45,7 @@ def test_a_desk_without_the_store_marks_a_finding_for_all_of_its_checkout(findin
     assert findings_of_store(tmp_path / STORE)[0].state == "fixed"
 
 
+@pytest.mark.costly
 def test_only_a_test_that_failed_for_known_findings_is_excused(finding):
     assert excuse(1) == 1
     main(["findings", "known", finding, "--until=2999-01-01", "--in-repo"])
@@ -53,6 +54,7 @@ def test_only_a_test_that_failed_for_known_findings_is_excused(finding):
     assert excuse(1) == 1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("doubts", "valid_runs", "code"), [([], 5, 0), (["An outage."], 5, 2), ([], 0, 2)])
 def test_a_known_finding_covers_no_doubt_of_its_search(finding, doubts, valid_runs, code):
     main(["findings", "known", finding, "--until=2999-01-01"])

@@ -192,6 +192,7 @@ def test_among_the_cases_of_a_seed_a_new_finding_outranks_a_known_one():
     assert worst_of(known, [both], marks) is both
 
 
+@pytest.mark.costly
 def test_a_simulated_run_keeps_each_violation_and_its_doubts(tmp_path):
     system = write_tin(tmp_path, "forgets", "hangs")
     promises = (f"{flawed.__file__}:Raising",)
@@ -201,6 +202,7 @@ def test_a_simulated_run_keeps_each_violation_and_its_doubts(tmp_path):
     assert "a mistake in the property" in run.doubt
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("series", [[], ["--runs=2"]])
 def test_a_run_that_is_excused_keeps_its_doubt(tmp_path, monkeypatch, capfd, series):
     monkeypatch.chdir(tmp_path)
@@ -212,6 +214,7 @@ def test_a_run_that_is_excused_keeps_its_doubt(tmp_path, monkeypatch, capfd, ser
     assert "would be UNKNOWN without its violation" in capfd.readouterr().out
 
 
+@pytest.mark.costly
 def test_a_fault_is_not_needed_if_another_does_as_well(tmp_path):
     store = tmp_path / "store"
     write_tin(tmp_path, "forgets")

@@ -152,6 +152,7 @@ def both(function, *arguments):
     return compiled
 
 
+@pytest.mark.costly
 def test_every_kernel_of_the_package_is_compiled(tree):
     if not kernels.is_compiled(columns.largest):
         pytest.skip("the package was built without a C compiler")

@@ -43,6 +43,7 @@ def decided(log, **options):
     return None if verdict.valid == "unknown" else operations
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("place", ["whole", "invoke", "ok"])
 @pytest.mark.parametrize(
     "model", ["register", *(pytest.param(name, marks=pytest.mark.slow) for name in ("cas", "counter"))]

@@ -120,6 +120,7 @@ def check_pairs(seeds, folder):
     assert Counter(fates.values())["decided"] > len(fates) / 20
 
 
+@pytest.mark.costly
 def test_no_pair_is_decided_under_two_readings(tmp_path):
     every_read_is_null = (326, 521)
     check_pairs([*range(80), *every_read_is_null], tmp_path)

@@ -182,6 +182,7 @@ def answers(content, name, keyed, torn):
 OPTIONS = (st.sampled_from(FORMATS), st.sampled_from(["auto", "yes", "no"]), st.booleans())
 
 
+@pytest.mark.costly
 @settings(QUICK, max_examples=200)
 @given(st.binary(max_size=200), *OPTIONS)
 def test_random_bytes_never_cause_a_traceback(content, name, keyed, torn):

@@ -4,6 +4,8 @@ import re
 import shlex
 from pathlib import Path
 
+import pytest
+
 from splitbrain.main import main
 
 PAGE = Path(__file__).with_name("recipes.md").read_text()
@@ -21,6 +23,7 @@ def test_functions_are_read_by_their_usual_names_if_a_data_type_has_all_of_them(
     assert "The operation at line 3 is called hit" in capsys.readouterr().err
 
 
+@pytest.mark.costly
 def test_each_recipe_gives_what_the_page_says(tmp_path, monkeypatch, capsys):
     """In their order, since some use what others wrote."""
     for name, text in SAMPLES.items():

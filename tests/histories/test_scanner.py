@@ -209,6 +209,7 @@ def damaged(rng):
     return text
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=600, seconds=30)
 def test_a_damaged_file_gets_the_history_or_the_error_of_the_general_readers(compare, seeds):
     scanned = sum(compare(damaged(random.Random(seed))) is not None for seed in seeds)

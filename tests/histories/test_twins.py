@@ -50,6 +50,7 @@ def checked_fate(seed, folder):
     return fate
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seeds", [FEW, pytest.param(MORE, marks=pytest.mark.slow)])
 def test_no_dialect_gets_the_opposite_verdict_and_true_answers_give_the_right_one(seeds, tmp_path):
     fates = Counter(checked_fate(seed, tmp_path) for seed in seeds)
@@ -69,6 +70,7 @@ def test_the_true_answers_to_a_question_give_the_right_verdict(seed, tmp_path):
     assert answered(twin).valid is twin.valid
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("place", [0, -1], ids=["first", "last"])
 @pytest.mark.parametrize("seeds", [(*range(8), 10004), pytest.param(MORE, marks=pytest.mark.slow)])
 def test_a_user_who_pastes_any_offer_comes_to_an_end_and_sees_what_it_hid(seeds, place, tmp_path):
@@ -124,16 +126,19 @@ def test_the_reading_that_is_shown_gives_the_same_history(seeds, tmp_path):
         check_shown_reading(seed, tmp_path)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", [900000010, 900000657], ids=["an outcome", "an error"])
 def test_the_shown_role_of_a_part_does_not_answer_the_question_about_the_whole_answer(seed, tmp_path):
     check_shown_reading(seed, tmp_path)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", [910000372, 910000586], ids=["a question", "a read"])
 def test_the_shown_role_of_a_whole_answer_hides_no_part_from_other_functions(seed, tmp_path):
     check_shown_reading(seed, tmp_path)
 
 
+@pytest.mark.costly
 def test_stating_the_value_does_not_hide_what_a_cas_expects(tmp_path):
     seed = 125089993  # the expected value has a made-up name, so only the values of the writes reveal it
     check_shown_reading(seed, tmp_path)

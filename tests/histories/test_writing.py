@@ -68,6 +68,7 @@ def _positions(history, *, fails):
                 yield each.complete if each.complete is not None else -1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("keyed", [True, False])
 @pytest.mark.parametrize("ending", FORMS)
 def test_what_is_written_is_read_again(ending, keyed, tmp_path):

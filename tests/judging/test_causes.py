@@ -50,6 +50,7 @@ def test_once_a_trial_has_found_the_file_only_its_loss_is_told():
     assert told.startswith("On n1, in the power-cut at about 0.0 s, `FORMAT` lost 9 bytes and was left empty")
 
 
+@pytest.mark.costly
 @given(st.permutations("abcdefg"))
 def test_the_harmful_file_is_found_however_bad_the_first_guess(lost):
     assert harmful_files(lambda losing: "d" in losing, lost) == ["d"]

@@ -126,6 +126,7 @@ def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_pa
     assert named.partition("with seed 1: ")[2] in verdict["remarks"]
 
 
+@pytest.mark.costly
 def test_a_simulated_search_names_the_longest_outage_of_its_runs():
     task = Task("kv", (), Limits(faults=("kill",)))
     space = task.space()

@@ -94,6 +94,7 @@ def test_its_failure_can_be_shrunk_and_replayed_and_is_gone_after_the_fix(defect
     assert fixed.code == 0, fixed.verdict["reason"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("defect", DEFECTS)
 def test_it_fails_under_pytest(defect, tmp_path):
     system = write_store(tmp_path, defect)

@@ -386,6 +386,7 @@ def a_hundred_kills():
     return [record(f"k{number}", 6 * number + 3, 6 * number + 5.5) for number in range(100)]
 
 
+@pytest.mark.costly
 def test_a_rare_kind_that_often_fails_has_bad_luck_after_some_of_many_faults():
     random = Random(1)
     kinds = random.choices(Registers.functions, (10, 10, 2), k=6040)
@@ -397,12 +398,14 @@ def test_a_rare_kind_that_often_fails_has_bad_luck_after_some_of_many_faults():
     assert len(found["served-after-faults"].observed["missing by chance"]) > 10
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("kinds", [("cas",), Registers.functions])
 def test_what_is_not_served_after_one_of_many_faults_fails_the_run(kinds):
     found = gates(operations(604, outcome=silent_between(305.5, 309, kinds)), a_hundred_kills())
     assert list(found["served-after-faults"].observed["missing"]) == ["k50"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("starts", "missing"), [((305.5,), []), ((305.5, 365.5), ["k60"])])
 def test_one_recovery_in_a_hundred_may_be_late(starts, missing):
     history = operations(
@@ -412,6 +415,7 @@ def test_one_recovery_in_a_hundred_may_be_late(starts, missing):
     assert (observed["late after"], list(observed.get("missing", ()))) == (["k50"], missing)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("start", "is_told"), [(305.5, False), (605.5, True)])
 def test_a_claim_that_is_missed_only_late_in_a_long_run_points_to_growing_data(start, is_told):
     kills = [*a_hundred_kills(), record("last", 603, 605.5)]

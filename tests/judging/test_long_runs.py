@@ -48,6 +48,7 @@ def test_each_system_passes_a_simulated_half_hour(splitbrain, night, system):
     assert ended.code == 0, f"seed {night}: {ended.verdict['reason']}"
 
 
+@pytest.mark.costly
 def test_explain_judges_a_run_again_only_if_its_files_have_changed(tmp_path, monkeypatch, capsys):
     verdict = run("kv", on="sim", faults=(), time_limit=1, rate=20, seed=1, store=tmp_path)
     with monkeypatch.context() as patch:

@@ -272,6 +272,7 @@ def test_one_unlucky_window_among_hundreds_is_no_rise_but_a_needed_node_is():
     assert Run(once).verdict().valid is not True
 
 
+@pytest.mark.costly
 def test_a_waiting_run_shows_the_judge_no_more_after_many_faults_than_after_a_few():
     run = Run(with_many_faults(4 * RECENT_FAULTS))
     run.take_steps()

@@ -61,6 +61,7 @@ def test_a_program_that_breaks_the_protocol_or_refuses_the_workload_is_undecided
     assert all(each in ended.reason for each in words), ended.reason
 
 
+@pytest.mark.costly
 def test_a_program_that_ends_at_the_topology_does_not_support_broadcast(run, program):
     ended = run(program(ECHO), "broadcast")
     assert ended.code == 2
@@ -69,12 +70,14 @@ def test_a_program_that_ends_at_the_topology_does_not_support_broadcast(run, pro
     )
 
 
+@pytest.mark.costly
 def test_a_program_that_does_not_flush_is_told_to(run, program):
     ended = run(program("print('{}'); sys.stdin.read()"), "echo", "--setting", "init_timeout=0.3")
     assert ended.code == 64
     assert "Flush standard output" in ended.reason
 
 
+@pytest.mark.costly
 def test_a_program_that_ends_in_mid_work_has_crashed(run, program):
     ended = run(program(after_five("sys.exit('out of luck')")), "echo")
     [crash] = [each for each in ended.verdict["violations"] if each["kind"] == "CRASH"]

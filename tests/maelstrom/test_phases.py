@@ -57,6 +57,7 @@ def test_a_run_that_names_no_mix_gets_no_operation_that_it_did_not_have(program)
     assert "rewind" not in {line["f"] for line in simulate(case, resolve(case)).lines}
 
 
+@pytest.mark.costly
 def test_an_echo_is_missed_only_if_the_network_and_the_timeout_let_it_arrive(program):
     case = case_of(program(ECHO.format(dropped=3)), "echo")
     assert kinds(case) == ("missing-echo",)

@@ -68,6 +68,7 @@ def as_class(path):
     return "./store.py:Store"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("named", [str, as_class])
 def test_every_legal_way_to_relay_a_request_is_answered(run, program, named):
     ended = run(named(program(RELAY)), "lin-kv", "--nodes", 3, "--faults", "none")

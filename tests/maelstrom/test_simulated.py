@@ -97,6 +97,7 @@ def test_a_program_that_cannot_be_simulated_gets_a_sentence(program, splitbrain,
     assert sentence in ended.reason
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("handler", "why"), [("reply(message, type='error', code=10)", "error 10"), ("body['key']", "KeyError")]
 )

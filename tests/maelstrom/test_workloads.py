@@ -45,6 +45,7 @@ def test_registers_may_begin_as_zero(run, program):
     assert ended.code == 0, ended.reason
 
 
+@pytest.mark.costly
 def test_a_wrong_echo_is_detected(run, program):
     ended = run(program("for message, body in messages(): reply(message, echo=body['echo'].lower())"), "echo")
     assert ended.code == 1, ended.reason

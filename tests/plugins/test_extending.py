@@ -62,6 +62,7 @@ def test_a_command_that_an_example_names_for_itself_is_tested_here():
             assert command in (VOLATILE, COUNTER, PROMISE, HOT_KEY, CHECK, FREEZE, MAXIMUM), path.name
 
 
+@pytest.mark.costly
 def test_the_model_refutes_a_maximum_that_went_down(typed, tmp_path):
     assert typed(MAXIMUM).code == 1
     *_, history = shlex.split(MAXIMUM)
@@ -70,6 +71,7 @@ def test_the_model_refutes_a_maximum_that_went_down(typed, tmp_path):
     assert typed(MAXIMUM.replace(history, str(right))).code == 0
 
 
+@pytest.mark.costly
 def test_the_model_refutes_a_counter_that_goes_back_and_accepts_it_up_to_there(typed, tmp_path):
     refuted = typed(CHECK)
     assert refuted.code == 1
@@ -186,6 +188,7 @@ def test_a_plan_finds_its_fault_beside_itself_and_is_replayed_from_another_direc
     assert record_of(second)["spec"] == record_of(first)["spec"]
 
 
+@pytest.mark.costly
 def test_the_built_in_workloads_are_listed(typed):
     assert {"kv", "register"} <= {row["name"] for row in typed(LISTED).verdict["workloads"]}
 

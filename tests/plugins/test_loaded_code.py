@@ -93,6 +93,7 @@ def test_a_file_that_was_saved_unchanged_is_no_edit(tmp_path):
     assert registry.find("systems", "pot:Pot").value.logs == 1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("logs", "goes_on"), [(1, True), (0, False)])
 def test_a_campaign_is_resumed_only_with_the_code_that_it_began_with(tmp_path, logs, goes_on):
     plan = tmp_path / "night.toml"
@@ -113,6 +114,7 @@ def test_a_worker_that_loads_other_code_than_its_campaign_refuses(tmp_path):
         runs.prepare()
 
 
+@pytest.mark.costly
 def test_the_tests_of_a_system_share_its_pilot_runs_until_it_is_loaded_anew(tmp_path):
     system = write_pot(tmp_path, 1)
     limits = Limits(faults=("kill",))

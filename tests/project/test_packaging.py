@@ -51,6 +51,7 @@ def test_help_imports_nothing_heavy():
     assert "splitbrain.checkers.linearizability.check" not in modules
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("verdict", ["valid", "invalid"])
 def test_checking_a_small_file_imports_nothing_heavy(verdict, tmp_path):
     read = 1 if verdict == "valid" else 2
@@ -68,6 +69,7 @@ def test_checking_a_small_file_imports_nothing_heavy(verdict, tmp_path):
     assert ("splitbrain.checkers.linearizability.explain.minimize" in modules) is (verdict == "invalid")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("options", "most"), [([], 120), (["--model", "cas-register"], 118)])
 def test_a_valid_register_is_checked_without_the_store_the_registry_or_other_readers(options, most, tmp_path):
     file = tmp_path / "register.jsonl"

@@ -43,6 +43,7 @@ def test_the_pytest_example_of_a_release_passes(release, tmp_path):
     assert done.returncode == 0, done.stdout
 
 
+@pytest.mark.costly
 def test_an_old_import_warns_at_its_line_and_names_the_new_one():
     program = "import warnings; warnings.simplefilter('always')\nfrom splitbrain.plan import PlannedFault"
     said = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, check=True).stderr

@@ -60,6 +60,7 @@ def test_each_run_is_listed_with_the_verdict_that_it_ended_with(release, tmp_pat
     assert {True, False} <= set(stored.values())
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", [1011, 1012])
 def test_a_run_of_servers_is_judged_again(seed, tmp_path, command):
     [run] = unpacked("01f1afb", tmp_path).glob(f"store/*/*-{seed}")
@@ -103,6 +104,7 @@ def test_each_plan_of_raft_and_kv_can_be_carried_out(release, tmp_path):
             assert len(plan.faults) == len(json.loads(file.read_text())["faults"])
 
 
+@pytest.mark.costly
 def test_a_run_of_the_first_release_keeps_its_faults_notes_and_evidence(tmp_path, command):
     [run] = unpacked(FIRST, tmp_path).glob("store/raft/*-1002")
     before = {each: each.read_bytes() for each in run.rglob("*") if each.is_file()}
@@ -116,6 +118,7 @@ def test_a_run_of_the_first_release_keeps_its_faults_notes_and_evidence(tmp_path
     assert {each: each.read_bytes() for each in run.rglob("*") if each.is_file()} == before
 
 
+@pytest.mark.costly
 def test_a_run_of_the_first_release_with_a_system_of_ones_own_is_checked_by_its_checker(tmp_path, command):
     samples = unpacked(FIRST, tmp_path)
     [run] = samples.glob("store/counter/2*")
@@ -127,6 +130,7 @@ def test_a_run_of_the_first_release_with_a_system_of_ones_own_is_checked_by_its_
     assert "The checker of notes NothingForgotten is deprecated; use a subclass of" in said
 
 
+@pytest.mark.costly
 def test_the_remarks_and_the_campaign_of_the_second_release_are_read(tmp_path):
     store = unpacked(SECOND, tmp_path) / "store"
     [(finding, remark)] = read_remarks(store).items()
@@ -137,6 +141,7 @@ def test_the_remarks_and_the_campaign_of_the_second_release_are_read(tmp_path):
     assert len(list(read_runs(campaign))) == len((campaign / "runs.jsonl").read_text().splitlines()) > 0
 
 
+@pytest.mark.costly
 def test_pruning_keeps_invalid_runs_of_the_first_release_and_what_it_cannot_read(tmp_path, command):
     store = unpacked(FIRST, tmp_path / "first") / "store"
     [valid] = unpacked(SECOND, tmp_path / "second").glob("store/raft/*-1001")
@@ -172,6 +177,7 @@ def test_a_newer_version_is_refused_by_name(stored, words, tmp_path, command, mo
     assert file.read_bytes() == before
 
 
+@pytest.mark.costly
 def test_newer_remarks_campaign_lines_and_certificates_are_not_taken_for_false_ones(tmp_path):
     (tmp_path / "findings.toml").write_text("version = 2\n")
     (tmp_path / "runs.jsonl").write_text('{"version": 2}\n')
@@ -200,6 +206,7 @@ def test_whatever_is_stored_today_states_its_version(tmp_path, command, monkeypa
     assert {json.loads(line)["version"] for line in lines.read_text().splitlines()} == {1}
 
 
+@pytest.mark.costly
 def test_the_record_of_a_killed_run_against_a_running_system_is_read(tmp_path, command, monkeypatch):
     monkeypatch.setenv("XDG_STATE_HOME", str(unpacked("6fd40c3", tmp_path) / "state"))
     said = command("models")[1]

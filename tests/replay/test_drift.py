@@ -34,6 +34,7 @@ def one_more_draw(monkeypatch):
     monkeypatch.setattr(Node, "_replay", draw_first)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["raft-skip-log-check", "paxos-count-stale-promise"])
 def test_a_bug_is_found_again_after_a_harmless_random_draw(name, one_more_draw):
     replayed = read_replay(REPLAYS / f"{name}.json")
@@ -87,6 +88,7 @@ def test_a_search_that_is_cut_short_is_no_pass(capsys):
         replay(file, bugs=(), seconds=0.001)
 
 
+@pytest.mark.costly
 def test_a_crash_that_no_longer_strikes_is_no_pass(tmp_path, monkeypatch):
     monkeypatch.setattr("splitbrain.replay.regression.MAX_RUNS", 150)
     replayed = read_replay(REPLAYS / "two-phase-commit-decision-not-logged.json")

@@ -196,6 +196,7 @@ def test_only_a_replay_of_todays_code_is_recorded_with_its_finding(
     assert (finding.state, any(night.is_failing for night in finding.nights)) == (state, False)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("bugs", "is_told"), [(["forgets"], True), ([], False)])
 def test_a_replay_says_before_its_runs_that_it_sees_no_change(stored, tmp_path, bugs, is_told):
     said = []
@@ -211,6 +212,7 @@ def test_a_replay_says_before_its_runs_that_it_sees_no_change(stored, tmp_path, 
     assert any("`ship`" in sentence for sentence in said[: said.index("a run")]) is is_told
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("bug_is_at", "result"), [("write 9", "reproduced"), (None, "gone")])
 def test_a_bug_is_not_gone_before_each_new_call_was_struck(stored, tmp_path, bug_is_at, result):
     violated, failed = stored

@@ -33,6 +33,7 @@ def test_a_recording_says_what_the_run_showed(stale):
     assert stale.title.startswith("raft with unconfirmed-read: Key")
 
 
+@pytest.mark.costly
 def test_a_repetition_has_the_recorded_trace_and_verdict(stale):
     repetition = repeat(stale)
     verdict = verdict_of(repetition).to_json()
@@ -43,6 +44,7 @@ def test_a_repetition_has_the_recorded_trace_and_verdict(stale):
     assert verdict["remarks"] == []
 
 
+@pytest.mark.costly
 def test_the_fixed_code_is_judged_anew(stale):
     repetition = repeat(stale, bugs=())
     verdict = verdict_of(repetition).to_json()
@@ -52,6 +54,7 @@ def test_the_fixed_code_is_judged_anew(stale):
     assert "recorded with other seeded bugs" in verdict["remarks"][0]
 
 
+@pytest.mark.costly
 def test_another_trace_of_the_same_code_names_the_version_that_recorded_it(stale):
     changed = replace(stale, splitbrain="0.0.7", expect=replace(stale.expect, trace="0" * 32))
     repetition = repeat(changed)
@@ -93,6 +96,7 @@ def test_a_deviation_of_a_disk_needs_no_word_of_the_code(lost):
     assert repeat(replace(lost, case=replace(LOST_WRITE, overrides=(override,)))).assessment is not None
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("label", ["persist promise", "send prepare"])
 def test_a_crash_point_at_an_effect_that_the_code_does_not_have_is_refused(lost, label):
     point = CrashPoint("n1", label, 0, True, 1)

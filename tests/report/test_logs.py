@@ -49,6 +49,7 @@ def test_a_log_of_which_no_time_is_known_is_quoted_too(tmp_path):
     assert NodeLog("n1", tmp_path / "node.log", BEGAN).news_since(5.0, 8) == ["error: disk full"]
 
 
+@pytest.mark.costly
 def test_a_large_log_is_read_near_the_moment_even_on_its_second_day(tmp_path):
     lines = [
         f"{datetime.fromtimestamp(BEGAN + second, UTC):%T} all is well {second:0300}"

@@ -99,6 +99,7 @@ def assert_one_violation_leads(say, source, tmp_path):
     return leading
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["paxos", "raft", "two-phase-commit", "kv"])
 def test_one_violation_leads_in_each_account_of_a_real_run(name, say, tmp_path):
     run = shutil.copytree(FAILURES / name, tmp_path / name / "run")
@@ -107,6 +108,7 @@ def test_one_violation_leads_in_each_account_of_a_real_run(name, say, tmp_path):
     assert text(leading["summary"]) == (tmp_path / "issue" / ISSUE).read_text().split("\n\n")[1]
 
 
+@pytest.mark.costly
 def test_one_violation_leads_in_each_account_of_a_simulated_run(say, tmp_path):
     options = ("--bug", "forget-promise", "--on", "sim", "--seed", 12, "--store", tmp_path, "--json")
     verdict = json.loads(say("run", "paxos", *options))

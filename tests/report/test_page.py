@@ -208,6 +208,7 @@ def test_of_a_history_too_long_the_page_holds_what_is_around_the_violation(monke
     assert "This page holds 20 of 200 operations, those around the violation." in seen(text).text
 
 
+@pytest.mark.costly
 def test_ten_thousand_operations_fit_in_a_quarter_of_a_megabyte():
     calls = [("write", n) for n in range(10_000)]
     calls[7_000] = ("read", 6_900)

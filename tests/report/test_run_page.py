@@ -36,6 +36,7 @@ def test_a_report_names_the_verdict_the_gates_and_the_command_that_repeats_the_r
     assert all(gate["gate"] in page for gate in verdict["gates"])
 
 
+@pytest.mark.costly
 def test_a_report_of_the_latest_run_goes_on_naming_that_run(run):
     latest = run.with_name("latest")
     latest.symlink_to(run.name)
@@ -45,6 +46,7 @@ def test_a_report_of_the_latest_run_goes_on_naming_that_run(run):
     assert str(latest) not in page
 
 
+@pytest.mark.costly
 def test_a_run_whose_files_changed_is_judged_anew(run):
     history = run / "history.jsonl"
     lines = history.read_text().splitlines(keepends=True)
@@ -54,6 +56,7 @@ def test_a_run_whose_files_changed_is_judged_anew(run):
     assert "history.jsonl has" in (run / "report.html").read_text()
 
 
+@pytest.mark.costly
 def test_what_a_history_holds_is_text_in_a_report(run):
     history = run / "history.jsonl"
     lines = [json.loads(line) for line in history.read_text().splitlines()]
@@ -96,6 +99,7 @@ def test_a_crash_is_told_with_its_time_and_fault(tmp_path, capsys):
     assert re.search(r'\[50\d{4},\d+,"down","crashed"\]', (tmp_path / "kv/latest/report.html").read_text())
 
 
+@pytest.mark.costly
 def test_a_valid_run_takes_twelve_lines_besides_what_it_left_out_and_verbose_adds_more(run, capsys):
     assert main(["check", str(run)]) == 0
     lines = capsys.readouterr().out.splitlines()

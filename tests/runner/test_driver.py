@@ -73,6 +73,7 @@ def test_a_run_waits_for_a_node_that_a_crash_point_took_down_after_the_faults():
     assert not assess(resolved, outcome).doubts
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("kind", "violation"), [("read", "UNREADABLE"), ("write", "UNWRITABLE")])
 def test_a_run_that_lists_its_operations_is_judged_without_phases(kind, violation):
     resolved, outcome = simulated("how=refuses", f"kind={kind}", "key=k0")
@@ -88,6 +89,7 @@ def test_a_run_ends_although_its_last_listed_operation_times_out_after_the_recov
     assert 7 <= outcome.ended / SECOND < 8
 
 
+@pytest.mark.costly
 def test_a_key_that_cannot_be_deleted_is_found_at_the_end():
     settings = {"how": "refuses", "kind": "delete", "key": "k0"}
     run = prepare(

@@ -73,6 +73,7 @@ def test_a_workload_sends_what_is_wanted_whatever_its_mix(name):
         assert {invocation.f for invocation in invocations} >= set(workload.functions)
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("hardly_any_write")
 def test_each_kind_succeeds_between_any_two_faults_of_a_run():
     run = prepare(RunOptions("kv", "sim", faults=("kill",), time_limit=60, rate=20, seed=1))

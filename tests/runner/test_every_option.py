@@ -119,6 +119,7 @@ def test_each_option_is_in_one_of_the_tables():
     assert sorted(OPTIONS) == sorted(["on", *EFFECTS, *REFUSED])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("on", BACKENDS)
 @pytest.mark.parametrize("option", EFFECTS)
 def test_an_option_takes_effect(option, on, tmp_path):
@@ -133,6 +134,7 @@ def test_an_option_that_would_have_no_effect_is_refused(option, on, tmp_path):
         run_with({option: REFUSED[option]}, on, tmp_path)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("on", BACKENDS)
 def test_the_verdict_names_an_option_that_a_plan_overrules(on, tmp_path):
     verdict = run_with({"fault_interval": 3, "plan": [PAUSE]}, on, tmp_path)

@@ -388,6 +388,7 @@ def test_no_threads_and_a_client_that_can_not_be_made_are_said():
         interpret(None, client=broken)
 
 
+@pytest.mark.costly
 @settings(max_examples=60, deadline=None)
 @given(seed=st.integers(0, 2**32), concurrency=st.integers(1, 7), operations=st.integers(1, 80))
 def test_whatever_the_clients_meet_the_history_is_well_formed(

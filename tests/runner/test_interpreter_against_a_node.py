@@ -110,6 +110,7 @@ class LosesOneWriteInTen(KvNode):
             super().serve_any(request, operation)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("workload", ["register", "kv"])
 def test_a_node_that_loses_writes_is_detected_by_either_workload(tmp_path, workload):
     history, model = run(tmp_path / "history.jsonl", workload, LosesOneWriteInTen(ME, (ME,)), seed=2)

@@ -83,6 +83,7 @@ def test_faults_say_what_they_ask_of_a_backend():
     assert all({"local", "netns", "ssh"} <= {*backends} for backends in able.values())
 
 
+@pytest.mark.costly
 def test_drawn_clocks_keep_to_the_bound_of_the_system(tmp_path):
     reference = f"{__file__}:Steady"
     for seed in range(20):

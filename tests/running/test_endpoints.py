@@ -58,6 +58,7 @@ def test_the_password_may_come_from_the_environment(monkeypatch):
     assert Endpoint.parse("pg://ann:own@db").password == "own"
 
 
+@pytest.mark.costly
 def test_a_password_on_the_command_line_leaves_the_process_list(tmp_path):
     program = tmp_path / "program.py"
     program.write_text(

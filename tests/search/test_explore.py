@@ -57,6 +57,7 @@ def test_a_search_for_a_seeded_bug_goes_on_past_what_doesn_t_detect_it(broken, m
     assert explore(broken, seeds=3).findings == runs[:2]
 
 
+@pytest.mark.costly
 def test_it_ends_at_the_first_violation(broken):
     campaign = explore(broken, seeds=300)
     (found,) = campaign.findings
@@ -87,6 +88,7 @@ def test_the_same_seeds_of_the_sane_system_show_nothing(kv):
     assert judge(replace(campaign, runs=LEAST_RUNS - 1))[0] == "unknown"
 
 
+@pytest.mark.costly
 def test_a_few_runs_prove_nothing(kv):
     valid, reason = judge(explore(kv, seeds=5))
     assert valid == "unknown"
@@ -138,6 +140,7 @@ def test_a_system_whose_runs_differ_elsewhere_is_not_searched():
     assert reason.startswith("Runs can't be repeated")
 
 
+@pytest.mark.costly
 def test_a_violation_that_does_not_come_back_detects_nobody():
     task = Task(f"{DOUBTFUL}:ForgetfulSystem", (), Limits(), Vocabulary(), sample=0)
     campaign = explore(task, seeds=4)
@@ -148,6 +151,7 @@ def test_a_violation_that_does_not_come_back_detects_nobody():
     assert "not deterministic" in reason
 
 
+@pytest.mark.costly
 def test_a_campaign_that_missed_a_milestone_is_no_pass():
     task = Task(f"{DOUBTFUL}:DreamingSystem", (), Limits(), Vocabulary(), sample=0)
     campaign = explore(task, seeds=4)
@@ -155,6 +159,7 @@ def test_a_campaign_that_missed_a_milestone_is_no_pass():
     assert judge(replace(campaign, runs=LEAST_RUNS)) == ("unknown", "No run saw an eclipse.")
 
 
+@pytest.mark.costly
 def test_one_that_the_user_restricted_may_miss_it():
     task = Task(f"{DOUBTFUL}:DreamingSystem", (), Limits(faults=("kill",)), Vocabulary(), sample=0)
     campaign = explore(task, seeds=4)
@@ -162,6 +167,7 @@ def test_one_that_the_user_restricted_may_miss_it():
     assert judge(replace(campaign, runs=LEAST_RUNS))[0] is True
 
 
+@pytest.mark.costly
 def test_an_interrupt_ends_it_with_what_there_is(kv):
     def interrupt(tally):
         if tally.runs == 5:
@@ -173,6 +179,7 @@ def test_an_interrupt_ends_it_with_what_there_is(kv):
     assert judge(campaign)[0] == "unknown"
 
 
+@pytest.mark.costly
 def test_overtime_lasts_only_until_there_are_enough_runs(kv, monkeypatch):
     monkeypatch.setattr("splitbrain.search.explore.LEAST_RUNS", 5)
     assert explore(kv, seconds=0.001, overtime=200).runs == 5
@@ -217,6 +224,7 @@ def test_an_error_of_ours_costs_a_search_one_run(kv, monkeypatch):
     assert "ZeroDivisionError" in search.undecided[1].reason
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("until", "goes_on"), [(date.max, True), (date(2020, 1, 1), False)])
 def test_a_search_goes_on_past_a_finding_while_it_is_known_and_lists_it_apart(tmp_path, until, goes_on):
     volatile = Path(__file__).parents[2] / "docs/examples/volatile.py"

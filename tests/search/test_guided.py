@@ -39,6 +39,7 @@ def search():
     return explore(task, seeds=300)
 
 
+@pytest.mark.costly
 def test_a_search_finds_a_bug_and_keeps_its_case(search):
     campaign, failing = search
     (found,) = campaign.findings

@@ -126,6 +126,7 @@ def test_a_search_finds_the_kind_and_the_case_shows_it_again(run_directory):
     assert found.case == variation(base, found.runs - 1)
 
 
+@pytest.mark.costly
 def test_a_search_in_vain_says_how_many_runs_and_what_else_it_saw(run_directory):
     base = real_case(run_directory())
     told = []
@@ -143,6 +144,7 @@ def test_a_search_in_vain_says_how_many_runs_and_what_else_it_saw(run_directory)
     assert told[-1][1] == found.others
 
 
+@pytest.mark.costly
 def test_fixed_code_is_searched_in_vain(run_directory):
     base = replace(real_case(run_directory()), bugs=())
     found = search(base, "LIN", seconds=60.0, runs=20, jobs=1)

@@ -43,23 +43,27 @@ def maintain(cluster, node, task):
     return cluster.attempt(Maintain(node, task, task, stop=True))
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_task_is_repeated_until_it_succeeds_even_after_its_window(kept):
     done = maintain(kept, "n3", "third-time")
     assert done.outcome == {"on": "n3", "attempts": 3, "result": 3, "successes": 1}
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_task_that_never_succeeds_is_an_error_with_its_reason(kept):
     assert "the last, on n1: ConnectionError: not today." in maintain(kept, "n1", "never").error
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_task_of_the_leader_goes_to_the_node_that_leads_now(kept):
     kept.once(NodeNoted, node="n2")
     assert maintain(kept, "n1", "step-down").outcome["result"] == 2
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_node_whose_removal_is_not_confirmed_keeps_its_data(kept):
     assert "Kept.remove_node" in kept.attempt(ChangeMembers("n3", "remove")).error
@@ -67,6 +71,7 @@ def test_a_node_whose_removal_is_not_confirmed_keeps_its_data(kept):
     assert kept.state("n3")["files"] == ["log"]
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_refusal_is_no_error_and_only_a_missing_answer_leaves_doubt(toys):
     with toys("Unwilling", on="local") as cluster:
@@ -81,6 +86,7 @@ def test_a_refusal_is_no_error_and_only_a_missing_answer_leaves_doubt(toys):
         assert [outcome["in_doubt"] for outcome in asked] == [False, True]
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_crash_ends_the_wait_for_a_join_and_no_other_node_loses_its_data_then(kept):
     kept.call("n1", "ask", "crash")
@@ -104,6 +110,7 @@ def test_a_task_waits_for_a_node_that_a_fault_has_stopped(kept):
     assert kept.once(ActionDone, ticket=ticket).outcome["successes"] == 1
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_removed_node_comes_back_empty_and_its_clients_follow_it(kept):
     def ask_number(session):

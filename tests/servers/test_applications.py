@@ -50,6 +50,7 @@ def kinds(verdict):
     return {violation["kind"] for violation in verdict["violations"]}
 
 
+@pytest.mark.costly
 def test_a_server_gets_its_signal_and_then_its_grace_and_neither_is_a_crash(toys, namespaces, tmp_path):
     with toys(adapter(tmp_path, WORKERS)) as cluster:
         for node, how in (("polite", "exit status 7"), ("deaf", "not within 0.3 s")):

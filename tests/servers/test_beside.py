@@ -143,6 +143,7 @@ def test_a_run_is_repeated_with_its_copies_when_the_originals_are_gone(here, tmp
     assert os.access(program, os.X_OK)
 
 
+@pytest.mark.costly
 def test_keys_and_huge_files_are_asked_about_but_not_copied(here, tmp_path):
     (here / "key").touch(0o600)
     os.truncate(here / "cli", MAX_PROGRAM_BYTES + 1)

@@ -118,6 +118,7 @@ def upgrade(cluster, **how):
     return outcome
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_an_upgrade_stops_a_server_in_order_and_lasts_until_it_is_undone(here, toys):
     builds = settings(program=here / "v1", upgrade_to=here / "v2/bin/reporter")
@@ -180,6 +181,7 @@ def test_an_image_runs_read_only_where_bubblewrap_has_no_overlay(here, toys, tmp
         assert cluster.state("n1").items() >= {"sees_host": 0, "terminated": 1}.items()
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 @pytest.mark.parametrize(
     ("upgrade_to", "said"), [("v1/bin", "would change nothing"), ("v3", "neither a program nor a folder")]
@@ -225,6 +227,7 @@ def test_what_is_no_reference_is_refused(reference):
         Image.parse(reference)
 
 
+@pytest.mark.costly
 def test_a_stored_run_gets_the_image_that_it_had_or_none(here, tmp_path):
     reference = build_image(tmp_path / "layout", here / "v1/bin/reporter")
     stored = prepare(options(here, image=reference)).spec
@@ -302,6 +305,7 @@ def test_an_image_is_pulled_once_and_for_a_stored_run_only_when_allowed(
         assert prepare_again(stored).spec == stored
 
 
+@pytest.mark.costly
 def test_an_image_with_layers_in_zstd_is_unpacked(here, tmp_path):
     source = build_image(tmp_path / "gzip", here / "v1/bin/reporter")
     packed = f"oci:{tmp_path}/zstd:tag"

@@ -3,6 +3,8 @@
 import subprocess
 import sys
 
+import pytest
+
 PROGRAM = """
 import contextvars, http.client, socket
 from concurrent.futures import ThreadPoolExecutor
@@ -60,6 +62,7 @@ assert outcome("refused") == "info", "a pool's thread may have used it"
 """
 
 
+@pytest.mark.costly
 def test_a_refusal_is_a_failure_only_if_nothing_was_sent():
     done = subprocess.run([sys.executable, "-c", PROGRAM], capture_output=True, text=True, check=False)
     assert done.returncode == 0, done.stderr
@@ -89,5 +92,6 @@ with socket.socket() as not_listening, ThreadPoolExecutor(8) as pool:
 """
 
 
+@pytest.mark.costly
 def test_a_closed_socket_of_another_session_leaves_no_doubt():
     assert int(subprocess.check_output([sys.executable, "-c", REFUSED_TOGETHER])) == 8 * 500

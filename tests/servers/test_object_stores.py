@@ -30,6 +30,7 @@ def listed(store, etag, keys=("hot/0",), more=""):
     return answered(store, store.list, f"<ListBucketResult>{entries}</ListBucketResult>".encode())
 
 
+@pytest.mark.costly
 def test_duplicates_strangers_sizes_and_the_etag_of_a_get_are_recorded():
     store = s3.S3Servers()
     etag = s3._etag(store._body("1:10"))
@@ -42,12 +43,14 @@ def test_duplicates_strangers_sizes_and_the_etag_of_a_get_are_recorded():
     assert answered(store, store.get, store._body("2:10"), etag) == "2:10 with the ETag of 1:10"
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("value", ["1:10", f"2:{s3.PART_BYTES + 1}"])
 def test_a_listing_may_have_the_plain_sum_without_quotes(value):
     store = s3.S3Servers()
     assert listed(store, hashlib.md5(store._body(value), usedforsecurity=False).hexdigest()) == value
 
 
+@pytest.mark.costly
 def test_an_empty_etag_says_nothing_and_a_strange_one_is_no_value():
     assert listed(s3.S3Servers(), "abc") == 'unknown ETag "abc"'
     with pytest.raises(Failed, match="without an ETag"):

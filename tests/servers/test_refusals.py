@@ -113,6 +113,7 @@ def test_on_local_the_usual_faults_are_those_that_work_there(tmp_path):
     assert local.faults == {"kill", "pause"}
 
 
+@pytest.mark.costly
 def test_a_campaign_runs_a_server_on_netns_with_each_value_of_a_setting(tmp_path):
     path = tmp_path / "night.toml"
     path.write_text(f'runs = 2\n[[tests]]\nsystem = "{TOY}:Toy"\nsettings = {{mode = ["sync", "lazy"]}}\n')

@@ -79,6 +79,7 @@ def app(toys, namespaces, tmp_path):
         yield driven
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_roles_start_in_their_order_and_a_hook_of_a_portless_role_gets_its_node(app):
     order = [app.once(NodeUp).node for _ in range(4)]
@@ -86,6 +87,7 @@ def test_roles_start_in_their_order_and_a_hook_of_a_portless_role_gets_its_node(
     assert app.call("db", "seen").value == [["worker1", 1], ["worker2", 1]]
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_restart_policy_starts_a_node_again_without_a_crash(app):
     app.events.clear()
@@ -94,6 +96,7 @@ def test_a_restart_policy_starts_a_node_again_without_a_crash(app):
     assert not any(isinstance(event, NodeExited) for event in app.events)
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_a_restart_is_done_only_after_its_hook(app):
     app.do(Kill("db"))
@@ -179,6 +182,7 @@ def test_a_generated_fault_hits_only_roles_that_tolerate_it_unless_it_is_aimed(t
         }
 
 
+@pytest.mark.costly
 def test_faults_go_round_all_roles_in_an_order_that_the_seed_decides(tmp_path):
     reference = adapter(tmp_path, "nodes = {**dict.fromkeys('abcdef', 1), 'g': ServerRole(tolerates=())}")
 

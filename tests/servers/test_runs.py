@@ -209,6 +209,7 @@ def test_shrinking_leaves_the_one_fault_that_matters(tmp_path, fuse):
     assert splitbrain("check", shrunk["files"][1], folder=tmp_path).returncode == 1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("victims", ["controller", pytest.param("agents too", marks=pytest.mark.slow)])
 def test_nothing_is_left_after_sigkill(tmp_path, fuse, wait_until, victims):
     faults = [

@@ -121,6 +121,7 @@ def test_the_small_case_survives_being_written_down(small_read):
     assert from_json(RunSpec, to_json(small_read.case), "the case") == small_read.case
 
 
+@pytest.mark.costly
 def test_a_lost_write_shrinks_to_one_fault_and_a_few_operations(stormy_write):
     shrunk = shrink(stormy_write, seconds=None, runs=400)
     assert kinds_of(shrunk.case) == ("LIN",)
@@ -174,6 +175,7 @@ def test_the_same_runs_give_the_same_result_however_many_processes_try(stormy_wr
     assert not alone.complete
 
 
+@pytest.mark.costly
 def test_time_that_is_up_ends_it_with_what_there_is(stormy_write):
     ticks = count()
     shrunk = shrink(stormy_write, seconds=25, clock=lambda: next(ticks))
@@ -196,6 +198,7 @@ def test_passes_that_undo_each_other_come_to_an_end(monkeypatch):
     assert shrunk.runs <= 2
 
 
+@pytest.mark.costly
 def test_an_interrupt_ends_it_with_what_there_is(stormy_write):
     asked = count()
     shrunk = shrink(stormy_write, seconds=None, interrupted=lambda: next(asked) >= 30)
@@ -211,6 +214,7 @@ def test_what_is_as_small_as_it_gets_stays_as_it_is(small_read):
     assert again.case.plan.faults[0].fault == "partition"
 
 
+@pytest.mark.costly
 def test_progress_is_told_with_sizes_that_never_grow(stormy_write):
     told = []
     shrink(

@@ -32,6 +32,7 @@ def steps_in(case, kind=tuple):
     return [step for step, continues in taken if isinstance(step, kind) and not continues]
 
 
+@pytest.mark.costly
 def test_a_message_that_is_left_out_never_arrives():
     first, *others = steps_in(WHOLE, MessageStep)
     assert set(steps_in(replace(WHOLE, steps=Steps(tuple(others))), MessageStep)) <= set(others) - {first}

@@ -31,6 +31,7 @@ def judged(case):
     return assess(resolved, outcome), settle(resolved, outcome)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "crash",
     [
@@ -54,12 +55,14 @@ def away_for(seconds):
     }
 
 
+@pytest.mark.costly
 def test_a_follow_up_lengthens_the_fault_under_which_no_write_succeeded():
     first, settled = judged(short_case(f"{STALLING}:WritesNeedAll", **away_for(5.0)))
     assert (first.kinds, "did-not-serve" in first.doubts) == ((), True)
     assert "was not available during kill-1" in settled.assessment.violations[0].summary
 
 
+@pytest.mark.costly
 def test_a_long_time_without_a_write_under_a_tolerated_fault_needs_no_follow_up():
     first, settled = judged(short_case(f"{STALLING}:WritesNeedAll", **away_for(22.0)))
     assert (first.kinds, settled.number) == (("LIVE",), 0)
@@ -77,6 +80,7 @@ def test_a_run_whose_own_patient_clients_are_answered_needs_no_follow_up():
     assert (first.kinds, first.doubts, settled.number, settled.assessment.cleared) == ((), {}, 0, "")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("lag", "is_cleared"), [(0.4, True), (600, False)])
 def test_an_outage_that_never_ended_is_cleared_only_if_the_same_run_serves_usual_clients(lag, is_cleared):
     kill = PlannedFault("kill-1", "kill", 0.1, at=0.05)
@@ -90,6 +94,7 @@ def test_an_outage_that_never_ended_is_cleared_only_if_the_same_run_serves_usual
     assert ("did-not-serve" in settled.assessment.doubts) is not is_cleared
 
 
+@pytest.mark.costly
 def test_a_repeat_that_was_not_decided_clears_no_outage(monkeypatch):
     def undecided(case, resolved):
         outcome = simulate(case, resolved)
@@ -102,6 +107,7 @@ def test_a_repeat_that_was_not_decided_clears_no_outage(monkeypatch):
     assert "did-not-serve" in settled.assessment.doubts
 
 
+@pytest.mark.costly
 def test_an_outage_is_not_shrunk_to_fewer_nodes_than_the_system_needs():
     shrunk = shrink(short_case(f"{STALLING}:NeedsTwo", duration=8.0), runs=200).case
     assert len(shrunk.members) == 2

@@ -30,6 +30,7 @@ def prepared(system, time_limit=6, seed=1, **options):
     )
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("lag", "kinds"), [(0.4, ()), (60.0, ("LIVE",))])
 def test_a_stall_counts_only_if_patient_clients_have_it_too(lag, kinds, tmp_path):
     run = prepared("Lagging", settings=(f"lag={lag}",), operation_timeout=0.25)
@@ -47,12 +48,14 @@ def judged_with(settings, store, seed=1, system="SlowAndBroken"):
     return in_search, judge.judge(directory)
 
 
+@pytest.mark.costly
 def test_a_slow_period_passes(tmp_path):
     in_search, verdict = judged_with("slow_until=7", tmp_path)
     assert in_search.valid is True
     assert verdict.valid is True
 
 
+@pytest.mark.costly
 def test_a_slow_system_with_the_usual_time_to_recover_passes(tmp_path):
     run = prepared("LaggingWithUsualClaim", 14, settings=("lag=4",), operation_timeout=2)
     verdict, directory = keep_case(run.spec, tmp_path, datetime.now(UTC))
@@ -66,6 +69,7 @@ def with_impatient_clients(system, *settings):
     return dataclasses.replace(run, spec=replace(run.spec, adaptive_clients=UNSET))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("system", "kind"),
     [("SlowAndUpset", "CRASH"), ("SlowAndWrong", "LIN")],
@@ -81,6 +85,7 @@ def test_what_only_patient_clients_meet_fails_a_run_and_a_search(system, kind, t
     assert [each.name for each in directory.path.parent.iterdir() if each != directory.path] == ["latest"]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("how", ["refuses=false", "refuses=true"])
 @pytest.mark.parametrize("when", ["broken_from=2", "broken_from=9", "slow_until=7 broken_from=9"])
 def test_slow_replicas_do_not_hide_a_broken_one(when, how, tmp_path):
@@ -90,6 +95,7 @@ def test_slow_replicas_do_not_hide_a_broken_one(when, how, tmp_path):
     assert in_search.outage == verdict.reason
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("broken_from", "seed"), [(12, 1), (13, 4)])
 def test_a_slow_period_does_not_pass_if_patient_clients_meet_an_outage_that_they_cannot_prove(
     broken_from, seed, tmp_path
@@ -99,12 +105,14 @@ def test_a_slow_period_does_not_pass_if_patient_clients_meet_an_outage_that_they
     assert "it had another outage: n3 did not recover" in verdict.reason
 
 
+@pytest.mark.costly
 def test_a_timeout_just_above_the_slow_answers_proves_the_outage_that_a_slow_period_hid():
     run = prepared("SlowAndBroken", 14, settings=("slow_until=7", "broken_from=9"), operation_timeout=2)
     (violation,) = assess(run.resolved, simulate(run.spec, run.resolved)).violations
     assert violation.summary.startswith("n3 did not recover")
 
 
+@pytest.mark.costly
 def test_a_run_waits_for_a_single_stuck_node_and_names_it():
     run = prepared("OneStuck")
     (violation,) = assess(run.resolved, simulate(run.spec, run.resolved)).violations

@@ -65,6 +65,7 @@ def system(tmp_path, monkeypatch):
     return registry.find("systems", "./tests/adapter.py:Mine").value
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("file", "part"),
     [
@@ -90,6 +91,7 @@ def test_a_change_is_named_by_its_part_and_an_output_is_no_change(system, tmp_pa
     assert difference(before, identify([system])) == part
 
 
+@pytest.mark.costly
 def test_committing_an_edit_changes_nothing_and_deleting_a_file_does(system):
     write(Path(), {"server/main.c": "edited", "server/new.c": ""})
     edited = identify([system])
@@ -100,6 +102,7 @@ def test_committing_an_edit_changes_nothing_and_deleting_a_file_does(system):
     assert difference(edited, identify([system])) == "the project's folder server"
 
 
+@pytest.mark.costly
 def test_a_worker_needs_no_checkout(system):
     here = identify([system])
     Path(".git").rename("no git")
@@ -139,12 +142,14 @@ def test_a_campaign_is_resumed_only_with_the_programs_that_its_nodes_ran(system,
     assert (again.goes_on, why.format(installed) in again.remark) == (not why, True), again.remark
 
 
+@pytest.mark.costly
 def test_a_campaign_of_an_earlier_release_is_not_resumed(system):
     first = open_campaign(Path("night.toml"), Path("store"), NOW)
     keep_record(first._replace(record=replace(first.record, tested=None)))
     assert "an earlier release began it" in open_campaign(Path("night.toml"), Path("store"), NOW).remark
 
 
+@pytest.mark.costly
 def test_another_build_on_a_host_shows_in_the_first_run_after_it(system, tmp_path):
     tests = open_campaign(Path("night.toml"), Path("store"), NOW).tests
     program = tmp_path / "installed/bin/db"
@@ -157,6 +162,7 @@ def test_another_build_on_a_host_shows_in_the_first_run_after_it(system, tmp_pat
     assert ProgramsOfRuns(tests, [first, second]).changed_here()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("name", "is_stale"), [("db", False), ("db.py", True)])
 def test_a_worker_may_have_compiled_its_own_server_but_not_have_other_source(
     system, tmp_path, name, is_stale

@@ -46,6 +46,7 @@ def shop(tmp_path):
     return tmp_path / "shop.db"
 
 
+@pytest.mark.costly
 def test_sqlite_is_serializable_and_the_table_says_in_how_many_trials(splitbrain, tmp_path):
     ended = splitbrain("sql", "sqlite:", "--runs", 30)
     assert ended.code == 0
@@ -55,6 +56,7 @@ def test_sqlite_is_serializable_and_the_table_says_in_how_many_trials(splitbrain
     assert "0 of 30" in (tmp_path / "store/sql-sqlite/table.html").read_text()
 
 
+@pytest.mark.costly
 def test_too_few_trials_prove_nothing_and_leave_the_owners_file_as_it_was(splitbrain, shop):
     before = contents(shop)
     ended = splitbrain("sql", f"sqlite:{shop}", "--runs", 3, "--json")

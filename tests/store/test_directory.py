@@ -10,6 +10,7 @@ from splitbrain.store.directory import create_run, without_latest
 NOWHERE = ("run", "kv", "--host", "no-such-host.invalid", "--time-limit", "8", "--faults", "none")
 
 
+@pytest.mark.costly
 @pytest.mark.needs("ssh")
 def test_of_a_run_that_a_host_refused_nothing_is_kept(tmp_path, capsys):
     earlier = create_run(tmp_path, "kv", 1, datetime(2026, 1, 1, tzinfo=UTC))
@@ -21,6 +22,7 @@ def test_of_a_run_that_a_host_refused_nothing_is_kept(tmp_path, capsys):
     assert {each.name for each in (tmp_path / "kv").iterdir()} == {earlier.path.name, "latest"}
 
 
+@pytest.mark.costly
 def test_where_no_run_is_left_none_is_the_latest(tmp_path):
     assert main([*NOWHERE, "--store", str(tmp_path)]) == 64
     assert not list((tmp_path / "kv").iterdir())

@@ -313,6 +313,7 @@ def test_a_run_with_only_known_findings_is_no_error_of_a_job(store, capsys):
     assert 'failures="1"' in capsys.readouterr().out
 
 
+@pytest.mark.costly
 @pytest.mark.needs("git")
 @pytest.mark.parametrize("how", ["declared", "replayed"])
 @pytest.mark.parametrize("merge", [["--no-edit"], ["--squash"]])

@@ -56,6 +56,7 @@ def test_failed_rivals_are_counted_and_one_that_never_got_in_is_a_doubt(learned,
     assert f"In {len(trials) - got_in_once} of the trials" in learned.sweep.caveats(trials)[0]
 
 
+@pytest.mark.costly
 def test_each_step_is_raced_on_two_nodes_and_within_each_of_them(learn):
     learned = learn(lambda wire, f, key: wire.ask("INCR total"), faults=("hold-request",), nodes=2)
     trials = [trial for trial in learned.sweep.plan(learned.experiments).trials if trial.faults]

@@ -111,6 +111,7 @@ def test_the_lines_of_a_trial_name_its_key_or_have_its_time(tmp_path):
     assert lines_of_trial(NodeLog("n1", tmp_path / "node.log", 0.0), trials[1], record, trials) == lines[2:5]
 
 
+@pytest.mark.costly
 def test_libraries_are_those_that_the_files_import_and_what_they_require(tmp_path):
     (tmp_path / "adapter.py").write_text("import json, jinja2, yaml, helper")
     (tmp_path / "helper.py").write_text("")

@@ -70,6 +70,7 @@ def test_a_write_that_comes_the_same_way_after_another_reply_is_only_raced_again
     assert {(one.fault, one.rival) for one in again} == {("hold-request", "order"), ("hold-reply", "order")}
 
 
+@pytest.mark.costly
 def test_the_rounds_that_a_loop_gains_with_each_call_are_swept_once_in_its_longest_run(learn):
     def program(wire, f, key):
         wire.state[key] = min(wire.state.get(key, 3) + 1, 9)
@@ -98,6 +99,7 @@ def test_a_timer_that_only_shares_the_label_of_a_step_is_no_doubt(learn):
     assert (learned.doubts, learned.surveys) == ("", 1)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("with_jobs", [{"create"}, {"create", "ship"}])
 def test_a_workers_write_is_swept_for_each_operation_that_causes_it(learn, with_jobs):
     def program(wire, f, key):
@@ -110,6 +112,7 @@ def test_a_workers_write_is_swept_for_each_operation_that_causes_it(learn, with_
     assert (learned.doubts, learned.surveys) == ("", 1)
 
 
+@pytest.mark.costly
 def test_a_job_that_names_no_key_and_needs_earlier_operations_is_swept(learn):
     def program(wire, f, key):
         if (is_due := advances(wire, f, key)) and f == "ship":
@@ -142,6 +145,7 @@ def test_the_rounds_of_the_call_after_an_operation_are_counted_from_its_own_star
     assert (learned.doubts, learned.surveys) == ("", 1)
 
 
+@pytest.mark.costly
 def test_operations_are_tried_where_they_write_before_where_they_are_refused(learn):
     groups = dict.fromkeys(one.group for one in learn(advances, workload="Parcels").experiments)
     assert list(groups)[:3] == ["create", "pay after create", "ship after create, pay"]
@@ -192,6 +196,7 @@ def test_a_counter_has_one_scenario_although_each_result_is_new(learn):
     assert {one.group for one in learn(program, workload="FewKeys").experiments} == {"order"}
 
 
+@pytest.mark.costly
 def test_the_tiers_begin_with_each_operation_against_itself(learn):
     learned = learn(advances, workload="Parcels", faults=None)
     tiers = {tier: [one for one in learned.experiments if one.tier == tier] for tier in (1, 2, 3)}
@@ -200,6 +205,7 @@ def test_the_tiers_begin_with_each_operation_against_itself(learn):
     assert {"create", "pay", "ship"} == {one.rival for one in tiers[3]}
 
 
+@pytest.mark.costly
 def test_a_cache_that_is_filled_twice_before_its_first_hit_is_no_limit(learn):
     def program(wire, f, key):
         calls = wire.state[key] = (*wire.state.get(key, ()), f)

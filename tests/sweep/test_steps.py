@@ -113,6 +113,7 @@ def test_a_write_that_reports_no_change_is_still_tried_if_the_operation_waits_fo
     assert ("order", "app > redis: SREM old", "follows-operation") in learned.steps
 
 
+@pytest.mark.costly
 def test_a_trial_is_told_how_long_its_operation_takes_and_gets_longer_at_a_second_try(learn):
     learned = learn(lambda wire, f, key: [wire.ask(f"INCR {key}") for _ in range(10)])
     first, second = learned.experiments[:2]
@@ -121,6 +122,7 @@ def test_a_trial_is_told_how_long_its_operation_takes_and_gets_longer_at_a_secon
     assert 0.2 < usual.takes < patient.takes
 
 
+@pytest.mark.costly
 def test_a_write_that_needs_two_earlier_operations_is_swept_after_them(learn):
     def program(wire, f, key):
         wire.ask(f"GET state:{key}")
@@ -151,6 +153,7 @@ def test_a_write_of_the_first_operation_is_tried_on_a_new_cluster(learn):
     assert (learned.doubts, learned.surveys) == ("", 1)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("rounds", "is_doubt"), [(20, False), (21, True)])
 def test_each_round_of_a_loop_that_writes_is_a_step_or_a_doubt(learn, rounds, is_doubt):
     learned = learn(lambda wire, f, key: [wire.ask(f"INCR {key}") for _ in range(rounds)])

@@ -97,6 +97,7 @@ def test_a_subclass_with_state_of_its_own_keeps_its_log_and_claims_no_bound():
     assert (node.kill().node.count, Counted.bounded_log) == (9, False)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("system", "counts"), [(KvSystem, None), (MultiPaxos, None), (RaftSystem, {"server": 1})]
 )
@@ -131,12 +132,14 @@ def far_follower_under_load(**settings):
         yield net, leader, far
 
 
+@pytest.mark.costly
 def test_a_transfer_that_outlasts_many_compactions_ends_and_the_follower_keeps_up():
     with far_follower_under_load(snapshot_chunk=4) as (net, leader, far):
         assert net[leader].done - net[far].done < 15
         assert net.notes("snapshot-arriving")
 
 
+@pytest.mark.costly
 def test_the_log_of_a_follower_stays_short_while_it_waits_for_a_snapshot():
     with far_follower_under_load(snapshot_chunk=1) as (net, leader, far):
         assert net[leader].done - net[far].done > 300

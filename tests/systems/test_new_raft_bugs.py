@@ -196,6 +196,7 @@ def test_the_schedule_breaks_a_promise_with_the_bug(schedule):
     assert set(schedule(buggy(schedule.__name__)).violations()) == SCHEDULES[schedule]
 
 
+@pytest.mark.costly
 @each_schedule
 def test_the_correct_system_passes_the_same_schedule(schedule):
     correct = RaftSystem if schedule.__name__.startswith("raft") else ShardedKv

@@ -10,6 +10,7 @@ from splitbrain.testing import Cluster
 QUICK = ("load-balancer", "raft", "two-phase-commit")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "name",
     [

@@ -73,6 +73,7 @@ def test_a_program_that_is_no_node_is_told_why(run, program, words):
     assert words in reason
 
 
+@pytest.mark.costly
 def test_a_program_is_not_simulated(run):
     code, reason = run(("false",), "--on", "sim")
     assert code == 64

@@ -53,6 +53,7 @@ def test_a_replay_gets_the_verdict_that_it_would_with_every_note(second, valid):
     assert (result.valid, verify_notes(result.certificate, notes).holds) == (valid, True)
 
 
+@pytest.mark.costly
 def test_the_notes_of_a_long_run_grow_no_faster_than_the_run():
     run = prepare(RunOptions("kv", "sim", faults=("kill",), time_limit=90, rate=30, seed=1))
     outcome = simulate(run.spec, run.resolved)

@@ -27,6 +27,7 @@ def test_a_correct_system_passes_its_scenario():
     assert read_from_a_deposed_leader().outcome in ("fail", "info")
 
 
+@pytest.mark.costly
 def test_a_violation_leaves_a_run_that_replays(tmp_path):
     with pytest.raises(ViolationFound, match="What happened") as raised:
         read_from_a_deposed_leader(bugs=["unconfirmed-read"], directory=tmp_path)
@@ -57,6 +58,7 @@ def drive_at_random(cluster, random):
         cluster.run(random.choice([0, 0.001, 0.01, 0.2]))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", [0, *(pytest.param(seed, marks=pytest.mark.slow) for seed in range(1, 4))])
 @pytest.mark.parametrize("system", ["kv", "paxos", "raft", "two-phase-commit"])
 def test_any_steps_add_up_to_a_case_that_gives_the_same_run(system, seed):
@@ -137,6 +139,7 @@ def test_a_wait_in_vain_says_what_is_in_the_way_and_leaves_its_run(tmp_path):
     assert str(page) in raised.value.__notes__[0]
 
 
+@pytest.mark.costly
 def test_a_node_that_raises_fails_the_step_in_which_it_does(tmp_path):
     class Raising(Node):
         def serve_any(self, request, operation):

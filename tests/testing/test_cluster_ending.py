@@ -81,6 +81,7 @@ def leave_a_gap(**options):
     return cluster.violations()
 
 
+@pytest.mark.costly
 def test_a_cluster_that_never_serves_again_is_a_violation():
     assert leave_a_gap(bugs=["gap-left-open"]) == ("LIVE",)
     assert leave_a_gap() == ()
@@ -153,6 +154,7 @@ def test_a_scenario_without_a_success_is_named():
         cluster.check()
 
 
+@pytest.mark.costly
 def test_any_exception_leaves_the_verdict(tmp_path):
     cluster = Cluster(Forgetful, nodes=1, directory=tmp_path).start()
     cluster.call("write", "x", 1)

@@ -52,6 +52,7 @@ def gossip(tmp_path):
     return Cluster(str(program), workload="broadcast", nodes=3, directory=tmp_path)
 
 
+@pytest.mark.costly
 def test_a_message_of_a_maelstrom_program_is_held_and_delivered(gossip):
     with gossip:
         gossip.hold("tell", dest="n2")
@@ -95,6 +96,7 @@ def test_a_leader_of_multi_paxos_that_stepped_down_does_not_lead():
         assert cluster.leaders() == ()
 
 
+@pytest.mark.costly
 def test_a_client_asks_only_the_nodes_that_it_knows_also_in_a_replay(tmp_path):
     cluster = Cluster("raft", nodes=3, bugs=["unconfirmed-read"], directory=tmp_path).start()
     old = cluster.leader()

@@ -21,6 +21,7 @@ def test_an_early_timeout_moves_the_clock_of_its_node_alone():
         assert cluster.leader(within=0.01) == last
 
 
+@pytest.mark.costly
 def test_a_timer_is_named_with_or_without_its_arguments():
     with Cluster("paxos", settings={"patience": 60}) as cluster:
         cluster.drop()
@@ -110,6 +111,7 @@ def test_busy_clients_go_on_until_they_are_ended_or_run_out_of_operations():
         assert (len(endless.operations), len(few.operations)) == (begun, 3)
 
 
+@pytest.mark.costly
 def test_these_steps_add_up_to_a_case_that_gives_the_same_run():
     cluster = Cluster("raft", nodes=3).start()
     cluster.time_out("n1", "election")
@@ -151,6 +153,7 @@ def test_a_rule_and_a_removal_count_as_faults_only_while_they_last():
     assert max(lasted["duplicated-messages"], lasted["removal"]) < 0.5
 
 
+@pytest.mark.costly
 def test_a_replay_names_the_rules_as_faults_that_the_system_has_to_survive(tmp_path, splitbrain):
     cluster = Cluster("raft", nodes=3, bugs=["unconfirmed-read"], directory=tmp_path).start()
     old = cluster.leader()

@@ -25,6 +25,7 @@ RECORDED = Path(__file__).parents[2] / "histories" / "recorded"
 STALE_READ = RECORDED / "register-stale-read.jsonl"
 
 
+@pytest.mark.costly
 @pytest.mark.cluster
 def test_ctrl_c_cleans_up_and_then_reaches_the_caller(tmp_path):
     is_over = threading.Event()

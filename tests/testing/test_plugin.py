@@ -104,6 +104,7 @@ def test_a_number_of_seeds_that_is_none_is_refused(project, number):
     result.stderr.fnmatch_lines([f"*expected a number of at least 1, not '{number}'*"])
 
 
+@pytest.mark.costly
 def test_loading_the_plugin_imports_nothing_of_the_harness():
     program = (
         "import sys, pytest, splitbrain.testing.plugin\n"

@@ -63,6 +63,7 @@ def test_a_broken_promise_fails_with_the_story_and_the_place_of_the_replay_file(
     assert failure.path.with_suffix(".svg").read_text().startswith("<svg")
 
 
+@pytest.mark.costly
 def test_what_is_left_of_the_run_is_small(failure):
     case = json.loads(failure.path.read_text())["case"]
     assert len(case["operations"]) <= 10
@@ -238,6 +239,7 @@ def test_settings_of_the_test_win_over_those_of_the_system(stores):
     assert "blue" in seen
 
 
+@pytest.mark.costly
 def test_the_time_that_runs_may_take_is_kept_to_but_one_is_made(stores):
     assert simulate(stores.Single, seeds=10_000, seconds=0.0, check_determinism=False).runs == 1
 

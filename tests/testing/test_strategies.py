@@ -115,10 +115,12 @@ def drawn(strategy, examples):
     return found
 
 
+@pytest.mark.costly
 def test_nearly_all_examples_are_different_runs():
     assert len({repr(case.spec) for case in drawn(cases(Limited), 100)}) >= 90
 
 
+@pytest.mark.costly
 def test_a_printed_case_can_be_pasted(tmp_path):
     case = drawn(cases(Limited, operations=READS | WRITES), 5)[-1]
     pasted = eval(repr(case), {"Case": Case, "Limited": Limited})

@@ -95,6 +95,7 @@ def test_the_first_page_leads_to_what_was_found_and_to_the_command_that_shows_it
     assert site.page("/finding/none").status == 422
 
 
+@pytest.mark.costly
 def test_a_run_leads_to_its_report(site):
     address = next(
         each for each in links(site.page("/runs?verdict=invalid").text) if each.startswith("/run/")
@@ -102,6 +103,7 @@ def test_a_run_leads_to_its_report(site):
     assert "is not linearizable" in site.page(address).text
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "address",
     [
@@ -117,6 +119,7 @@ def test_what_is_no_run_of_the_store_is_not_found(site, address):
     assert site.page(address).status == 404
 
 
+@pytest.mark.costly
 def test_a_run_that_could_lead_out_of_the_store_is_refused(site, store, tmp_path):
     (tmp_path / "secret").write_text("a secret")
     run = next(
@@ -133,6 +136,7 @@ def test_a_run_that_could_lead_out_of_the_store_is_refused(site, store, tmp_path
     assert "a secret" not in page.text
 
 
+@pytest.mark.costly
 def test_the_words_of_a_url_are_text_on_its_page(site):
     page = site.page("/runs?text=%3Cscript%3Ealert(1)%3C/script%3E&system=%22%3E%3Cb%3E")
     assert "<script>alert" not in page.text
@@ -149,6 +153,7 @@ def served(site):
         thread.join()
 
 
+@pytest.mark.costly
 def test_the_server_answers_to_loopback_names_only(served):
     with urllib.request.urlopen(served.address) as answer:
         assert answer.status == 200
@@ -161,12 +166,14 @@ def test_the_server_answers_to_loopback_names_only(served):
         urllib.request.urlopen(post)
 
 
+@pytest.mark.costly
 def test_a_port_that_is_taken_is_a_sentence(served, store, capsys):
     port = served.server_address[1]
     assert main(["serve", "--store", str(store), "--port", str(port)]) == 64
     assert "--port" in capsys.readouterr().err
 
 
+@pytest.mark.costly
 def test_the_exported_pages_lead_to_each_other(store, tmp_path):
     count = export(Site(store, static=True), tmp_path / "pages", lambda _: None)
     pages = {each.name: each.read_text(errors="replace") for each in (tmp_path / "pages").iterdir()}

@@ -72,6 +72,7 @@ def test_the_drain_outlasts_errors_and_waits_for_a_message_that_is_delivered_aga
     assert len(ended) < 700
 
 
+@pytest.mark.costly
 def test_a_drain_that_gets_one_message_again_and_again_ends_and_the_verdict_names_it():
     ended = finally_(
         QueueWorkload(), lambda invocation: ("ok", None if invocation.f == "enqueue" else FIRST_PROBE)

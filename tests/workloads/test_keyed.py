@@ -73,6 +73,7 @@ def test_no_value_is_written_twice_in_a_whole_run(workload):
     assert len(set(values)) == len(values)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("workload", [RegisterWorkload(), KvWorkload()])
 def test_each_function_that_is_declared_is_attempted_and_no_other(workload):
     counts = Counter(each.f for each in invoked(usual_run(type(workload))))
@@ -107,6 +108,7 @@ def test_a_key_retires_after_its_operations_and_is_revisited_by_reads_alone(work
     assert len(late) > 50
 
 
+@pytest.mark.costly
 def test_without_revisits_a_key_has_exactly_its_operations():
     events = invoked(run(KvWorkload(), operations=6000, keys=3, operations_per_key=20, revisit=0.0))
     load = Counter(each.key for each in events)

@@ -100,6 +100,7 @@ def test_a_register_that_declares_nothing_gets_no_cas_on_a_key_that_is_missing_o
     assert repeating.isdisjoint(each.key for each in operations if each.f == "cas")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["set", "broadcast"])
 def test_an_element_comes_again_only_if_the_system_takes_that(name):
     def most(mix):
@@ -131,11 +132,13 @@ def test_transactions_are_drawn_as_in_elle_with_a_long_tail(name):
     assert lengths[-1] >= 30
 
 
+@pytest.mark.costly
 def test_a_length_that_was_asked_for_is_a_limit():
     for name in ("list-append", "rw-register"):
         assert max(len(each.value) for each in invoked(name, Mix(NEWEST), longest=3)) == 3
 
 
+@pytest.mark.costly
 def test_the_share_of_reads_varies_by_seed_and_each_kind_still_comes_early():
     runs = [[each.f for each in invoked("kv", Mix(NEWEST), seed=seed, operations=1000)] for seed in range(12)]
     reads = [run.count("get") / len(run) for run in runs]
@@ -144,6 +147,7 @@ def test_the_share_of_reads_varies_by_seed_and_each_kind_still_comes_early():
     assert all(len(set(run[100:250])) == 5 for run in runs)
 
 
+@pytest.mark.costly
 def test_no_two_transactions_name_the_returning_row_of_a_group_while_one_may_still_commit():
     workload = registry.find("workloads", "predicates").value()
     workload.run_mix = Mix(NEWEST)

@@ -3,6 +3,8 @@
 from collections import Counter
 from random import Random
 
+import pytest
+
 from splitbrain.checkers.protocols.convergence import CONVERGENCE_NS
 from splitbrain.generators import Completion, Invocation, limit
 from splitbrain.generators.dry_run import LATENCY_NS, simulate
@@ -21,11 +23,13 @@ def stream(seed=1, **options):
     return SessionsWorkload().generator(SessionsWorkload().settle(options), Random(seed))
 
 
+@pytest.mark.costly
 def test_no_two_puts_write_the_same_value():
     values = [each.value for each in invoked(stream()) if each.f == "put"]
     assert len(set(values)) == len(values) > 300
 
 
+@pytest.mark.costly
 def test_each_key_is_used_less_than_the_one_before():
     counts = Counter(each.key for each in invoked(stream(keys=4)))
     assert [key for key, _ in counts.most_common()] == ["k0", "k1", "k2", "k3"]
@@ -39,5 +43,6 @@ def test_in_the_end_each_thread_reads_all_keys_when_replicas_had_time_to_agree()
     assert min(each.time for each in last) >= CONVERGENCE_NS
 
 
+@pytest.mark.costly
 def test_a_seed_repeats_the_operations_and_another_one_does_not():
     assert invoked(stream()) == invoked(stream()) != invoked(stream(seed=2))

@@ -54,6 +54,7 @@ def after_skips(start, program, *seconds):
     return process.stdout.read().split()
 
 
+@pytest.mark.costly
 def test_a_file_is_as_old_as_the_time_that_has_passed_since_it_was_written(start):
     program = """
 def touch(name):
@@ -119,6 +120,7 @@ print(round((time.monotonic() - struct.unpack("2q", now.raw)[0]) / 1000))
     assert after_skips(start, program, 5000) == ["0"]
 
 
+@pytest.mark.costly
 def test_a_program_still_finds_a_library_on_its_own_search_path(start, tmp_path):
     def compile_to(name, source, *flags):
         subprocess.run(["cc", "-w", "-xc", "-", "-o", tmp_path / name, *flags], input=source, check=True)

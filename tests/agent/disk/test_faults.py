@@ -204,6 +204,7 @@ def test_a_strict_power_cut_can_undo_every_kind_of_change_to_names(disk):
     assert tree() == before
 
 
+@pytest.mark.costly
 def test_sqlite_keeps_its_commit_through_a_power_cut(disk):
     def run(code):
         command = [sys.executable, "-Sc", f"import sqlite3; c = sqlite3.connect('db'); {code}"]

@@ -20,6 +20,7 @@ def use_other_files(disk):
         (disk.path / f"other-{number}").touch()
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("files", "descriptors"), [(200, 64), pytest.param(100_000, 4096, marks=pytest.mark.nightly)]
 )

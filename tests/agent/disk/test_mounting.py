@@ -53,12 +53,14 @@ def run_unprivileged(devices, *, mode):
         )
 
 
+@pytest.mark.costly
 def test_it_takes_no_root_where_users_may_have_namespaces(tmp_path):
     done = run_unprivileged(tmp_path, mode="666")
     assert done.stderr == ""
     assert int(done.stdout) > 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("mode", "said"),
     [

@@ -167,6 +167,7 @@ def test_policies_of_several_faults_add_up_and_those_of_one_replace_each_other()
     assert receiver.link.policy == NO_POLICY
 
 
+@pytest.mark.costly
 def test_a_link_drops_what_would_not_fit_into_its_buffer():
     receiver = Receiver()
     receiver.link.lay("hold", LinkPolicy(hold=True), 0)
@@ -206,6 +207,7 @@ def policies() -> st.SearchStrategy[LinkPolicy]:
     )
 
 
+@pytest.mark.costly
 @settings(deadline=None)
 @given(
     st.lists(
@@ -248,6 +250,7 @@ def test_every_line_is_accounted_for_and_order_is_kept_whatever_policies_come_an
     assert numbers == sorted(numbers)
 
 
+@pytest.mark.costly
 @settings(deadline=None)
 @given(st.lists(policies(), max_size=4))
 def test_combining_policies_does_not_depend_on_their_order(several):

@@ -161,6 +161,7 @@ def test_what_a_sender_sent_before_it_died_still_arrives_and_then_the_end(wire):
     assert wire.received == HELLO + b"last words\n"
 
 
+@pytest.mark.costly
 def test_a_receiver_that_does_not_read_stops_the_sender_and_loses_nothing(wire):
     payload = HELLO + b"".join(b"%0127d\n" % number for number in range(200_000))
     sent = 0

@@ -61,6 +61,7 @@ def test_nodes_on_several_hosts_are_killed_paused_and_restarted_and_their_notes_
     assert (tmp_path / "nodes/n2/notes.jsonl").read_text().count('"started"') == 2
 
 
+@pytest.mark.costly
 def test_a_host_that_is_lost_is_named_and_answers_for_what_was_asked_of_it(deploy, here, folder, agent_of):
     cluster = deploy(here(2))
     os.kill(agent_of(folder / "h2/splitbrain-run-test-h2"), signal.SIGKILL)
@@ -70,6 +71,7 @@ def test_a_host_that_is_lost_is_named_and_answers_for_what_was_asked_of_it(deplo
     wait_until_clean(folder / "h2")
 
 
+@pytest.mark.costly
 def test_the_connections_end_even_if_the_files_of_a_node_cannot_be_stored(deploy, here, folder, tmp_path):
     hosts = here(2)
     cluster = deploy(hosts).cluster
@@ -82,6 +84,7 @@ def test_the_connections_end_even_if_the_files_of_a_node_cannot_be_stored(deploy
     wait_until_clean(folder / "h2")
 
 
+@pytest.mark.costly
 def test_a_cause_outside_the_run_is_told_with_its_host(deploy, here):
     cluster = deploy(here(2))
     os.kill(cluster.once(NodeUp, node="n2").pid, signal.SIGKILL)

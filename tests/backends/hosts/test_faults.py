@@ -18,6 +18,7 @@ pytestmark = pytest.mark.cluster
 CUT = {("n1", "n2"): LinkPolicy(cut=True)}
 
 
+@pytest.mark.costly
 @pytest.mark.needs("nft")
 def test_a_partition_ends_with_its_fault_and_with_the_agent_that_laid_it(servers, deploy, tmp_path, agent_of):
     def tables():
@@ -45,6 +46,7 @@ def test_a_partition_ends_with_its_fault_and_with_the_agent_that_laid_it(servers
         assert time.monotonic() < deadline
 
 
+@pytest.mark.costly
 def test_a_pause_that_something_else_ends_has_lapsed(here, deploy):
     cluster = deploy(here(1))
     cluster.do(Pause("n1"))

@@ -238,6 +238,7 @@ def test_each_transport_logs_in_where_ssh_does_and_nowhere_else(configure, case)
         assert "paramiko does not support" in attempt(config, "paramiko")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("via", ["openssh", "paramiko"])
 def test_hashed_names_are_found(configure, tmp_path, via):
     config = configure(Case())
@@ -246,6 +247,7 @@ def test_hashed_names_are_found(configure, tmp_path, via):
     assert attempt(config, via) is None
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("via", ["openssh", "paramiko"])
 def test_an_unknown_host_is_refused_even_where_ssh_would_accept_it(configure, via):
     config = configure(Case("StrictHostKeyChecking accept-new", known=""))

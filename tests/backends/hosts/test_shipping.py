@@ -214,6 +214,7 @@ def test_behind_a_script_only_the_program_that_was_built_may_run(project, path, 
     assert bool(objection) == bool(found)
 
 
+@pytest.mark.costly
 def test_a_build_of_which_nothing_reaches_the_hosts_is_no_pass(project):
     built = BuiltPrograms(*adapter(project, "python3"), is_remote=True, uploads=False)
     assert "ran nothing from it" in built.objection(

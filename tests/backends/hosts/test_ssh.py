@@ -68,6 +68,7 @@ def wrong(servers):
     return config
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("via", CLIENTS)
 def test_hosts_that_cannot_be_used_are_told_with_the_step_and_the_fix(wrong, via):
     failures = {}
@@ -88,6 +89,7 @@ def test_hosts_that_cannot_be_used_are_told_with_the_step_and_the_fix(wrong, via
     assert "ssh-copy-id" in failures["locked-out"].advice
 
 
+@pytest.mark.costly
 def test_a_slow_server_is_waited_for(servers, tmp_path):
     servers.serve("h2", [sys.executable, "-c", SLOW])
     servers.wait_for_port("h2", 2223)
@@ -98,6 +100,7 @@ def test_a_slow_server_is_waited_for(servers, tmp_path):
     assert reports["h2"].told == {"cleaned": [], "going_on": []}
 
 
+@pytest.mark.costly
 def test_hosts_that_can_be_used_are_told_with_what_they_have(servers, tmp_path, capsys):
     listed = tmp_path / "hosts"
     lines = [f"{name} config={servers.config} folder={tmp_path / name}" for name in servers.names]
@@ -111,6 +114,7 @@ def test_hosts_that_can_be_used_are_told_with_what_they_have(servers, tmp_path, 
     assert list(json.loads(capsys.readouterr().out)["hosts"]) == servers.names
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("folder", ["h1", "again"], ids=["one folder", "two folders"])
 def test_a_host_under_two_names_is_refused(servers, deploy, tmp_path, folder):
     config = tmp_path / "config"
@@ -125,6 +129,7 @@ def test_a_host_under_two_names_is_refused(servers, deploy, tmp_path, folder):
         deploy(reach(hosts))
 
 
+@pytest.mark.costly
 def test_a_name_that_means_nothing_is_refused_before_any_login(servers):
     with pytest.raises((UsageError, UndecidedError), match=r"no-such.invalid"):
         reach([NamedHost("no-such.invalid", config=str(servers.config))])

@@ -43,6 +43,7 @@ def test_a_host_without_ipv4_is_told_so(host):
         reach([host])
 
 
+@pytest.mark.costly
 @needs_root
 def test_a_full_disk_may_pass(tmp_path):
     mount = f'mount -t tmpfs -o size=1m none {tmp_path} && exec "$@"'
@@ -52,6 +53,7 @@ def test_a_full_disk_may_pass(tmp_path):
     assert failure.passing
 
 
+@pytest.mark.costly
 @needs_root
 def test_a_folder_that_another_user_can_write_to_is_not_used(tmp_path):
     folder = tmp_path / "files"
@@ -60,6 +62,7 @@ def test_a_folder_that_another_user_can_write_to_is_not_used(tmp_path):
     assert "must be a folder that you own" in failure_of([], folder).why
 
 
+@pytest.mark.costly
 def test_what_else_is_in_the_folder_of_a_host_is_left_alone(tmp_path):
     (tmp_path / "photos").mkdir()
     theirs = [tmp_path / name for name in ("photos/1.png", "agent-smith", "lock")]
@@ -71,6 +74,7 @@ def test_what_else_is_in_the_folder_of_a_host_is_left_alone(tmp_path):
     assert {*tmp_path.rglob("*")} == {tmp_path / "photos", *theirs}
 
 
+@pytest.mark.costly
 def test_ports_that_are_taken_are_named(tmp_path):
     assert failure_of([], tmp_path / "files", ports=(1, 0)).step == "ports"
 
@@ -85,6 +89,7 @@ def test_a_host_without_a_shell_is_told_in_its_own_words(tmp_path):
     assert "This account is not available" in str(failure)
 
 
+@pytest.mark.costly
 @needs_root
 def test_a_sudo_that_asks_for_a_password_is_told_with_the_fix():
     with tempfile.TemporaryDirectory() as name:  # others can't enter the folders of pytest

@@ -57,6 +57,7 @@ def deployed(tmp_path_factory):
     assert [each.name for each in directory.iterdir()] == ["n1"]
 
 
+@pytest.mark.costly
 def test_a_clock_is_reported_as_the_node_itself_reads_it(deployed):
     assert deployed.do(SetClock("n1", 1.25, -3600.0)) == {"rate": 1.25, "offset": -3600.0}
     deployed.do(Kill("n1"))
@@ -66,6 +67,7 @@ def test_a_clock_is_reported_as_the_node_itself_reads_it(deployed):
     assert deployed.do(SetClock("n1")) == {"rate": 1.0, "offset": 0.0}
 
 
+@pytest.mark.costly
 def test_of_what_a_lying_disk_has_synced_a_power_cut_takes_a_part(deployed):
     for number in range(5):
         assert deployed.ask(type="write", value=number)["type"] == "write_ok"
@@ -81,6 +83,7 @@ def test_of_what_a_lying_disk_has_synced_a_power_cut_takes_a_part(deployed):
     assert 5 <= len(values) < 200
 
 
+@pytest.mark.costly
 def test_a_node_that_ends_since_its_disk_is_full_does_as_it_has_to(deployed):
     before = deployed.ask(type="read")["values"]
     deployed.do(SetDisk("n1", full=True))
@@ -94,6 +97,7 @@ def test_a_node_that_ends_since_its_disk_is_full_does_as_it_has_to(deployed):
     assert "No space left on device" in stopped.error
 
 
+@pytest.mark.costly
 def test_a_kill_that_comes_just_after_a_full_disk_ended_the_node_makes_no_crash_of_it(deployed):
     stat = Path(f"/proc/{deployed.do(Restart('n1'))['pid']}/stat")
     deployed.do(SetDisk("n1", full=True))
@@ -114,6 +118,7 @@ def test_a_kill_that_comes_just_after_a_full_disk_ended_the_node_makes_no_crash_
     assert "No space left on device" in stopped.error
 
 
+@pytest.mark.costly
 def test_a_disk_rots_or_is_replaced_while_its_node_is_down(deployed):
     deployed.ask(type="write", value="kept")
     deployed.do(Kill("n1"))
@@ -124,6 +129,7 @@ def test_a_disk_rots_or_is_replaced_while_its_node_is_down(deployed):
     assert deployed.ask(type="read")["values"] == []
 
 
+@pytest.mark.costly
 def test_a_host_that_can_not_do_what_faults_will_ask_refuses_before_any_node_starts(tmp_path, monkeypatch):
     monkeypatch.setenv("PATH", str(tmp_path))
     members = [Member("n1", "server", "", {})]

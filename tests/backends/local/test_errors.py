@@ -41,6 +41,7 @@ def test_a_node_whose_notes_can_not_be_written_has_no_bug(one):
     )
 
 
+@pytest.mark.costly
 def test_an_error_of_the_machine_is_a_remark_about_the_run_and_no_crash():
     nemesis = SimpleNamespace(deliver=lambda _event, _now: None)
     run = Phases(SimpleNamespace(now=lambda: 0), None, nemesis, lambda: False, None, fail_fast=True)

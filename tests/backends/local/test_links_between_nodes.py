@@ -135,6 +135,7 @@ def test_a_link_of_a_node_that_does_not_exist_is_answered_with_a_sentence(pair):
     assert done.error == "The cluster has no node 'n9'."
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("links", "sentence"),
     [

@@ -107,6 +107,7 @@ def controller(tmp_path):
     process.stderr.close()
 
 
+@pytest.mark.costly
 def test_nothing_is_left_after_close_and_closing_twice_is_fine(deploy, tmp_path):
     harness = deploy(3)
     ports = ports_of(harness.cluster)
@@ -121,6 +122,7 @@ def test_nothing_is_left_after_close_and_closing_twice_is_fine(deploy, tmp_path)
     assert not (tmp_path / "nodes/agent.pyz").exists()
 
 
+@pytest.mark.costly
 def test_nothing_is_left_after_the_controller_was_killed(controller):
     process, what = controller
     process.kill()
@@ -128,6 +130,7 @@ def test_nothing_is_left_after_the_controller_was_killed(controller):
     wait_until_gone(what["pids"], what["ports"])
 
 
+@pytest.mark.costly
 def test_nothing_is_left_after_the_supervisor_was_killed_while_a_node_was_stopped(deploy):
     harness = deploy(3)
     ports = ports_of(harness.cluster)
@@ -142,6 +145,7 @@ def test_nothing_is_left_after_the_supervisor_was_killed_while_a_node_was_stoppe
     assert not harness.cluster.placement.archive.exists()
 
 
+@pytest.mark.costly
 def test_nothing_is_left_after_controller_and_supervisor_were_killed_together(controller):
     process, what = controller
     process.kill()
@@ -150,6 +154,7 @@ def test_nothing_is_left_after_controller_and_supervisor_were_killed_together(co
     wait_until_gone(what["pids"], what["ports"])
 
 
+@pytest.mark.costly
 def test_nothing_is_left_after_the_controller_was_killed_while_the_supervisor_stood_still(controller):
     process, what = controller
     os.kill(what["pids"][-1], signal.SIGSTOP)
@@ -158,6 +163,7 @@ def test_nothing_is_left_after_the_controller_was_killed_while_the_supervisor_st
     wait_until_gone(what["pids"], what["ports"])
 
 
+@pytest.mark.costly
 def test_a_node_that_is_stuck_in_its_own_code_does_not_outlive_its_supervisor(deploy):
     harness = deploy(1)
     pid = harness.once(NodeUp).pid
@@ -168,6 +174,7 @@ def test_a_node_that_is_stuck_in_its_own_code_does_not_outlive_its_supervisor(de
     wait_until_gone([pid], [])
 
 
+@pytest.mark.costly
 def test_nothing_is_left_after_a_keyboard_interrupt(controller):
     process, what = controller
     process.send_signal(signal.SIGINT)
@@ -176,6 +183,7 @@ def test_nothing_is_left_after_a_keyboard_interrupt(controller):
     wait_until_gone(what["pids"], what["ports"])
 
 
+@pytest.mark.costly
 def test_an_interrupt_of_the_controllers_process_group_reaches_no_node(controller):
     process, what = controller
     assert all(os.getsid(pid) != os.getsid(process.pid) for pid in what["pids"])
@@ -183,6 +191,7 @@ def test_an_interrupt_of_the_controllers_process_group_reaches_no_node(controlle
     assert len(groups) == len(what["pids"])
 
 
+@pytest.mark.costly
 def test_nothing_is_left_when_opening_is_interrupted(tmp_path):
     interrupts = []
 
@@ -205,6 +214,7 @@ def test_nothing_is_left_when_opening_is_interrupted(tmp_path):
     assert not (tmp_path / "nodes/agent.pyz").exists()
 
 
+@pytest.mark.costly
 def test_the_supervisor_itself_kills_everything_when_it_is_told_to_terminate(deploy):
     harness = deploy(2)
     harness.events += harness.cluster.poll(0)
@@ -214,6 +224,7 @@ def test_the_supervisor_itself_kills_everything_when_it_is_told_to_terminate(dep
     wait_until_gone(pids, ports)
 
 
+@pytest.mark.costly
 def test_a_supervisor_that_is_told_to_terminate_does_not_carry_out_a_waiting_restart(deploy):
     cluster = deploy(1).cluster
     supervisor = cluster.placement.supervisor
@@ -226,6 +237,7 @@ def test_a_supervisor_that_is_told_to_terminate_does_not_carry_out_a_waiting_res
     assert supervisor.wait(timeout=20) == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("error", [OSError("No space left on device"), KeyboardInterrupt()])
 def test_nothing_is_left_when_closing_the_clients_fails(error, deploy, monkeypatch):
     cluster = deploy(2).cluster

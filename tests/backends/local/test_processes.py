@@ -207,6 +207,7 @@ def test_a_retired_session_is_not_heard_of_again(one):
     assert not [event for event in one.events if getattr(event, "client", None) == "c1"]
 
 
+@pytest.mark.costly
 def test_a_node_that_does_not_start_is_named_with_the_end_of_its_log(deploy, tmp_path):
     with pytest.raises(HarnessError) as error:
         deploy(3, refuse="n2")
@@ -216,6 +217,7 @@ def test_a_node_that_does_not_start_is_named_with_the_end_of_its_log(deploy, tmp
     assert not (tmp_path / "nodes/agent.pyz").exists()
 
 
+@pytest.mark.costly
 def test_a_damaged_disk_that_prevents_a_restart_is_an_error_of_the_machine(deploy, tmp_path):
     harness = deploy(2)
     harness.request("n1", type="write", value="a")

@@ -30,6 +30,7 @@ def client_events(harness):
     ]
 
 
+@pytest.mark.costly
 def test_a_request_that_is_made_twice_is_carried_out_twice_and_no_client_hears_of_it(deploy):
     harness = deploy(1, system=KV, watch=())
     for _ in range(2):
@@ -38,6 +39,7 @@ def test_a_request_that_is_made_twice_is_carried_out_twice_and_no_client_hears_o
     assert client_events(harness) == []
 
 
+@pytest.mark.costly
 def test_a_request_to_a_node_that_is_down_has_no_answer_and_does_not_wait_for_one(deploy):
     harness = deploy(1, watch=())
     harness.do(Kill("n1"))
@@ -47,6 +49,7 @@ def test_a_request_to_a_node_that_is_down_has_no_answer_and_does_not_wait_for_on
     assert harness.do(Request("n1", {"type": "read"}, PATIENCE))["answer"]["values"] == []
 
 
+@pytest.mark.costly
 def test_a_request_that_a_stopped_node_leaves_lying_is_given_up_and_its_late_answer_dropped(deploy):
     harness = deploy(1, watch=())
     harness.do(Pause("n1"))
@@ -58,6 +61,7 @@ def test_a_request_that_a_stopped_node_leaves_lying_is_given_up_and_its_late_ans
     assert len(client_events(harness)) == 1
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("action", [SetClock("n1", rate=1.1), SetDisk("n1", lose_syncs=True)])
 def test_an_action_fails_if_its_capability_was_not_requested(deploy, action):
     assert "the host's" in deploy(1, watch=()).attempt(action).error

@@ -77,6 +77,7 @@ def test_faults_on_links_cut_one_direction_add_up_and_end(cluster):
     wait_for_link(cluster, "n1", "n2")
 
 
+@pytest.mark.costly
 def test_a_link_that_has_a_rate_still_carries_messages(cluster):
     do(cluster, SetLinks("narrow", {("n1", "n2"): LinkPolicy(rate=100_000)}))
     wait_for_link(cluster, "n1", "n2")

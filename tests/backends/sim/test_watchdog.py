@@ -56,6 +56,7 @@ def system(tmp_path, monkeypatch):
     return write
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     "body",
     [
@@ -74,6 +75,7 @@ def test_a_step_that_does_not_end_is_undecided_and_its_line_is_named(system, bod
     assert f"mine.py, line {7 if 'try' in body else 6}, in serve_any" in said
 
 
+@pytest.mark.costly
 def test_a_search_that_meets_a_loop_stops_and_names_the_seed(system):
     campaign = explore(Task(system("while True: pass"), (), Limits(), Vocabulary()), first=4, seeds=500)
     valid, reason = judge(campaign)

@@ -45,6 +45,7 @@ def system(**changes):
     return type("Mine", (System,), {**about, "__module__": __name__})
 
 
+@pytest.mark.costly
 def test_a_broken_word_fails_a_run_in_which_no_client_was_hurt():
     sentence = r"(?s)n1 broke the rule logged: An answer is on disk\..*No\s+client\s+was\s+hurt"
     with pytest.raises(ViolationFound, match=sentence), Cluster(system(waits=False)) as cluster:

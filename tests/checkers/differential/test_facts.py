@@ -290,6 +290,7 @@ def test_a_fact_is_true_where_the_witness_alone_suggests_more(seed, holds):
     assert all(facts.values())
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", ["bank", "consensus"])
 def test_the_words_of_a_workload_are_true(name):
     facts = [found for seed in range(300) for found in facts_about(name, seed)]
@@ -300,6 +301,7 @@ def test_the_words_of_a_workload_are_true(name):
     assert wanted <= {holds for holds, _, _ in facts}
 
 
+@pytest.mark.costly
 def test_only_an_operation_without_an_outcome_is_drawn_as_one_that_may_still_take_effect():
     name = "register, unique values"
     drawn_as = set()

@@ -163,6 +163,7 @@ def test_each_option_is_drawn_or_bears_on_no_verdict():
     assert DRAWN | ELSEWHERE.keys() | BEAR_ON_NO_VERDICT == set(KEYWORDS)
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=200, seconds=30, least=1_000)
 def test_the_verdict_under_any_options_is_that_of_the_oracle(seeds, tmp_path):
     met = Counter()

@@ -20,6 +20,7 @@ TYPES["rising counter"] = sequential_types.Counter(1, 2, 3, 0)
 TYPES["falling counter"] = sequential_types.Counter(-1, -2)
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=100, seconds=30, least=300)
 @pytest.mark.parametrize("name", TYPES)
 def test_small_histories_get_the_oracles_verdict_and_a_proof(name, seeds, monkeypatch):
@@ -65,6 +66,7 @@ LONG = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("model", "lines"), LONG.values(), ids=LONG)
 def test_a_long_correct_history_needs_no_general_search(model, lines):
     history = build_history(lines())

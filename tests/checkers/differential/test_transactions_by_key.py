@@ -54,6 +54,7 @@ def test_what_is_refuted_by_one_key_is_refuted(name, monkeypatch):
     assert told > 50
 
 
+@pytest.mark.costly
 def test_a_view_that_forgets_something_else_would_be_found_out(monkeypatch):
     """If reads lost their answers' last elements, histories without a fault would be refuted."""
     monkeypatch.setattr(transactions_by_key, "SPLIT_MIN_CALLS", 0)
@@ -101,6 +102,7 @@ def crowd(seed, transactions=200, clients=20):
     return lines
 
 
+@pytest.mark.costly
 def test_a_stale_read_among_many_open_transactions_is_refuted_by_its_key():
     history = build_history(crowd(1), keyed="no")
     result = check_linearizable(history, ListAppend, keyed="no", timeout=60)
@@ -179,6 +181,7 @@ def test_other_models_are_not_looked_at_by_keys(monkeypatch):
     assert transactions_by_key.refuted(normalised.keys[0], normalised.kinds, model, state, Budget()) is None
 
 
+@pytest.mark.costly
 def test_no_view_of_a_linearizable_history_is_accepted_as_a_refutation():
     """Whatever is looked at of all operations, the verifier finds an order of it."""
     rng = random.Random(1)

@@ -61,6 +61,7 @@ def by_windows(stage, calls, kinds, model, _initial, budget, **_):
     return next(filter(None, found), NOTHING_FOUND)
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=60, seconds=15, least=300)
 @pytest.mark.parametrize("name", WITH_WINDOWS)
 def test_a_history_with_a_refuted_window_is_invalid_and_its_proof_holds(name, seeds, monkeypatch):
@@ -68,6 +69,7 @@ def test_a_history_with_a_refuted_window_is_invalid_and_its_proof_holds(name, se
     assert any(proof["past"] is not None for proof in refuted_only_by(decide, name, seeds, monkeypatch))
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=180, seconds=15, least=900)
 @pytest.mark.parametrize("name", MERGING)
 def test_merged_states_refute_only_invalid_histories(name, seeds, monkeypatch):
@@ -75,6 +77,7 @@ def test_merged_states_refute_only_invalid_histories(name, seeds, monkeypatch):
     assert any(proof["kind"] == "prices" for proof in refuted_only_by(decide, name, seeds, monkeypatch))
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=180, seconds=15, least=900)
 @pytest.mark.parametrize("name", BANKS)
 def test_a_bank_with_a_shortfall_is_invalid_and_its_proof_holds(name, seeds, monkeypatch):
@@ -98,6 +101,7 @@ def valid_histories(name, seeds):
             yield history, assumed | {"key": None}
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=60, seconds=15, least=300)
 @pytest.mark.parametrize("name", WITH_WINDOWS)
 def test_no_window_of_a_valid_history_is_accepted_as_a_proof(name, seeds):
@@ -119,6 +123,7 @@ def test_no_window_of_a_valid_history_is_accepted_as_a_proof(name, seeds):
     assert searched > seeds.count / 10
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=60, seconds=15, least=300)
 @pytest.mark.parametrize("name", BANKS)
 def test_no_shortfall_of_a_valid_history_is_accepted_as_a_proof(name, seeds):

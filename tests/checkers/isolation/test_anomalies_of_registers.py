@@ -111,6 +111,7 @@ def test_what_each_order_of_writes_would_lead_to_is_told():
     assert all(sentence.startswith("If ") for sentence in violation.evidence["explanation"])
 
 
+@pytest.mark.costly
 def test_without_a_solver_many_combinations_of_orders_stay_open(monkeypatch):
     choices = Choices()
     choices.exclude({(1, 2), (3, 4)}, "one")

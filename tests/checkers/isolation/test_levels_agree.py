@@ -32,6 +32,7 @@ def disagreements(lines, model):
             yield f"{level} says that {named[1]} holds"
 
 
+@pytest.mark.costly
 @pytest.mark.seeds(fixed=15, seconds=45)
 @pytest.mark.parametrize("kind", KINDS)
 def test_verdicts_at_different_levels_agree(kind, seeds):

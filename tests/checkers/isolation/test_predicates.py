@@ -121,6 +121,7 @@ def compare(seeds):
     assert min(verdicts[True], verdicts[False]) > verdicts.total() / 20
 
 
+@pytest.mark.costly
 def test_verdicts_names_and_certificates_agree_with_brute_force():
     compare(range(25))
 
@@ -188,6 +189,7 @@ def test_an_anomaly_deep_in_a_long_group_is_proved_by_a_few_transactions(level):
     assert splitbrain.verify(verdict.certificate, lines).holds is True
 
 
+@pytest.mark.costly
 def test_a_group_that_is_too_long_to_search_is_unknown_and_says_what_to_do(monkeypatch):
     monkeypatch.setattr("splitbrain.checkers.isolation.predicates.check.MAX_STEPS", 1000)
     # A count that no subset of thirty inserts explains, since each inserts two rows.
@@ -262,6 +264,7 @@ def on_two_keys(random):
     return build_history(keyed), build_history(plain, keyed="no")
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("count", [60, pytest.param(1_500, marks=pytest.mark.slow)])
 def test_keys_change_no_verdict_of_any_level(count):
     for seed in range(count):

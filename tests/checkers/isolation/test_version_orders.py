@@ -54,6 +54,7 @@ def test_writes_that_keep_to_real_time_spare_the_search_among_all_orders(level, 
     assert check_history(stale_readers(Random(1), 600, lag=15), RwRegister, consistency=level).valid is True
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("count", [15, pytest.param(400, marks=pytest.mark.slow)])
 def test_the_search_changes_no_verdict_of_the_solver(count, monkeypatch):
     pytest.importorskip("pysat")

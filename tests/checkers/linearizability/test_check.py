@@ -256,6 +256,7 @@ def test_a_budget_ends_at_its_last_configuration():
         budget.spend()
 
 
+@pytest.mark.costly
 def test_the_same_history_gives_the_same_result(small):
     for seed in range(300):
         name, lines = small.draw(seed)
@@ -271,6 +272,7 @@ def test_crashed_operations_of_unobserved_values_cost_nothing(check):
     assert result.valid is False
 
 
+@pytest.mark.costly
 def test_deciding_imports_no_graph_library():
     code = "import sys, splitbrain.checkers.linearizability.check; print('networkx' in sys.modules)"
     assert (
@@ -291,6 +293,7 @@ def test_large_values_end_a_check_in_time_too():
     assert "while its values were compared" in result.reason
 
 
+@pytest.mark.costly
 def test_an_unknown_says_what_each_algorithm_said_before_it():
     crashed = [{"process": 200, "type": "invoke", "f": "cas", "value": [7, 9]}]
     crashed += [

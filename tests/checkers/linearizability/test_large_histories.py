@@ -183,6 +183,7 @@ def test_kinds_by_patterns_are_those_that_the_model_describes_one_by_one(model, 
     assert 10 < refused < 200
 
 
+@pytest.mark.costly
 def test_compiled_and_uncompiled_the_verdict_and_its_proof_are_the_same(small):
     for seed in range(200):
         name, lines = draw(small, seed)

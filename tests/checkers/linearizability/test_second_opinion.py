@@ -95,6 +95,7 @@ def test_a_read_that_no_transfers_add_up_to_is_named():
     assert "no choice of the timed-out and overlapping transfers explains read" in result.reason
 
 
+@pytest.mark.costly
 def test_a_hard_key_is_put_off_until_the_others_are_decided():
     lines = [
         line

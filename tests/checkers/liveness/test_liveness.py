@@ -215,6 +215,7 @@ OPERATIONS = st.lists(
 CALMS = st.lists(st.builds(lambda start, length: healthy(start, start + length), TIMES, TIMES), max_size=3)
 
 
+@pytest.mark.costly
 @given(CALMS, OPERATIONS)
 def test_checker_and_verifier_agree_on_every_history(spans, operations):
     result = check(spans, operations)

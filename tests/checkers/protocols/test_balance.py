@@ -97,6 +97,7 @@ def test_few_requests_prove_nothing():
     assert checked(spread(24, {"s1": 0, "s2": 0, "s3": 0, "s4": 1}, Random(1))).valid is True
 
 
+@pytest.mark.costly
 @settings(max_examples=30)
 @given(st.integers(1, 400), st.lists(st.integers(1, 9), min_size=4, max_size=4), st.integers(0, 99))
 def test_the_verifier_agrees_about_any_balancer(count, actual, seed):

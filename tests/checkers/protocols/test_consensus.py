@@ -106,6 +106,7 @@ NOTES = st.lists(
 )
 
 
+@pytest.mark.costly
 @given(NOTES)
 def test_checker_and_verifier_agree_on_any_notes(notes):
     checked(*notes)

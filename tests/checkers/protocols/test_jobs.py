@@ -82,6 +82,7 @@ def test_nobody_knows_what_a_job_without_an_answer_would_have_returned():
     assert checked(*COUNT, None, kind="info").valid == "unknown"
 
 
+@pytest.mark.costly
 @given(st.sampled_from(sorted(LINES)), st.randoms(use_true_random=False), st.integers(0, 3))
 def test_the_verifier_agrees_about_any_output(f, random, damage):
     lines = [LINES[f](Random(random.random())) for _ in range(random.randrange(7))]

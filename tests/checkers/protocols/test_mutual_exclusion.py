@@ -108,6 +108,7 @@ NOTES = st.lists(
 )
 
 
+@pytest.mark.costly
 @given(NOTES, st.integers(1, 3))
 def test_checker_and_verifier_agree_on_any_notes(notes, apart):
     checked(*notes, apart=apart)

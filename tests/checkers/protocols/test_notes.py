@@ -70,6 +70,7 @@ def test_values_keep_their_types(tmp_path):
     assert [repr(note.fields["v"]) for (note,) in load_notes(tmp_path).values()] == ["1", "True", "nan"]
 
 
+@pytest.mark.costly
 def test_notes_that_stay_in_their_file_are_the_same_as_those_in_a_list(tmp_path):
     lines = [b'{"time":%d,"kind":"%c","fields":{"v":%d}}\n' % (n, b"abc"[n % 3], n) for n in range(60_000)]
     lines[30_000] = b"nonsense\n"
@@ -118,6 +119,7 @@ def test_pages_are_packed_only_when_there_are_many_and_then_all_but_a_few():
     assert table.at(0) == {"kept": True}
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("packed_early")
 def test_a_contradiction_of_an_entry_whose_page_was_packed_long_ago_is_found(tmp_path):
     elected = b'{"time":0,"kind":"elected","fields":{"term":2,"last":2,"digest":"%016x"}}\n' % 2

@@ -74,6 +74,7 @@ def test_a_lock_that_never_changed_hands_tested_nothing():
     assert checked("1a 1r 1w 1x 2a? 1a 1r 1w 1x").valid == "unknown"
 
 
+@pytest.mark.costly
 def test_checker_and_verifier_agree_on_random_schedules():
     random = Random(1)
     verdicts = set()

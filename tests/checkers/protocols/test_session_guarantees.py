@@ -133,6 +133,7 @@ OPERATIONS = st.lists(
 )
 
 
+@pytest.mark.costly
 @given(OPERATIONS)
 def test_checker_and_verifier_agree_on_any_history(operations):
     """Operations overlap: one that is held back ends before the next one of its process."""

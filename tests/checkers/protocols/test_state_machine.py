@@ -67,6 +67,7 @@ COMMAND = st.tuples(st.integers(1, 4), st.sampled_from("xy"))
 SNAPSHOT = st.fixed_dictionaries({"slot": st.integers(1, 4) | st.none()})
 
 
+@pytest.mark.costly
 @given(st.lists(COMMAND, min_size=1, max_size=5), st.lists(COMMAND | SNAPSHOT, max_size=5))
 def test_checker_and_verifier_agree_on_any_notes(commands, with_snapshots):
     checked(a=commands, b=with_snapshots)

@@ -32,6 +32,7 @@ def test_answers_of_operations_that_change_something_are_corrupted_too():
     assert score["by_kind"]["stale"]["caught"] == score["by_kind"]["stale"]["tried"] > 1
 
 
+@pytest.mark.costly
 def test_a_model_whose_calls_can_go_several_ways_is_measured():
     calls = [("send", "a", 0), ("poll", None, [[0, "a"]])]
     history = build_history(
@@ -92,6 +93,7 @@ def test_unique_values_score_high(small):
     assert score.share > 0.8
 
 
+@pytest.mark.costly
 def test_few_values_with_crashes_score_low_and_say_what_would_go_missed(small):
     score = _score(*_valid(small, 3, operations=120, **POOR))
     assert score.bugs > 10
@@ -135,6 +137,7 @@ def test_work_is_bounded(small):
     assert 0 < score.bugs < 200
 
 
+@pytest.mark.costly
 def test_other_data_types_are_corrupted_by_what_their_models_allow():
     rng = random.Random(4)
     lines = []
@@ -178,6 +181,7 @@ def test_values_of_other_keys_are_tried_where_there_are_several(small):
     assert score.by_kind["other-key"].caught == score.by_kind["other-key"].tried > 3
 
 
+@pytest.mark.costly
 def test_appends_are_corrupted_too(small):
     valid = _valid(
         small, 2, Kv, functions=("get", "append", "put"), values="unique", operations=80, crash=0.05
@@ -220,6 +224,7 @@ def _as_oracle_sees_it(replay, corrupted):
     return ops
 
 
+@pytest.mark.costly
 def test_caught_and_missed_agree_with_brute_force_on_small_histories(small):
     rng = random.Random(8)
     seen = {True: 0, False: 0}
@@ -243,6 +248,7 @@ def test_caught_and_missed_agree_with_brute_force_on_small_histories(small):
     assert min(seen.values()) > 50
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("reach", [3, 300])
 def test_what_a_window_catches_is_caught_in_the_whole(small, monkeypatch, reach):
     monkeypatch.setattr(mutations, "MAX_RECOMPUTED_CALLS", reach)
@@ -270,6 +276,7 @@ def test_what_a_window_catches_is_caught_in_the_whole(small, monkeypatch, reach)
     assert caught > 20
 
 
+@pytest.mark.costly
 def test_what_is_caught_where_the_bug_was_not_followed_to_its_end_is_caught_where_it_was(small, monkeypatch):
     followed_less = caught = 0
     for seed in range(200):
@@ -295,6 +302,7 @@ def test_what_is_caught_where_the_bug_was_not_followed_to_its_end_is_caught_wher
     assert caught > 5
 
 
+@pytest.mark.costly
 def test_a_long_history_is_cut_off_behind_what_fits(small, monkeypatch):
     valid = _valid(small, 3, operations=300, **UNIQUE)
     whole = _score(*valid)

@@ -105,6 +105,7 @@ def test_hostile_text_stays_text(told, copies):
     assert any(each and "<script>&" in each for each in titles(ET.fromstring(text)))
 
 
+@pytest.mark.costly
 def test_thousands_of_messages_give_a_bounded_picture_that_says_what_it_leaves_out(long_run):
     text = render_lamport(*long_run)
     root = ET.fromstring(text)

@@ -76,6 +76,7 @@ def test_the_notes_that_break_a_promise_are_marked():
     assert all("decides to" in line for line in marked)
 
 
+@pytest.mark.costly
 def test_thousands_of_messages_are_told_in_two_hundred_lines_with_all_that_is_cited(long_run):
     _, outcome, assessment = long_run
     assert len(outcome.trace.entries) > 10_000
@@ -87,6 +88,7 @@ def test_thousands_of_messages_are_told_in_two_hundred_lines_with_all_that_is_ci
     assert re.search(r"left out: .*[89]\d\d operations", text)
 
 
+@pytest.mark.costly
 def test_lines_stay_within_the_width_that_is_asked_for(long_run):
     assert max(map(len, render_narrative(*long_run, width=80).split("\n"))) <= 80
 

@@ -76,6 +76,7 @@ def test_files_of_other_cases_have_no_new_fields():
     assert "adversary" not in written["network"]
 
 
+@pytest.mark.costly
 def test_a_role_of_three_is_also_tried_with_five_unless_its_size_is_given():
     def acceptors(space):
         return {sum(each.role == "acceptor" for each in draw(space, seed).members) for seed in range(50)}
@@ -118,6 +119,7 @@ def test_phases_that_reach_minorities_expose_a_wrong_choice_of_value():
     assert any(assess(space.resolve(case), simulate(case, space.resolve(case))).kinds for case in cases)
 
 
+@pytest.mark.costly
 def test_lost_messages_excuse_a_participant_in_doubt_and_so_does_a_lossy_network_until_it_settles():
     space = open_space("two-phase-commit", (), Limits())
     base = draw(space, 0)
@@ -142,6 +144,7 @@ def test_lost_messages_excuse_a_participant_in_doubt_and_so_does_a_lossy_network
     assert not assess(space.resolve(case), outcome).kinds
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("settles", [None, 9_000_000_000])
 def test_a_promise_sees_the_crashes_of_a_run_whose_disks_are_slow(settles):
     """Three-phase commit may block a participant that crashed itself, while the coordinator is down."""
@@ -155,6 +158,7 @@ def test_a_promise_sees_the_crashes_of_a_run_whose_disks_are_slow(settles):
     assert assess(resolve(case), simulate(case, resolve(case))).kinds == ()
 
 
+@pytest.mark.costly
 def test_states_are_not_counted_where_the_nodes_write_a_single_kind_of_note():
     def extent(system):
         search = explore(Task(system, (), Limits(), sample=0), seeds=2)

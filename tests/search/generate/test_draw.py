@@ -27,6 +27,7 @@ def drawn(raft):
     return [draw(raft, seed) for seed in SEEDS]
 
 
+@pytest.mark.costly
 def test_the_same_seed_gives_the_same_case():
     first = [draw_case("kv", (), seed) for seed in range(20)]
     surveyed.cache_clear()

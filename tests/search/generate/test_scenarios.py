@@ -73,6 +73,7 @@ def test_a_crowd_finds_the_stale_reads_of_a_deposed_leader():
     assert any("LIN" in broken(space, case) for case in crowded)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("nodes", "changes"), [("3", 0), ("4", 2), ("5", 3)])
 def test_two_changes_are_asked_of_an_even_number_of_servers(nodes, changes):
     """Of five, one is removed first. Any two majorities of three servers less one would share a server."""

@@ -40,6 +40,7 @@ def test_every_dense_case_can_be_run_on_processes(paxos, dense):
         assert prepare_again(structs.replace(spec, plan=case.plan(paxos))).spec.on == "local"
 
 
+@pytest.mark.costly
 def test_dense_cases_strike_after_effects_and_send_stale_messages(paxos, dense):
     faults = [fault for case in dense for fault in case.plan(paxos).faults]
     assert {each.fault for each in faults if each.when} >= {"kill", "power-cut", "partition"}
@@ -72,10 +73,12 @@ def test_episodes_beside_dense_cases_are_calm_unless_the_user_chose_the_rate():
         assert (first.is_dense, first.options(space).rate) == (False, expected)
 
 
+@pytest.mark.costly
 def test_no_dense_case_depends_on_triggers_alone(paxos, dense):
     assert all(any(fault.when is None for fault in case.plan(paxos).faults) for case in dense)
 
 
+@pytest.mark.costly
 def test_only_a_calm_case_has_to_serve(paxos, dense):
     calm = [case for case in dense if not case.plan(paxos).safety_only]
     assert len(calm) == len(dense) // 4
@@ -89,6 +92,7 @@ def test_a_search_does_not_borrow_the_plan_or_the_settings_of_a_seeded_bug():
     assert all(correct.case(seed, 60).episodes == broken.case(seed, 60).episodes for seed in range(10))
 
 
+@pytest.mark.costly
 def test_servers_get_lasting_loss_delay_and_slow_disks_on_all_nodes_under_other_faults():
     space = open_space(RunOptions("etcd"))
     source = RandomCases(space, 0, Progress())

@@ -100,6 +100,7 @@ def test_no_fault_waits_for_a_leader_while_a_majority_is_hit(etcd):
     assert "leader" not in [each.target for each in later]
 
 
+@pytest.mark.costly
 def test_each_fault_comes_on_each_role_before_any_is_repeated_there():
     space = open_space(RunOptions(QUEUE, on="local", faults=("kill", "pause")))
     for seed in range(10):
@@ -112,6 +113,7 @@ def test_workers_get_no_load_that_would_only_be_a_backlog():
     assert not open_space(RunOptions(QUEUE, on="local")).varies_load
 
 
+@pytest.mark.costly
 def test_the_only_node_is_not_left_down_for_long():
     space = open_space(RunOptions(f"{TOY}:Toy", nodes="1", faults=("kill", "pause")))
     mains = {
@@ -121,6 +123,7 @@ def test_the_only_node_is_not_left_down_for_long():
     assert ("kill", "long") not in mains
 
 
+@pytest.mark.costly
 def test_what_the_user_fixed_is_not_varied():
     fixed = RunOptions("etcd", nodes="3", workload="watch", faults=("kill",), settings=("snapshot_count=7",))
     space = open_space(fixed)
@@ -130,6 +133,7 @@ def test_what_the_user_fixed_is_not_varied():
         assert {each.fault for each in case.plan(space).faults} == {"kill"}
 
 
+@pytest.mark.costly
 def test_with_a_build_to_upgrade_to_versions_are_mixed_before_other_faults(tmp_path):
     (tmp_path / "etcd").touch(mode=0o755)
     space = open_space(RunOptions("etcd", faults=("lossy",), settings=(f"server.upgrade_to={tmp_path}",)))
@@ -137,12 +141,14 @@ def test_with_a_build_to_upgrade_to_versions_are_mixed_before_other_faults(tmp_p
     assert {(each.fault, *each.target) for each in firsts} >= {("upgrade", f"n{n}") for n in (1, 2, 3)}
 
 
+@pytest.mark.costly
 def test_a_fault_that_was_asked_for_and_cannot_work_is_refused():
     assert "partition" not in open_space(RunOptions("etcd", on="local")).faults
     with pytest.raises(UsageError, match="use --on netns"):
         open_space(RunOptions("etcd", on="local", faults=("partition",)))
 
 
+@pytest.mark.costly
 def test_the_first_run_of_a_search_has_the_defaults(etcd):
     for seed in range(10):
         case = RandomCases(etcd, seed, Progress()).next_case(60, may_be_heavy=True)
@@ -153,6 +159,7 @@ def test_only_servers_with_a_leader_are_tried_with_five_nodes(etcd):
     assert (list(etcd.rooms), list(open_space(RunOptions("valkey-cluster")).rooms)) == ([None, "5"], [None])
 
 
+@pytest.mark.costly
 def test_a_search_says_at_the_start_if_one_run_may_outlast_its_time(etcd, tmp_path):
     warnings = [
         RealSearch(etcd, tmp_path, Budget(seconds), 0).warning_about_time() for seconds in (15, 300, None)
@@ -176,6 +183,7 @@ def test_log_lines_differ_by_their_words_alone():
     assert kind_of(line.format(1, "leader", "x")) != kind_of(line.format(1, "follower", "x"))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("outcomes", "valid", "said"),
     [
@@ -265,6 +273,7 @@ def test_a_newly_satisfied_assertion_is_news_and_one_that_no_run_satisfied_is_li
     assert assertions_in(first | second) == {"overdrawn": False, "retried": True}
 
 
+@pytest.mark.costly
 def test_a_search_of_an_application_opens_with_dense_strikes_and_later_ones_vary(etcd):
     space = open_space(RunOptions(QUEUE, faults=("lost-reply", "kill")))
     (opening,) = CaseGenerator(space, 0).opening(60).plan(space).faults
@@ -276,6 +285,7 @@ def test_a_search_of_an_application_opens_with_dense_strikes_and_later_ones_vary
     assert any(fault.parameters.get("strikes") == 1 for fault in later)
 
 
+@pytest.mark.costly
 def test_no_pause_is_planned_while_its_node_may_be_dead():
     space = open_space(RunOptions("etcd", faults=("kill", "pause")))
     episodes = {tuple(episode.names) for case in cases(space, 30) for episode in case.episodes}

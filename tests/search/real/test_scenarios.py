@@ -39,6 +39,7 @@ def test_the_first_fault_of_a_search_restarts_all_nodes(system, fault):
     assert (first.fault, first.target) == (fault, "all")
 
 
+@pytest.mark.costly
 def test_a_blackout_comes_with_maintenance_and_with_other_faults(etcd):
     episodes = [episode for case in first_cases(etcd, 60) for episode in case.episodes]
     company = {name for episode in episodes if "blackout" in episode.names for name in episode.names}

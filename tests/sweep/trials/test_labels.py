@@ -152,6 +152,7 @@ def test_a_statement_loses_its_values_and_comments(statement, label):
     assert label_of(statement) == label
 
 
+@pytest.mark.costly
 @given(st.text())
 def test_no_text_gets_out_of_its_quotes(text):
     quoted = text.replace("'", "''")

@@ -138,6 +138,7 @@ REQUESTS = st.lists(
 )
 
 
+@pytest.mark.costly
 @settings(max_examples=100, deadline=None)
 @given(REQUESTS)
 def test_replay_gives_back_the_state_and_the_answers(requests):

@@ -88,6 +88,7 @@ def test_after_a_crash_it_asks_the_server_that_it_had_chosen():
     assert answer(again, server).replies == [("c1", 1, {"type": "request_ok", "value": 7})]
 
 
+@pytest.mark.costly
 def test_servers_get_requests_by_their_weights():
     counts = served(balancer("weighted"), 3000)
     assert [round(counts[server] / 200) for server in SERVERS] == [8, 4, 2, 1]

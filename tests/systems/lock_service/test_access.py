@@ -1,5 +1,7 @@
 """Access lists in a whole cluster."""
 
+import pytest
+
 from splitbrain.faults.plan import Plan
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.simulation.check_case import assess
@@ -8,6 +10,7 @@ from splitbrain.spec.run_spec import RunSpec, places
 from splitbrain.systems.lock_service import LockService
 
 
+@pytest.mark.costly
 def test_every_client_is_served_by_the_one_worker_that_may_lock_a_file():
     case = RunSpec(
         system="lock-service",

@@ -192,12 +192,14 @@ def test_conformance_names_the_rule_that_a_program_breaks(program, edits, failed
     assert [each.rule for each in results if each.held is False] == failed
 
 
+@pytest.mark.costly
 def test_the_conformance_command_takes_a_bare_path(program, capsys):
     assert main(["conformance", program(RANDOM).removesuffix(":lockstep"), "--runs", "1"]) == 1
     said = capsys.readouterr().out
     assert re.search(f"FAILED +{conformance.DETERMINISTIC}\n +step 2: .*\n +one process: Note", said)
 
 
+@pytest.mark.costly
 def test_a_replay_file_does_not_run_a_program_that_nobody_allowed(program, tmp_path, capsys):
     from splitbrain.replay.file import write_replay
     from splitbrain.replay.replay import record

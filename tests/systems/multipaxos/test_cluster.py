@@ -37,6 +37,7 @@ def test_a_leader_that_hears_nobody_is_replaced():
         net.call("put", "k", "1", at=successor)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("writes", "compact_after"), [(150, 1000), (10, 8)])
 def test_a_server_catches_up_before_it_leads(writes, compact_after):
     with cluster(compact_after=compact_after) as (net, leader, late, other):
@@ -71,6 +72,7 @@ def test_no_promise_is_made_for_slots_that_a_snapshot_has_replaced():
         assert net[other].promised < [9, late]
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("compact_after", [12, 1000], ids=["snapshot", "commands"])
 def test_a_large_state_is_sent_in_parts(compact_after):
     with cluster(compact_after=compact_after) as (net, leader, late, _):

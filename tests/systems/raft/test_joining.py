@@ -1,5 +1,7 @@
 """An emptied server is misled neither by other emptied servers nor by what its forerunner was told."""
 
+import pytest
+
 from splitbrain.systems import Role
 from splitbrain.systems.contract import Started
 from splitbrain.systems.raft import RaftSystem
@@ -27,6 +29,7 @@ def change(cluster, among, kind, server):
     assert cluster.change(cluster.settled_leader(among), kind, server=server)["type"] == f"{kind}_ok"
 
 
+@pytest.mark.costly
 def test_spare_servers_found_no_second_cluster_while_the_members_are_replaced_in_turn():
     with RaftCluster(5, system=Clones) as cluster:
         leader = cluster.settled_leader()

@@ -37,6 +37,7 @@ def test_a_digest_covers_the_whole_log_before_it_its_term_and_its_command():
     )
 
 
+@pytest.mark.costly
 @given(increasing_terms, increasing_terms)
 def test_two_logs_with_one_digest_are_one_log(left, right):
     first = log_of(left)
@@ -45,6 +46,7 @@ def test_two_logs_with_one_digest_are_one_log(left, right):
         assert (first.digest_at(index) == second.digest_at(index)) == (left[:index] == right[:index])
 
 
+@pytest.mark.costly
 @given(increasing_terms, st.integers(1, 12), increasing_terms)
 def test_a_log_that_was_cut_and_went_on_is_as_if_it_had_never_held_the_rest(terms, first, more):
     log = log_of(terms)

@@ -90,6 +90,7 @@ def test_one_cut_link_deposes_no_leader(raft, seed):
     assert net[a].term == term
 
 
+@pytest.mark.costly
 def test_a_leader_with_a_stalled_disk_goes_on_serving(raft, seed):
     """The leader's syncs never end, while its heartbeats go on (hashicorp/raft 503)."""
     net, a, *_ = raft(seed, 3)
@@ -136,6 +137,7 @@ def test_no_change_is_made_before_the_first_commit(raft, seed):
     assert net.change(new, "remove_server", server=a, within=0.1).get("code") == 11
 
 
+@pytest.mark.costly
 def test_a_newcomer_votes_before_it_knows_of_its_addition(raft, seed):
     """A server that has missed its own addition is needed as a voter (etcd's test that learners vote)."""
     net, a, *_ = raft(seed, 3)
@@ -149,6 +151,7 @@ def test_a_newcomer_votes_before_it_knows_of_its_addition(raft, seed):
     assert writes(net)
 
 
+@pytest.mark.costly
 def test_a_snapshot_brings_members_and_sessions(raft, seed):
     """A server learns both only from a snapshot, which a power cut interrupts (hashicorp/raft 212)."""
     net, a, b, *_, e = raft(seed, 5, snapshot_after=3, snapshot_chunk=16, timeout=15)
@@ -249,6 +252,7 @@ def test_a_deposed_leader_confirms_no_addition(raft, seed):
     assert net.change(old, "add_server", server=server) == {}
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("delay", "needs_snapshots"), [(0.01, False), (0.1, True)])
 def test_a_distant_follower_does_not_stop_compaction(raft, delay, needs_snapshots):
     net, leader, far, _ = raft(1, 3, snapshot_after=100)
@@ -269,6 +273,7 @@ def test_the_smallest_clusters_keep_a_write_through_a_power_cut(raft, servers):
     assert net.call("get", "k", at=net.settled_leader()) == "kept"
 
 
+@pytest.mark.costly
 def test_a_batch_of_large_entries_is_limited_in_bytes(
     raft,
 ):

@@ -29,6 +29,7 @@ def survivors(node):
     return [fields for kind, fields in node.notes if kind == "began"][-1]
 
 
+@pytest.mark.costly
 def test_acknowledged_records_survive_a_power_cut_that_keeps_nothing(start):
     node = crash_with_unsynced(start)
     seed = next(seed for seed in range(99) if cut_keeps_nothing(node.directory, seed))
@@ -41,12 +42,14 @@ def cut_keeps_nothing(directory, seed):
     return random.Random(seed).choice([0, 1, 2]) == 0
 
 
+@pytest.mark.costly
 def test_unsynced_records_survive_a_kill(start):
     node = crash_with_unsynced(start)
     assert materialise(node.directory / DISK) > 0
     assert survivors(start())["records"] == ["kept-1", "kept-2", "lost", "torn"]
 
 
+@pytest.mark.costly
 def test_a_torn_record_is_dropped_noted_and_handed_on_apart(start):
     node = crash_with_unsynced(start, ["a longer record that will be torn"])
     assert cut(node.directory / DISK, 1, tear=True).torn
@@ -67,6 +70,7 @@ def test_a_torn_record_is_dropped_noted_and_handed_on_apart(start):
     assert survivors(start())["records"] == ["kept-1", "kept-2", "new"]
 
 
+@pytest.mark.costly
 def test_a_corrupt_record_before_the_last_keeps_the_node_from_starting(start):
     node = start()
     client = node.client()
@@ -80,6 +84,7 @@ def test_a_corrupt_record_before_the_last_keeps_the_node_from_starting(start):
     assert again.wait_end() == 1
 
 
+@pytest.mark.costly
 def test_replacing_the_log_leaves_the_new_one(start):
     node = start()
     client = node.client()
@@ -90,6 +95,7 @@ def test_replacing_the_log_leaves_the_new_one(start):
     assert survivors(start())["records"] == ["snapshot", "after"]
 
 
+@pytest.mark.costly
 @pytest.mark.skipif(not Path("/dev/full").exists(), reason="needs /dev/full")
 def test_a_full_disk_ends_the_node_with_a_sentence(start, tmp_path):
     (tmp_path / "n1").mkdir()
@@ -100,6 +106,7 @@ def test_a_full_disk_ends_the_node_with_a_sentence(start, tmp_path):
     assert "Traceback" not in node.log
 
 
+@pytest.mark.costly
 def test_a_slow_disk_delays_the_answer_and_a_read_that_needs_no_sync_is_not_wrong(start):
     node = start(system="splitbrain.systems.kv:KvSystem", settings={"sync_delay": 0.05})
     client = node.client()

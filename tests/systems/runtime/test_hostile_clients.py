@@ -3,6 +3,8 @@
 import time
 from types import SimpleNamespace
 
+import pytest
+
 from splitbrain.agent.event_loop import Loop
 from splitbrain.agent.hostile import HostileClient, attempts
 
@@ -23,6 +25,7 @@ REASONS = (
 )
 
 
+@pytest.mark.costly
 def test_a_node_refuses_whatever_strangers_try_and_answers_the_others(start):
     node = start(system="splitbrain.systems.kv:KvSystem", peers={"n2": ("127.0.0.1", 1)})
     honest = node.client()

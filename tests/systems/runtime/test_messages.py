@@ -102,6 +102,7 @@ def test_a_token_fits_one_name_only(node, token):
     assert "its hello has the wrong token" in node.said()
 
 
+@pytest.mark.costly
 def test_who_says_nothing_keeps_nobody_out(start):
     node = start()
     silent = [node.stranger("client") for _ in range(MAX_CONNECTIONS + 10)]
@@ -109,6 +110,7 @@ def test_who_says_nothing_keeps_nobody_out(start):
     assert node.client().call("ping") == {"type": "pong"}
 
 
+@pytest.mark.costly
 def test_refusals_are_counted_and_do_not_fill_the_log(start):
     node = start()
     for _ in range(3 * REPORTED_CLOSES):
@@ -152,6 +154,7 @@ def test_messages_and_probes_travel_on_the_senders_own_link(start):
             assert json.loads(lines.readline()) == {"src": "n1", "dest": "n2", "body": {"type": "ping"}}
 
 
+@pytest.mark.costly
 def test_a_broken_link_is_opened_again(start):
     with socket.create_server(("127.0.0.1", 0)) as proxy:
         proxy.settimeout(10)
@@ -197,6 +200,7 @@ def test_nesting_up_to_the_limit_is_accepted(node):
     assert client.answer()["type"] == "pong"
 
 
+@pytest.mark.costly
 def test_a_client_that_never_reads_is_cut_off_and_harms_nobody(start):
     node = start(system="splitbrain.systems.kv:KvSystem")
     writer = node.client()

@@ -12,23 +12,27 @@ from pathlib import Path
 import pytest
 
 
+@pytest.mark.costly
 def test_a_node_runs_on_a_bare_python_and_answers(start):
     node = start(system="splitbrain.systems.kv:KvSystem")
     assert node.client().write(1) == {"type": "write_ok"}
 
 
+@pytest.mark.costly
 def test_a_users_own_system_is_shipped_inside_the_archive(start):
     node = start()
     assert node.client().call("ping") == {"type": "pong"}
     assert "a node that prints" in node.log
 
 
+@pytest.mark.costly
 def test_end_of_file_on_standard_input_ends_it(start):
     node = start()
     node.process.stdin.close()
     assert node.wait_end() == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("number", [signal.SIGTERM, signal.SIGINT])
 def test_a_signal_to_end_ends_it_cleanly(start, number):
     node = start()
@@ -37,12 +41,14 @@ def test_a_signal_to_end_ends_it_cleanly(start, number):
     assert "Traceback" not in node.log
 
 
+@pytest.mark.costly
 def test_a_stop_command_ends_it(start):
     node = start()
     node.command({"stop": True})
     assert node.wait_end() == 0
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("request_", "what"),
     [
@@ -67,6 +73,7 @@ def line_of(text):
     return next(number for number, line in enumerate(lines, 1) if text in line)
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(
     ("request_", "what", "line"),
     [
@@ -88,6 +95,7 @@ def test_a_node_that_breaks_the_contract_ends_with_its_authors_line(start, reque
     assert node.wait_end() == 1
 
 
+@pytest.mark.costly
 def test_a_bad_command_is_logged_and_does_no_harm(start):
     node = start(watch=["pinged"])
     for bad in ({"arm": {}}, {"arm": 3}, {"probe": []}, {"dance": 1}, 7, {"resume": True}):
@@ -127,6 +135,7 @@ def test_a_node_that_cannot_start_says_why_in_a_sentence(start, change, sentence
     assert "Traceback" not in node.log
 
 
+@pytest.mark.costly
 def test_an_unwritable_directory_is_named(start, tmp_path):
     (tmp_path / "n1").write_text("a file where the directory should be")
     node = start(wait=False)
@@ -134,6 +143,7 @@ def test_an_unwritable_directory_is_named(start, tmp_path):
     assert node.wait_end() == 1
 
 
+@pytest.mark.costly
 def test_a_file_as_standard_input_is_refused_in_a_sentence(archive, tmp_path):
     orders = tmp_path / "orders.json"
     orders.write_text('{"config":{}}')
@@ -162,6 +172,7 @@ PARENT = textwrap.dedent(
 )
 
 
+@pytest.mark.costly
 def test_a_stopped_node_ends_when_its_supervisor_is_killed(archive, start, tmp_path):
     config = start().config | {"directory": str(tmp_path / "orphan")}
     reading, writing = os.pipe()

@@ -16,23 +16,27 @@ def kinds(node):
     return [kind for kind, _ in node.notes if kind not in ("started", "began")]
 
 
+@pytest.mark.costly
 def test_effects_that_wait_keep_their_order_and_others_overtake_them(node):
     assert node.client().call("order") == {"type": "ordered"}
     assert kinds(node) == ["at-once", "persisted", "after-first", "after-second", "after-first-again"]
 
 
+@pytest.mark.costly
 def test_two_persists_of_one_turn_are_announced_once_by_the_last_id(node):
     node.client().call("order")
     assert ("persisted", {"id": 2}) in node.notes
     assert ("persisted", {"id": 1}) not in node.notes
 
 
+@pytest.mark.costly
 def test_an_effect_that_waits_for_a_durable_persist_is_performed(node):
     client = node.client()
     assert client.call("write", record=1) == {"type": "written"}
     assert client.call("write", record=2) == {"type": "written"}
 
 
+@pytest.mark.costly
 def test_timers_fire_in_order_and_moved_or_cancelled_ones_do_not(start):
     node = start(watch=["fired"])
     node.client().call("timers")
@@ -41,6 +45,7 @@ def test_timers_fire_in_order_and_moved_or_cancelled_ones_do_not(start):
     assert ("fired", {"name": "cancelled"}) not in node.notes
 
 
+@pytest.mark.costly
 def test_a_timer_of_delay_0_fires_after_all_input_of_the_turn(start):
     node = start()
     node.command({"arm": {"trigger": "t1", "effect": "answer set"}})
@@ -58,6 +63,7 @@ def test_a_timer_of_delay_0_fires_after_all_input_of_the_turn(start):
     assert kinds(node)[last_set + 1] == "pinged"
 
 
+@pytest.mark.costly
 def test_watched_notes_are_reported_and_others_are_not(start):
     node = start(watch=["pinged"])
     client = node.client()
@@ -66,6 +72,7 @@ def test_watched_notes_are_reported_and_others_are_not(start):
     assert node.report("note") == {"kind": "pinged", "fields": {"src": "c1"}}
 
 
+@pytest.mark.costly
 def test_notes_are_timed_and_a_new_life_appends_to_them(start):
     first = start(seed=7)
     first.kill()
@@ -78,6 +85,7 @@ def test_notes_are_timed_and_a_new_life_appends_to_them(start):
     assert times[0] > 0
 
 
+@pytest.mark.costly
 def test_a_new_life_drops_a_torn_line_of_notes(start):
     first = start().kill()
     with (first.directory / "notes.jsonl").open("a") as notes:
@@ -86,6 +94,7 @@ def test_a_new_life_drops_a_torn_line_of_notes(start):
     assert [kind for kind, _ in second.notes] == ["started", "began"] * 2
 
 
+@pytest.mark.costly
 def test_a_trigger_stops_the_node_behind_its_effect_until_it_is_resumed(node):
     node.command({"arm": WRITE})
     client = node.client().ask("write", record=1)
@@ -98,6 +107,7 @@ def test_a_trigger_stops_the_node_behind_its_effect_until_it_is_resumed(node):
     assert client.answer()["type"] == "written"
 
 
+@pytest.mark.costly
 def test_a_trigger_fires_once(node):
     node.command({"arm": WRITE})
     client = node.client().ask("write", record=1)
@@ -107,6 +117,7 @@ def test_a_trigger_fires_once(node):
     assert client.call("write", record=2) == {"type": "written"}
 
 
+@pytest.mark.costly
 def test_a_trigger_skips_and_matches_fields(node):
     node.command({"arm": WRITE | {"where": {"value": "c"}}})
     node.command({"arm": WRITE | {"trigger": "t2", "skip": 3}})
@@ -121,12 +132,14 @@ def test_a_trigger_skips_and_matches_fields(node):
     assert node.report("triggered") == {"trigger": "t2", "effect": "persist entry"}
 
 
+@pytest.mark.costly
 def test_a_disarmed_trigger_does_not_fire(node):
     node.command({"arm": WRITE})
     node.command({"disarm": "t1"})
     assert node.client().call("write", record=1) == {"type": "written"}
 
 
+@pytest.mark.costly
 def test_the_effect_at_which_a_node_stops_is_out_with_all_before_it(start):
     """The answer reaches its client, and the note of it the file, although the node never goes on."""
     node = start()
@@ -138,6 +151,7 @@ def test_the_effect_at_which_a_node_stops_is_out_with_all_before_it(start):
     assert ("pinged", {"src": "c1"}) in node.notes
 
 
+@pytest.mark.costly
 def test_a_node_that_stands_at_a_trigger_ends_with_its_supervisor(node):
     node.command({"arm": WRITE})
     node.client().ask("write", record=1)

@@ -43,6 +43,7 @@ for _ in range(3):
 CUT = SetLinks("cut", {("n1", "n2"): LinkPolicy(cut=True), ("n2", "n1"): LinkPolicy(cut=True)})
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("seed", range(3))
 def test_a_stream_arrives_whole_and_in_order_on_a_bad_network(scripts, seed):
     client = """
@@ -158,6 +159,7 @@ def test_there_is_no_world_outside_the_cluster(scripts):
     assert lines == ["'no-node.invalid' is not a node of the simulation", "Network is unreachable"]
 
 
+@pytest.mark.costly
 def test_a_message_storm_stops_the_run(scripts):
     storm = """
     udp = socket.socket(type=socket.SOCK_DGRAM)
@@ -168,6 +170,7 @@ def test_a_message_storm_stops_the_run(scripts):
     assert "n1 sent 5,000 messages within 10 s, 5,000 of them `gossip`" in why
 
 
+@pytest.mark.costly
 def test_a_run_that_takes_too_many_steps_is_stopped(scripts, monkeypatch):
     monkeypatch.setattr("splitbrain.backends.sim.processes.SPIN", 200)
     monkeypatch.setattr("splitbrain.backends.sim.programs.FREE_STEPS", 100)

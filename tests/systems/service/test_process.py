@@ -55,6 +55,7 @@ def test_a_killed_process_runs_no_cleanup(scripts, tmp_path):
     assert not list(tmp_path.glob("final*"))
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize(("sync", "survivors"), [("os.fsync(file)", {"kept"}), ("pass", {"kept", "lost"})])
 def test_a_message_leaves_only_when_what_was_synced_is_durable(scripts, sync, survivors):
     writer = f"""
@@ -94,6 +95,7 @@ def test_threads_executors_and_event_loops_work_together(scripts):
     assert scripts(script).run().printed["n1"] == ["['awork', 'bwork', 'cwork', 'timer'] 2.5"]
 
 
+@pytest.mark.costly
 def test_busy_loops_end_and_two_readings_of_the_clock_differ(scripts):
     script = """
     import select
@@ -236,6 +238,7 @@ def test_a_package_with_sockets_in_c_is_refused_unless_it_is_optional(scripts):
 STUBBORN = "import re\nwhile True:\n    try: re.match('(a+)+b', 'a' * 99)\n    except: pass"
 
 
+@pytest.mark.costly
 def test_the_watchdog_stops_a_program_through_a_bare_except(scripts, monkeypatch):
     monkeypatch.setenv("SPLITBRAIN_STEP_SECONDS", "0.3")
     with pytest.raises(StuckError, match=r"It loops or waits at n1.py, line 4"), watching_steps():

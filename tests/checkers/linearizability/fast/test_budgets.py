@@ -282,6 +282,7 @@ def test_what_an_algorithm_has_refuted_is_proved_however_little_time_is_left(alg
     assert verdicts[-1] is False
 
 
+@pytest.mark.costly
 def test_keys_that_nobody_had_time_for_are_counted():
     lines = [{**line, "key": key} for key in ("x", "y", "z") for line in _lines(_mutex())]
     results = (

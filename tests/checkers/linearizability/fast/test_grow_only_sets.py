@@ -182,6 +182,7 @@ def test_an_element_that_was_added_again_and_again_has_one_add_in_its_witness():
     assert len(result.certificate["operations"]) == 2
 
 
+@pytest.mark.costly
 def test_a_long_read_costs_what_it_is_long():
     """A thousand reads of up to a thousand elements each."""
     rng = random.Random(3)
@@ -205,6 +206,7 @@ def test_a_set_is_looked_at_while_it_grows():
     assert "lacks 1, which is in the initial set" in violation.summary
 
 
+@pytest.mark.costly
 def test_a_workload_with_a_final_read_notices_losses():
     groups = [add(number % 3, number) for number in range(30)]
     history = build_history([line for group in groups for line in group] + read(9, *range(30)), keyed="no")

@@ -68,6 +68,7 @@ def test_a_store_that_began_later_detects_nobody_but_asks_for_its_beginning():
     assert check([], calls, initial={"revision": 499, "kvs": []}).valid is True
 
 
+@pytest.mark.costly
 def test_a_wrong_answer_behind_many_lost_calls_is_refuted_at_once():
     """What led there doesn't matter once a read has told the whole store."""
     lost = [put(key, str(number)) for number, key in enumerate("ab" * 10)]

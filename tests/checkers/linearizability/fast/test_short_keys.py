@@ -46,6 +46,7 @@ def test_no_key_is_ordered_that_brute_force_refutes(drawn):
     assert ordered > 300
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("invalid", [0, 1, 5])
 def test_batches_change_neither_verdict_nor_certificate(drawn, invalid, monkeypatch):
     valid, refuted = ([lines for lines, truth in drawn if truth == wanted] for wanted in (True, False))
@@ -76,6 +77,7 @@ def test_each_key_begins_with_its_own_value(values, valid):
     assert check_linearizable(reading(values), CasRegister, initials=initials).valid is valid
 
 
+@pytest.mark.costly
 def test_batches_end_with_the_time():
     result = check_linearizable(reading([None] * 6400), CasRegister, timeout=50, clock=count().__next__)
     assert result.valid == "unknown"

@@ -206,6 +206,7 @@ def _queued(width, count):
     return lines
 
 
+@pytest.mark.costly
 def test_depth_first_finds_a_linearization_where_the_walk_has_too_many_configurations():
     result = check_linearizable(build_history(_queued(9, 18)), Queue)
     assert result.valid is True
@@ -276,6 +277,7 @@ def test_many_clients_on_few_values_are_decided_and_proved(clients):
         assert verify(result.certificate, history).holds is True
 
 
+@pytest.mark.costly
 def test_histories_too_wide_for_the_plain_walk_are_refuted_alike_by_kernel_and_depth_first():
     refuted = 0
     for seed in range(40):
@@ -382,6 +384,7 @@ def _greedily(model, lines, initial):
         return None, key
 
 
+@pytest.mark.costly
 def test_the_greedy_search_finds_most_linearizations_and_none_where_there_is_none(small):
     found = linearizable = 0
     for seed in range(400):

@@ -39,6 +39,7 @@ def key_of(history, model, initial=None):
     return columns.keys[0], columns.kinds, model, initial, Budget()
 
 
+@pytest.mark.costly
 def test_any_calls_through_any_window_are_refuted_exactly_if_the_plain_walk_refutes_them(small, monkeypatch):
     monkeypatch.setattr(minimize, "subsets_of", lambda *_: None)
     answers = Counter()
@@ -59,6 +60,7 @@ def test_any_calls_through_any_window_are_refuted_exactly_if_the_plain_walk_refu
     assert min(answers[True], answers[False]) > 100
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("initial", [None, "", "a", 7])
 def test_the_table_of_appends_decides_as_the_model_does(small, initial):
     answers = Counter()
@@ -89,6 +91,7 @@ def test_a_question_that_takes_too_many_steps_has_no_answer_and_spoils_no_other(
     assert subsets.refuted(range(41), window, 1000)[0] is True
 
 
+@pytest.mark.costly
 def test_a_witness_is_the_same_with_and_without_the_compiled_search(small, monkeypatch):
     def told():
         results = [check_linearizable(*drawn(small, seed, operations=25)[::-1]) for seed in range(48)]

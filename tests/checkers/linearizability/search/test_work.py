@@ -49,6 +49,7 @@ def _soon_suspicious(monkeypatch):
     monkeypatch.setattr(optimistic, "SUSPICION_STEPS", 2_000)
 
 
+@pytest.mark.costly
 @pytest.mark.usefixtures("_soon_suspicious")
 @pytest.mark.parametrize("model", ["bank", pytest.param("versioned-register", marks=pytest.mark.slow)])
 def test_a_store_that_stands_still_is_refuted_before_the_optimistic_search_gives_up(model):
@@ -67,6 +68,7 @@ def test_the_optimistic_search_goes_on_after_a_false_suspicion(model, monkeypatc
     assert (paused.valid, paused.certificate, same_work) == (True, unpaused.certificate, work)
 
 
+@pytest.mark.costly
 def test_the_greedy_search_forgets_the_timeouts_that_it_has_used():
     """Otherwise its work grows with the square of the length, and a more expensive search takes over."""
     result, _ = proved("cas-register", history_of("cas-register", 30_000, 0.05, clients=20))

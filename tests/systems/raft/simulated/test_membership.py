@@ -33,6 +33,7 @@ def members(cluster):
     return cluster[cluster.leader()].configuration.members
 
 
+@pytest.mark.costly
 def test_a_cluster_shrinks_to_one_server_and_grows_back_under_load():
     """4.1: one server at a time, any number of times; reads and appends go on."""
     with RaftCluster(snapshot_after=8) as cluster:

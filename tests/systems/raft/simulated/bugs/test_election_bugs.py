@@ -56,16 +56,19 @@ SCHEDULES = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", SCHEDULES)
 def test_a_seeded_bug_breaks_its_promise_in_a_schedule_made_for_it(convict, name):
     convict(*SCHEDULES[name])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", SCHEDULES)
 def test_the_promise_holds_in_that_schedule_without_the_bug(acquit, name):
     acquit(*SCHEDULES[name])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("bug", ["", "prevote-refreshes-leader"])
 def test_a_server_that_asks_and_never_hears_silences_all_others_if_their_consent_puts_them_off(bug):
     for seed in range(4):

@@ -127,16 +127,19 @@ SCHEDULES = {
 }
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", SCHEDULES)
 def test_a_seeded_bug_breaks_its_promise_in_a_schedule_made_for_it(convict, name):
     convict(*SCHEDULES[name])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("name", SCHEDULES)
 def test_the_promise_holds_in_that_schedule_without_the_bug(acquit, name):
     acquit(*SCHEDULES[name])
 
 
+@pytest.mark.costly
 @pytest.mark.parametrize("bug", ["commit-old-term", "no-leader-noop"])
 def test_one_half_of_figure_8_alone_does_no_harm_in_it(bug):
     """With the no-op old entries carry the new term; without it the current-term rule holds them back."""
