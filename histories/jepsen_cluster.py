@@ -9,13 +9,16 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from contextlib import closing, suppress
+from itertools import chain
 from typing import TYPE_CHECKING, NamedTuple
 
+from .errors import HistoryError
 from .jepsen_store import folder_of
 from .readers.packed import Opened, UnpackError
+from .readers.source import Source
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Iterable, Iterator, Mapping, Sequence
     from pathlib import Path
 
 HEAD_BYTES = 4 << 20
@@ -75,7 +78,7 @@ def cluster_of(history: Path) -> Cluster | None:
     concurrency = CONCURRENCY.search(log)
     start = CLOCK_START.search(log)
     # The history of one key lacks most of the logged events.
-    logged = _logged(log) if start is None and folder == history.absolute().parent else {}
+    logged = _logged([log]) if start is None and folder == history.absolute().parent else {}
     return Cluster(
         folder,
         tuple(name.decode() for name in (NAME.findall(nodes[1]) if nodes else _stored_nodes(test))),
@@ -88,7 +91,7 @@ def cluster_of(history: Path) -> Cluster | None:
 def cluster_in_log(log: Path) -> Cluster | None:
     """Return what a log says about itself, if it is read as the history and its lines have times."""
     text = _beginning(log.parent, log.name)
-    logged = _logged(text)
+    logged = _logged(_whole(log) if len(text) == HEAD_BYTES else [text])
     nodes = NODES.search(text)
     concurrency = CONCURRENCY.search(text)
     start = CLOCK_START.search(text)
@@ -101,9 +104,14 @@ def cluster_in_log(log: Path) -> Cluster | None:
     )
 
 
-def _logged(log: bytes) -> dict[str, list[float]]:
+def _whole(log: Path) -> Iterator[bytes]:
+    with suppress(OSError, HistoryError), Source(log) as source:
+        yield from (block.text for block in source.blocks())
+
+
+def _logged(parts: Iterable[bytes]) -> dict[str, list[float]]:
     logged = defaultdict(list)
-    for event in EVENT.finditer(log):
+    for event in chain.from_iterable(map(EVENT.finditer, parts)):
         logged[event[5].decode()].append(_second_of_day(event))
     return dict(logged)
 

@@ -10,16 +10,17 @@ Our own runs mark each line with a `phase` and an `id`. Jepsen's log has only st
   nodes ends the fault only on those; one that names none ends it everywhere.
 - Names say which step ends which fault (`ends`). A step that is known neither to last nor to be ended by
   anything, such as `leave`, is over once it has completed.
-- Names alone don't say whether `start-X` or `stop-X` is the fault, unless X is known to be one. The history
-  does: a test breaks a thing before it mends it.
-- In a history without a bare `start`, a bare `stop` also ends each fault that no other step can end.
 - A process that was killed is no longer paused.
+- Where the names don't say which step ends which, no span is claimed, and each step stands alone. So it is
+  with `start-X` and `stop-X` unless X is known as a fault or as the nodes: `stop-master` may be the fault or
+  its remedy. So it is also with a fault that no step of the history ends by its name, if a step follows that
+  may have ended it, such as a bare `stop` after `kill`.
 """
 
 from __future__ import annotations
 
 import re
-from typing import TYPE_CHECKING, Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
@@ -75,11 +76,24 @@ class Fault(NamedTuple):
     begin: Step
     end: Step | None
     nodes: Sequence[str] = ()
+    is_step: bool = False
+    """Whether it is only a step, of which it is not known what it began or ended. It is its own `end`."""
 
     @property
     def name(self) -> str:
-        """Its kind, such as `partition`."""
-        return self.begin.name.removeprefix("start-")
+        """Its kind, such as `partition`, or the whole name of a step."""
+        return self.begin.name if self.is_step else self.begin.name.removeprefix("start-")
+
+
+class _Hit(NamedTuple):
+    """What a fault is on. Faults of one name that agree in this also end together."""
+
+    nodes: tuple[str, ...]
+    is_network: bool
+
+
+_On: TypeAlias = dict[_Hit, list[Step]]
+"""The steps that began the faults of one name that are still on."""
 
 
 def faults_of(nemesis: Sequence[Mapping[str, Any]], cluster: Collection[str] = ()) -> list[Fault]:
@@ -133,62 +147,83 @@ def _by_name(steps: Sequence[Step], cluster: Collection[str]) -> Iterator[Fault]
     A fault may end in parts. After `kill` on n1 and n2, `start` on n1 yields the fault on n1, and leaves it
     on for n2.
     """
-    meant = _meant_names(steps)
-    names = set(meant.values())
-    lasting = {name for name in names if _lasts(name, names)}
-    ended_by = {name: [other for other in sorted(lasting) if ends(name, other)] for name in names}
-    if "stop" in names and "start" not in names:
-        ended_by["stop"] += sorted(lasting.difference(*ended_by.values(), ["stop"]))
-    are_no_faults = {name for name in names if _is_no_fault(name, names)}
-    on: dict[str, list[Fault]] = {name: [] for name in lasting}
+    names = {step.name for step in steps}
+    of_network = {step.name for step in steps if _is_of_network(step)}
+    ambiguous = {name for name in names if _is_ambiguous(name, names)} - _with_opposites(of_network)
+    clear = names - ambiguous
+    # Whichever of the two is the fault, `start-X` ends `kill-X`.
+    remedies = clear | {name for name in ambiguous if _words(name)[0] == "start"}
+    lasting = {name for name in clear if _lasts(name, remedies)}
+    ended_by = {
+        name: [other for other in sorted(lasting) if name in remedies and ends(name, other)] for name in names
+    }
+    are_no_faults = {name for name in clear if _is_no_fault(name, clear)}
+    may_end_any = (names - lasting - are_no_faults) | (names & _remedies_of_anything(names))
+    last_unclear = max((step.position for step in steps if step.name in may_end_any), default=-1)
+    endless = lasting.difference(*ended_by.values())
+    is_any_in_doubt = False
+    on: dict[str, _On] = {name: {} for name in lasting}
     for step in steps:
-        name = meant[step.name]
+        name = step.name
         nodes = step.nodes(cluster)
         is_remedy = any(on[other] for other in ended_by[name])
         # A kill that names no nodes may have hit others than the paused ones.
         paused = [other for other in on if nodes and _kills_what_is_paused(name, other)]
         for other in (*ended_by[name], *paused):
-            over, on[other] = _after(step, nodes, on[other])
-            yield from over
-        if not is_remedy and name in lasting:
-            on[name].append(Fault(step, None, nodes))
+            yield from _end(step, nodes, on[other])
+        is_in_doubt = name in endless and step.position < last_unclear
+        is_any_in_doubt = is_any_in_doubt or is_in_doubt
+        if is_in_doubt or (is_any_in_doubt and name in may_end_any) or (name in ambiguous and not is_remedy):
+            yield Fault(step, step, nodes, is_step=True)
+        elif not is_remedy and name in lasting:
+            on[name].setdefault(_Hit(tuple(nodes), _is_of_network(step)), []).append(step)
         elif not is_remedy and name not in are_no_faults:
             yield Fault(step, step, nodes)
     for faults in on.values():
-        yield from faults
+        yield from (Fault(begin, None, hit.nodes) for hit, begins in faults.items() for begin in begins)
 
 
-def _after(step: Step, nodes: Sequence[str], faults: Sequence[Fault]) -> tuple[list[Fault], list[Fault]]:
-    """Return the parts of some faults that a step on some nodes ends, and those that stay on."""
-    over = []
-    left = []
-    for fault in faults:
+def _end(step: Step, nodes: Sequence[str], on: _On) -> Iterator[Fault]:
+    """Yield the parts of some faults that a step on some nodes ends, and take them out of `on`."""
+    for hit in list(on):
         # Healing the network is for all links, whichever nodes report it.
-        is_partial = bool(nodes) and not _is_of_network(fault.begin)
-        still_on = [node for node in fault.nodes if is_partial and node not in nodes]
-        if not still_on or len(still_on) < len(fault.nodes):
-            over.append(Fault(fault.begin, step, [node for node in fault.nodes if node not in still_on]))
+        is_partial = bool(nodes) and not hit.is_network
+        still_on = tuple(node for node in hit.nodes if is_partial and node not in nodes)
+        if still_on and still_on == hit.nodes:
+            continue
+        begins = on.pop(hit)
+        yield from (
+            Fault(begin, step, [node for node in hit.nodes if node not in still_on]) for begin in begins
+        )
         if still_on:
-            left.append(fault._replace(nodes=still_on))
-    return over, left
+            on.setdefault(hit._replace(nodes=still_on), []).extend(begins)
 
 
-def _meant_names(steps: Sequence[Step]) -> dict[str, str]:
-    """Return for each name the one by which it is paired: `kill-X` for a `stop-X` that stops a process.
+def _is_ambiguous(name: str, names: Collection[str]) -> bool:
+    """Return whether a step starts or stops something that may be a fault or a part of the system.
 
-    X is a process if it is not known as a fault, and the history stops it before it ever starts it.
+    The X of `stop-X` is a fault if it is another step's verb: `stop-truncate` ends `truncate`. And
+    `start-X` is a remedy in a history that kills X, and never stops it.
     """
-    meant: dict[str, str] = {}
-    started = set()
-    for name in dict.fromkeys(step.name for step in steps):
-        verb, *subject = _words(name)
-        if verb == "start":
-            started.add(frozenset(subject))
-        meant[name] = name
-        if verb == "stop" and subject and HARMS.isdisjoint(subject) and frozenset(subject) not in started:
-            meant[name] = "-".join(["kill", *subject])
-    # Without a `start-X`, a `stop-X` is a remedy: `stop-truncate` ends `truncate`.
-    return {name: each if frozenset(_words(name)[1:]) in started else name for name, each in meant.items()}
+    verb, *subject = _words(name)
+    if (
+        verb == "start"
+        and not _with_opposites([name]) <= set(names)
+        and any(ends(name, each) for each in names)
+    ):
+        return False
+    known = HARMS | OF_PROCESSES | {_words(other)[0] for other in names}
+    return verb in ("start", "stop") and bool(subject) and known.isdisjoint(subject)
+
+
+def _with_opposites(names: Collection[str]) -> set[str]:
+    """Return some names, and `stop-X` for each `start-X` among them."""
+    return {*names, *(name.replace("start", "stop", 1) for name in names)}
+
+
+def _remedies_of_anything(names: Collection[str]) -> set[str]:
+    """Return the names that don't say what they end. A bare `stop` belongs to any bare `start`."""
+    return {"heal"} if "start" in names else {"heal", "stop"}
 
 
 def _kills_what_is_paused(step: str, fault: str) -> bool:

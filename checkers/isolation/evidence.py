@@ -49,7 +49,7 @@ def _with_reads(
     """Add the transactions that the sentences cite, and begin the summary with what was missed.
 
     The evidence lists those under `cited`, since they are no part of the anomaly or of its certificate.
-    `missed_by` is the position of the read that lacks a write.
+    `missed_by` is the position of the read that lacks a write, and `missed` that of the write.
     """
     transactions = inference.transactions
     actions = [
@@ -66,6 +66,7 @@ def _with_reads(
     if missed is None:
         return replace(violation, evidence=evidence)
     evidence["missed_by"] = int(transactions.invoke[transactions.owner[missed.read]])
+    evidence["missed"] = int(transactions.invoke[transactions.owner[missed.write]])
     return Violation(violation.kind, f"{missed.sentence} {violation.summary}", evidence)
 
 

@@ -13,7 +13,7 @@ from splitbrain.histories.columns import plain
 
 from ..values import show
 from .inference import Missed
-from .transactions import READ
+from .transactions import READ, UNKNOWN
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -28,14 +28,31 @@ def first_missed(
     for append, read in pairs:
         is_later = history.returned[history.owner[append]] < history.invoke[history.owner[read]]
         if is_later and history.elements[history.start[append]] not in _numbers(history, read):
-            reader = history.name(history.owner[read])
-            found = did(read).removeprefix(f"{reader} ")
+            first = _first_to_lack(history, append, read)
+            reader = history.name(history.owner[first])
+            found = did(first).removeprefix(f"{reader} ")
             sentence = (
                 f"{did(append)} and was acknowledged, but {reader} began later and {found}, "
                 f"which lacks {show(history.value(append)[0])}."
             )
-            return Missed(append, read, sentence[0].upper() + sentence[1:])
+            return Missed(append, first, sentence[0].upper() + sentence[1:])
     return None
+
+
+def _first_to_lack(history: Transactions, append: int, read: int) -> int:
+    """Go back from a read that lacks an append to the first since which all have lacked it.
+
+    The nearer that read is to the append, the fewer faults lie between them.
+    """
+    acknowledged = history.returned[history.owner[append]]
+    element = history.elements[history.start[append]]
+    on_list = compress(count(), map(int(history.key[read]).__eq__, plain(history.key[:read])))
+    for earlier in reversed([each for each in on_list if history.kind[each] == READ]):
+        if history.invoke[history.owner[earlier]] < acknowledged or element in _numbers(history, earlier):
+            break
+        if history.length[earlier] != UNKNOWN and history.owner[earlier] != history.owner[read]:
+            read = earlier
+    return read
 
 
 def among_reads(history: Transactions, reads: Sequence[int]) -> list[tuple[int, int]]:

@@ -81,6 +81,10 @@ def check_source(
             # Below a violation, only the last remarks are shown.
             in_order = (*remarks, *verdict.remarks) if verdict.valid else (*verdict.remarks, *remarks)
             verdict = replace(verdict, remarks=in_order)
+    if verdict.violations and history.nemesis:
+        from .file_context import placed
+
+        verdict = placed(verdict)
     return verdict if path is None else replace(verdict, file=str(path))
 
 

@@ -118,9 +118,7 @@ def check(
 
 
 def _as_json(verdict: Verdict) -> str:
-    """Return what `splitbrain.check` gives, and for a history with faults also where and when it failed."""
-    has_faults = verdict.history is not None and bool(verdict.history.nemesis)
-    return json.dumps(with_context(verdict) if has_faults else verdict.to_json(), default=str)
+    return json.dumps(verdict.to_json(), default=str)
 
 
 def _as_text(verdict: Verdict) -> str:

@@ -15,6 +15,7 @@ from bisect import bisect_left
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.histories.clock import SECOND, has_ticks, origin_of
 from splitbrain.histories.history import LAST, NEVER, NO_TIME, STATUSES
 from splitbrain.histories.nemesis import faults_of
 
@@ -27,16 +28,17 @@ if TYPE_CHECKING:
 
     from splitbrain.histories import History
 
+    from ..analysis.file_context import HistoryFile
+
 MAX_OPERATIONS = 1_000_000
 """Of a longer history, a page holds the operations around the first violation."""
 MAX_FAULTS = 2_000
 MAX_LABEL_CHARS = 40
+MAX_SEARCHED_CHARS, ALL_LABELS_CHARS = 400, 4_000_000
+"""The search reads the labels, so they are longer than a bar shows, while all together stay this small."""
 MAX_UNREAD_CHARS = 200
-MICROSECOND, SECOND = 1000, 10**9
-DATES_FROM = 10**18
-"""Nanoseconds since 1970 in the year 2001."""
+MICROSECOND = 1000
 MAX_LAG_SHARE = 0.05
-MIN_NANOSECONDS = 10**6
 _WIDTHS = ((1, "B"), (2, "H"), (4, "I"), (8, "Q"))
 
 
@@ -78,18 +80,21 @@ def differences(values: Iterable[int]) -> list[int]:
 
 
 def history_data(
-    history: History, near: int | None, proof: Mapping[str, Any] | None = None
+    file: HistoryFile, near: int | None, proof: Mapping[str, Any] | None = None
 ) -> dict[str, Any]:
     """Return a history's columns, or those around a position if there are too many operations.
 
     Where `proof` is the order of a valid history, each operation has its place in it.
     """
+    history = file.history
     chosen = _chosen(history, near)
+    label_chars = max(MAX_LABEL_CHARS, min(MAX_SEARCHED_CHARS, ALL_LABELS_CHARS // max(1, len(chosen))))
+    nodes, are_derived = file.nodes(chosen)
     part = slice(chosen.start, chosen.stop)
     labels: dict[str, int] = {}
     invokes = history.invoke[part]
     ends = history.complete[part]
-    numbers = [labels.setdefault(text, len(labels)) for text in _labels(history, chosen)]
+    numbers = [labels.setdefault(text, len(labels)) for text in _labels(history, chosen, label_chars)]
     data: dict[str, Any] = {
         "operations": len(history),
         "count": len(chosen),
@@ -105,6 +110,9 @@ def history_data(
         # None: each has a label of its own, in order.
         "label": None if len(labels) == len(chosen) else pack(numbers),
         "labels": pack_texts(labels),
+        **_interned("node", nodes, MAX_LABEL_CHARS),
+        "nodes_are_derived": are_derived,
+        **_interned("error", _errors(history, chosen), label_chars),
         "faults": list(fault_spans(history))[:MAX_FAULTS],
         "unread": pack_texts(unread_text(history, index) for index in chosen) if history.unread else None,
         **_times(history, part),
@@ -113,6 +121,25 @@ def history_data(
         data["rank"] = pack(_ranks(invokes, proof))
         data["ranked_by_key"] = len(proof["keys"]) > 1
     return data
+
+
+def _interned(name: str, texts: Sequence[str], most_chars: int) -> dict[str, Any]:
+    """Return a column of numbers, and under the plural of its name their texts. 0 stands for no text."""
+    numbers = {text: number for number, text in enumerate(dict.fromkeys(["", *texts]))}
+    return {
+        name: pack([numbers[text] for text in texts]) if len(numbers) > 1 else None,
+        f"{name}s": pack_texts(shorten(printable(text), most_chars) for text in numbers),
+    }
+
+
+def _errors(history: History, chosen: range) -> list[str]:
+    texts = [""] * len(chosen)
+    for index, error in history.errors.items():
+        if index in chosen:
+            texts[index - chosen.start] = (
+                error if isinstance(error, str) else as_json(error, MAX_SEARCHED_CHARS)
+            )
+    return texts
 
 
 def _chosen(history: History, near: int | None) -> range:
@@ -129,7 +156,7 @@ def key_text(key: Any) -> str:
     return shorten(printable(as_json(key)), MAX_LABEL_CHARS)
 
 
-def _labels(history: History, chosen: range) -> Iterator[str]:
+def _labels(history: History, chosen: range, most_chars: int) -> Iterator[str]:
     """Yield the label of each operation. Labels are cached, since they take most of the time here."""
     cache: dict[tuple[Any, ...], str] = {}
     for index in chosen:
@@ -148,7 +175,7 @@ def _labels(history: History, chosen: range) -> Iterator[str]:
                 status=STATUSES[history.status[index]],
                 applied=applied,
             )
-            text = shorten(label_of(operation), MAX_LABEL_CHARS)
+            text = shorten(label_of(operation), most_chars)
             if known:
                 cache[plain] = text
         yield text
@@ -162,26 +189,6 @@ def unread_text(history: History, index: int) -> str:
     fields = history.unread.get(index, {}).items()
     text = ", ".join(f"{field.name} {as_json(value, MAX_LABEL_CHARS)}" for field, value in fields)
     return shorten(printable(text), MAX_UNREAD_CHARS)
-
-
-def origin_of(history: History) -> int:
-    """Return the time from which a page counts: the first whole second, if the file has dates."""
-    first = history.time[0] if history else 0
-    return first - first % SECOND if first > DATES_FROM else 0
-
-
-def has_ticks(history: History) -> bool:
-    """Return whether the time stamps are too close for nanoseconds, and nothing tells their unit."""
-    if not history or history.has_nanoseconds or history.log is None:
-        return False
-    return history.time[-1] - history.time[0] < MIN_NANOSECONDS and history.time[-1] < 2**53
-
-
-def has_real_times(history: History) -> bool:
-    """Return whether the time stamps are nanoseconds, by the file's word or by how far apart they are."""
-    if not history or history[0].time is None:
-        return False
-    return history.has_nanoseconds or history.time[-1] - history.time[0] >= MIN_NANOSECONDS
 
 
 def time_text(history: History, time: int | None) -> str:

@@ -8,8 +8,6 @@ import sys
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from splitbrain.histories.history import LAST
-
 from ..analysis.loading import load_history
 from ..errors import UsageError, writing
 from ..store.recognise import is_run
@@ -109,38 +107,11 @@ def verdict_as_text(verdict: Verdict) -> str:
 
 def with_context(verdict: Verdict) -> dict[str, Any]:
     """Return the JSON form of a verdict; for a history file, add nodes, times and client names."""
-    document = verdict.to_json()
-    if verdict.context is None and verdict.history is not None and verdict.violations:
-        from splitbrain.histories.dialects.quoting import quoted
+    if not verdict.violations:
+        return verdict.to_json()
+    from ..analysis.file_context import placed
 
-        from ..judging.context import context_of
-        from .history_data import has_real_times, has_ticks, origin_of
-
-        operations = context_of(verdict.violations, verdict.history)["operations"]
-        origin = origin_of(verdict.history) / 1e9
-        is_unknown = has_ticks(verdict.history)
-        lines = quoted(verdict.history, [each["position"] for each in operations])
-        for each in operations:
-            each.update({"quoted": lines[each["position"]]} if each["position"] in lines else {})
-            for name in ("time", "end_time"):
-                is_there = each[name] is not None and each[name] < round(LAST / 1e9) - 1 and not is_unknown
-                each[name] = round(each[name] - origin, 6) if is_there else None
-        document["context"] = {"operations": operations}
-        document["context"] |= {"in_nanoseconds": True} if verdict.history.has_nanoseconds else {}
-        if verdict.history.format in ("edn", "jepsen-log") and not lines:
-            from .jepsen_context import jepsen_context
-
-            document["context"] |= jepsen_context(verdict.history, verdict.model, operations)
-        elif verdict.history.nemesis and has_real_times(verdict.history):
-            from .jepsen_context import faults_in
-
-            document["context"] |= {"faults": faults} if (faults := faults_in(verdict.history)) else {}
-        if "logs" in document["context"]:
-            from ..judging.symptoms import with_symptoms
-
-            checks = [with_symptoms(check, verdict.history) for check in verdict.checks]
-            document["violations"] = [found.to_json() for found in replace(verdict, checks=checks).violations]
-    return document
+    return placed(verdict).to_json()
 
 
 def _say_what_is_not_proved(verdict: Verdict) -> None:

@@ -329,6 +329,7 @@ def _commands(
     if verdict.valid is False:
         if repeats_exactly:
             yield "Find the smallest run that still fails", f"splitbrain shrink {with_code}"
+            yield "Find the events that decided the failure", f"splitbrain explain {with_code} --cause"
         elif real_only:
             if not spec.plan.trials:  # a trial is as small as it gets
                 yield "Find the smallest fault plan that still fails", f"splitbrain shrink {with_endpoints}"

@@ -59,6 +59,7 @@ def fault_lines(faults: Sequence[StoredFault], width: int) -> list[str]:
     for fault in faults[:MAX_FAULTS_LISTED]:
         until = "the end" if fault.ended is None else f"{fault.ended:.2f} s"
         told = f"{fault.fault}: {fault.effect}".removesuffix(": ")
+        told = f"the step {told}" if fault.is_step else told
         told += "" if fault.took_effect else " (no effect was seen)"
         lines += wrap(printable(told), width, f"{GAP}{fault.began:6.2f} s to {until:>8}  ")
     unlisted = len(faults) - MAX_FAULTS_LISTED

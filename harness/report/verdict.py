@@ -285,9 +285,14 @@ def what_was_tested(verdict: StoredVerdict, width: int, *, verbose: bool) -> lis
     sentence += f" of {verdict.file}" if verdict.file is not None else ""
     sentence += f" against the model {verdict.model}" if verdict.model else ""
     if (faults := verdict.context.faults) is not None:
-        counts = Counter(fault.fault for fault in faults)
-        kinds = _format_count(counts)
-        sentence += f", under {plural(counts.total(), 'fault')} ({kinds})" if counts else ", without faults"
+        spans = Counter(fault.fault for fault in faults if not fault.is_step)
+        steps = Counter(fault.fault for fault in faults if fault.is_step)
+        counted = [
+            f"{plural(counts.total(), noun)} ({_format_count(counts)})"
+            for noun, counts in (("fault", spans), ("nemesis step", steps))
+            if counts
+        ]
+        sentence += f", under {' and '.join(counted)}" if counted else ", without faults"
     gates = verdict.gates
     passed = gates and all(gate.held for gate in gates) and (verbose or verdict.valid is not False)
     summary = f"The test itself passed all {plural(len(gates), 'sanity check')}." if passed else ""

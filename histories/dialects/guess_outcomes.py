@@ -164,6 +164,18 @@ def _read_statuses(guess: Guess, path: str) -> None:
         guess.mean(path, word, "info" if meaning == "invoke" and not is_event else meaning or "error")
     _enter_by_function(guess, path, [word for word in counts if known[word] != "invoke"])
     _ask(guess, path, [word for word, meaning in known.items() if meaning is None], may_be_ok=True)
+    for word in (word for word, meaning in known.items() if meaning == "fail"):
+        if vocabulary.meaning_of_status(word) == "mismatch":
+            _ask_whether_compared(guess, path, word)
+
+
+def _ask_whether_compared(guess: Guess, path: str, word: str) -> None:
+    """`cas_failed` may be the event of any failure, or an answer: the key had another value."""
+    if not any(guess.stated_meaning(path, word, function) for function in guess.functions_with(path, word)):
+        name = guess.table.short_name(path)
+        failed, unequal = (Choice(words=((f"{name}:{word}", said),)) for said in ("fail", "mismatch"))
+        compared = Alternative(f"a cas with {name} {word} compared unequal", unequal)
+        guess.questions.append(Question(path, failed, (compared,)))
 
 
 def _marks_values(guess: Guess, path: str, word: str) -> bool:

@@ -16,6 +16,7 @@ from .guess_outcomes import guess_outcomes
 from .guess_values import guess_values
 from .leftovers import ask_about_leftovers, ask_about_results
 from .log_levels import read_calm_levels_as_success
+from .missing_fields import ask_about_missing_fields
 from .reading import ANY
 from .records import LogRecord, Table
 from .rivals import ask_about_rivals
@@ -65,6 +66,7 @@ class Log:
             ask_about_rivals(guess)
             ask_about_leftovers(guess)
             ask_about_skipped(guess)
+            ask_about_missing_fields(guess)
         self.reading = guess.reading
         self.questions = self._still_open(guess.questions)
         self.functions = list(guess.calls)

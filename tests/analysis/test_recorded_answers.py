@@ -142,3 +142,41 @@ def test_a_pass_says_that_most_operations_failed(refused, is_told):
     assert verdict.valid is True
     told = f"{refused} of 60 operations ended with an error: {refused} times access denied."
     assert (told in verdict.remarks) is is_told
+
+
+@pytest.mark.parametrize("spelled", [[], [{"op": "cas", "old": "z", "new": "y", "swapped": False}]])
+def test_a_flag_that_only_some_cas_lack_convicts_once_the_user_has_said_what_that_means(check, spelled):
+    records = [
+        {"op": "put", "value": "a"},
+        {"op": "cas", "old": "a", "new": "b", "swapped": True},
+        *spelled,
+        {"op": "cas", "old": "b", "new": "c"},
+        {"op": "get", "value": "b" if spelled else "c"},
+    ]
+    assumed = "ok" if spelled else "mismatch"
+    asked = check(records)
+    assert asked.valid == "unknown"
+    assert f"--rename cas:swapped:={assumed}" in asked.reason
+    assert check(records, rename={"cas:swapped:": assumed}).valid is False
+    assert check(records, rename={"cas:swapped:": "info"}).valid is True
+
+
+def test_a_log_that_leaves_out_false_and_null_gets_each_verdict_that_does_not_rest_on_that(check):
+    records = [
+        {"op": "get"},
+        {"op": "put", "value": "a"},
+        {"op": "cas", "old": "a", "new": "b", "swapped": True},
+        {"op": "cas", "old": "a", "new": "c"},
+    ]
+    assert check([*records, {"op": "get", "value": "b"}]).valid is True
+    assert check([*records, {"op": "get", "value": "a"}]).valid is False
+    lost = [*records, {"op": "get", "value": "b"}, {"op": "get"}]
+    assert "--rename get:value:=ok" in check(lost).reason
+    assert check(lost, rename={"get:value:": "ok"}).valid is False
+
+
+@pytest.mark.parametrize(("old", "valid"), [("z", True), ("a", "unknown")])
+def test_a_cas_failed_that_may_be_an_answer_is_not_dropped(check, old, valid):
+    records = [op("put", "a"), op("cas", "b", status="cas_failed") | {"old": old}, op("get", answer="a")]
+    assert check(records).valid == valid
+    assert check(records, rename={"status:cas_failed": "mismatch"}).valid is (old == "z")

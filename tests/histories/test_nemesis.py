@@ -5,6 +5,7 @@ import pytest
 from splitbrain.histories.nemesis import faults_of
 
 ISOLATED = ["isolated", {"n1": ["n2"], "n2": ["n1"]}]
+NO_SPAN = "only a step"
 
 
 def spans(*steps):
@@ -15,9 +16,13 @@ def spans(*steps):
         for half in (0, 1)
     ]
     return [
-        (fault.name, list(fault.nodes), fault.begin.position // 2, fault.end and fault.end.position // 2)
+        (fault.name, list(fault.nodes), fault.begin.position // 2, end_of(fault))
         for fault in faults_of(lines)
     ]
+
+
+def end_of(fault):
+    return NO_SPAN if fault.is_step else fault.end and fault.end.position // 2
 
 
 @pytest.mark.parametrize(
@@ -37,6 +42,8 @@ def spans(*steps):
         ("bump-clock", "reset-clock"),
         ("strobe", "reset"),
         ("start-packet", "stop-packet"),
+        ("start-kill-master", "stop-kill-master"),
+        ("kill-tikv", "start-tikv"),
     ],
 )
 def test_a_fault_lasts_until_its_remedy_or_else_to_the_end(fault, remedy):
@@ -52,7 +59,8 @@ def test_a_step_ends_a_fault_only_on_the_nodes_that_it_names():
 
 
 def test_a_remedy_leaves_the_faults_of_another_subject_alone():
-    assert spans(("kill-tikv", ["n1"]), ("start-pd", ["n1"]))[0] == ("kill-tikv", ["n1"], 0, None)
+    steps = [("kill-tikv", ["n1"]), ("start-pd", ["n1"]), ("start-tikv", ["n1"])]
+    assert spans(*steps)[0] == ("kill-tikv", ["n1"], 0, 2)
     assert spans(("kill", ["n1"]), ("start-partition", ISOLATED))[0] == ("kill", ["n1"], 0, None)
     assert spans(("leader-pause", None), ("quorum-resume", None)) == [("leader-pause", [], 0, None)]
 
@@ -65,20 +73,38 @@ def test_a_step_that_nothing_ends_is_one_fault_and_a_check_is_none():
     assert spans(("leave", "n3"), ("check-offsets", None)) == [("leave", ["n3"], 0, 0)]
 
 
-def test_a_part_that_is_stopped_before_it_is_ever_started_is_a_process():
-    steps = [("stop-master", ["n1"]), ("start-master", ["n1", "n2"]), ("start-master", ["n1", "n2"])]
-    assert spans(*steps, ("stop-master", ["n2"])) == [
-        ("stop-master", ["n1"], 0, 1),
-        ("stop-master", ["n2"], 3, None),
-    ]
-    assert spans(("start-stall", None), ("stop-stall", None)) == [("stall", [], 0, 1)]
-    assert spans(("stop-partition", None), ("start-partition", None)) == [("partition", [], 1, None)]
+@pytest.mark.parametrize(
+    "names",
+    [
+        ("stop-master", "start-master", "stop-master"),
+        ("start-master", "stop-master", "start-master"),
+        ("start-stall", "stop-stall"),
+        ("stop-master",),
+        ("kill", "stop"),
+        ("pause", "heal"),
+        ("kill", "recover"),
+        ("kill-master", "stop-master"),
+    ],
+)
+def test_no_span_is_claimed_where_the_names_do_not_say_which_step_ends_which(names):
+    steps = [(name, ["n1"]) for name in names]
+    assert spans(*steps) == [(name, ["n1"], number, NO_SPAN) for number, name in enumerate(names)]
 
 
-def test_a_bare_stop_ends_what_nothing_else_ends():
-    assert spans(("kill", None), ("stop", None)) == [("kill", [], 0, 1)]
+def test_what_the_history_says_about_a_step_keeps_its_span():
     assert spans(("kill", None), ("stop", None), ("restart", None)) == [("kill", [], 0, 2)]
     assert spans(("bump", None), ("start", None), ("stop", None))[0] == ("bump", [], 0, None)
+    assert spans(("stop", None), ("kill", None)) == [("kill", [], 1, None)]
+    assert spans(("truncate", None), ("stop-truncate", None)) == [("truncate", [], 0, 1)]
+    assert spans(("start-ring", ISOLATED), ("stop-ring", None)) == [("ring", ["n1", "n2"], 0, 1)]
+
+
+def test_a_bare_stop_heals_the_network_and_is_named_beside_a_kill():
+    assert spans(("isolate", None), ("kill", None), ("stop", None)) == [
+        ("isolate", [], 0, 2),
+        ("kill", [], 1, NO_SPAN),
+        ("stop", [], 2, NO_SPAN),
+    ]
 
 
 def test_a_killed_process_is_no_longer_paused():

@@ -5,9 +5,10 @@ import json
 import pytest
 
 import splitbrain
-from splitbrain.cli.check import _as_json
+from splitbrain.main import main
 from splitbrain.report.output_files import Files, with_context, write_files
 from splitbrain.report.story.build import story_of
+from tests.report.test_page import data_of, texts_of
 
 EVENTS = [
     (1, "nemesis", "info", "start-partition", None),
@@ -56,9 +57,22 @@ def verdict(request, tmp_path):
 
 
 def test_json_has_the_faults(verdict):
-    faults = json.loads(_as_json(verdict))["context"]["faults"]
-    told = [(each["fault"], each["nodes"], each["began"], each["ended"]) for each in faults]
-    assert told == [("partition", [], 1, None), ("kill", ["n2"], 3, 6)]
+    for each in (verdict, *splitbrain.check_all(verdict.file)):
+        faults = each.to_json()["context"]["faults"]
+        told = [(fault["fault"], fault["nodes"], fault["began"], fault["ended"]) for fault in faults]
+        assert told == [("partition", [], 1, None), ("kill", ["n2"], 3, 6)]
+
+
+def test_the_page_has_the_times_of_faults_and_operations(verdict, tmp_path):
+    write_files(Files(witness=tmp_path / "page.html"), verdict, tmp_path)
+    data = data_of((tmp_path / "page.html").read_text())
+    assert [(name, began) for name, _, _, began, _ in data["faults"]] == [("partition", 1e6), ("kill", 3e6)]
+    assert data["time"] == [11e6, 2e6, 2e6]
+
+
+def test_the_junit_of_several_files_names_the_faults_of_each(verdict, tmp_path):
+    assert main(["check", verdict.file, verdict.file, "--junit", str(tmp_path / "junit.xml")]) == 1
+    assert (tmp_path / "junit.xml").read_text().count("during partition since 1.000 s") == 2
 
 
 def test_junit_names_the_fault_that_was_on(verdict, tmp_path):
@@ -70,3 +84,32 @@ def test_the_story_has_the_last_fault_although_an_older_one_is_on(verdict):
     story = "\n".join(story_of(with_context(verdict)).lines())
     assert "partition begins" in story
     assert "kill (n2) ends" in story
+
+
+def test_a_log_has_its_times_beyond_the_part_that_is_read_for_its_nodes(verdict, monkeypatch):
+    monkeypatch.setattr("splitbrain.histories.jepsen_cluster.HEAD_BYTES", 200)
+    assert splitbrain.check(verdict.file).context == verdict.context
+
+
+def test_steps_without_a_span_are_named_on_both_sides_of_the_violation(tmp_path):
+    before = [(1, "nemesis", "info", "stop-master", "n1")]
+    after = [(20, "nemesis", "info", "start-master", "n1")]
+    events = [*before, *EVENTS[6:], *after]
+    (tmp_path / "a.edn").write_text("".join(f"{line('edn', *each)}\n" for each in events))
+    verdict = splitbrain.check(tmp_path / "a.edn")
+    said = " ".join(str(verdict).split())
+    assert "after the step stop-master (n1) at 1.000 s, and before the step start-master (n1) at 20" in said
+    assert "under 2 nemesis steps" in said
+    assert story_of(verdict.to_json()).lines()[0].endswith("** the step stop-master (n1)")
+
+
+@pytest.mark.parametrize("suffix", ["edn", "jsonl", "csv"])
+def test_the_node_of_an_operation_is_read_in_each_format(suffix, tmp_path):
+    ending = {"edn": ', :node "NODE"}', "jsonl": ', "node": "NODE"}', "csv": ",NODE"}[suffix]
+    lines = [line(suffix, *each).rstrip("}") + ending.replace("NODE", f"db{each[1]}") for each in EVENTS[6:]]
+    file = tmp_path / f"a.{suffix}"
+    file.write_text("\n".join([*(f"{head},node" for head in HEADS[suffix]), *lines, ""]))
+    verdict = splitbrain.check(file, witness=tmp_path / "page.html")
+    assert [each["node"] for each in with_context(verdict)["context"]["operations"]] == ["db0", "db0", "db1"]
+    data = data_of((tmp_path / "page.html").read_text())
+    assert [texts_of(data["nodes"])[number] for number in data["node"]] == ["db0", "db0", "db1"]

@@ -131,11 +131,11 @@ def test_a_report_opens_from_disk_at_the_violation_and_asks_for_nothing_else(rep
     assert re.match(r"\w+ .*key \"k\d\", process \d+\. position \d+", report.locator("#says").inner_text())
 
 
-def test_the_first_screen_has_the_witness_its_node_and_fault_and_the_overview(report):
+def test_the_first_screen_has_the_witness_its_node_and_fault_and_the_story(report):
     assert re.match(
         r"n\d answered .* during partition \(n\d cut off", report.locator("header .where").inner_text()
     )
-    for part in (".violation svg", "#charts"):
+    for part in (".violation svg", ".story-row.of-fault >> nth=0"):
         box = report.locator(part).bounding_box()
         assert box["y"] + box["height"] <= report.viewport_size["height"]
 
@@ -442,6 +442,116 @@ def test_a_cell_of_a_sweep_leads_to_its_race_in_two_columns(browser, tmp_path):
         lefts = [cell.bounding_box()["x"] for cell in page.locator(".race td:not(:empty)").all()]
         assert [left > lefts[0] for left in lefts] == [False, False, True, True, False]
         assert page.evaluate("document.documentElement.scrollWidth") <= 420
+
+
+def calls_on_nodes():
+    """Return a history with a stale read, whose long values and errors the search has to find."""
+    calls = [
+        ("write", "k1", 7, "n1", {}),
+        ("write", "k1", 17, "n1", {}),
+        ("write", "k12", f"{'long ' * 20}tail", "n10", {}),
+        ("write", "k12", 8, "n2", {"type": "fail", "error": "<b>Disk</b> is full (28)"}),
+        ("read", "k1", 7, "n2", {}),
+    ]
+    return [
+        {"process": process, "type": "invoke", "f": f, "key": key, "value": value if f == "write" else None}
+        | fields
+        for process, (f, key, value, node, more) in enumerate(calls)
+        for fields in ({}, {"type": "ok", "value": value, "node": node, **more})
+    ]
+
+
+@pytest.mark.parametrize(
+    ("words", "found", "told"),
+    [
+        ("7", 2, 'write 7, key "k1", process 0. position 0 to 1. node n1'),
+        ("k1", 3, 'key "k1"'),
+        ("tail", 1, 'key "k12"'),
+        ("disk (28)", 1, "node n2. did not happen (fail). error: <b>Disk</b> is full (28)"),
+        ("read n2", 1, "read 7"),
+    ],
+)
+def test_the_search_finds_keys_values_and_errors_on_all_keys(visit, tmp_path, words, found, told):
+    page = page_of(visit, tmp_path, calls_on_nodes())
+    before = window(page)
+    page.get_by_role("searchbox").fill(words)
+    assert page.locator("#found").inner_text().startswith(f"Found {found} operation")
+    page.get_by_role("searchbox").press("Enter")
+    assert told in page.locator("#says").inner_text()
+    assert window(page) != before
+
+
+def test_the_search_finds_what_the_nodes_noted(report):
+    report.get_by_role("searchbox").fill("elected")
+    assert re.match(r"\d\.\d+ s  n\d  elected: term", report.locator("#found-lines").inner_text())
+
+
+def test_the_timeline_can_have_a_row_for_each_node(visit, tmp_path):
+    page = page_of(visit, tmp_path, calls_on_nodes())
+    page.get_by_label("a row for each node").check()
+    window(page)
+    names = [label["text"] for label in page.locator("#bars").evaluate(LABELS) if label["left"] < 20]
+    assert names == ["n1", "n2", "n10"]
+
+
+def test_the_address_of_a_view_opens_that_view(report, visit):
+    report.get_by_role("searchbox").fill("read")
+    report.get_by_label("a row for each node").check()
+    report.get_by_label("time axis").check()
+    report.locator("#filter-node").select_option("n1")
+    for name in ("Zoom out", "Move left", "next match"):
+        report.get_by_role("button", name=name).click()
+    seen = window(report)
+    address = report.get_by_role("link", name="link to this view").evaluate("link => link.href")
+    report.wait_for_function("address => location.href === address", arg=address)
+    other = visit(address)
+    other.wait_for_selector("html[data-opened]", state="attached")
+    playwright.expect(other.locator("#stage")).to_be_in_viewport()
+    assert other.locator("#says").inner_text() == report.locator("#says").inner_text()
+    assert window(other) == seen
+
+
+def test_an_address_that_does_not_fit_the_page_still_opens_it(visit, detected):
+    view = "#from=1e99&to=-5&violation=length&node=n9&function=%3Cb%3E&position=x&search=(%5B"
+    page = visit((detected / "report.html").as_uri() + view)
+    page.wait_for_selector("html[data-opened]", state="attached")
+    assert page.locator("#found").inner_text().startswith("Found 0 operations")
+
+
+def test_the_wrong_answer_is_red_in_the_story_and_faults_have_one_colour(report):
+    def colour(selector, name):
+        return report.locator(selector).first.evaluate(f"each => getComputedStyle(each).{name}")
+
+    assert "no order explains this" in report.locator(".story-row.wrong").inner_text()
+    assert colour(".story-row.wrong", "backgroundColor") == colour(".violation .bar.stuck", "fill")
+    of_faults = {colour(each, "fill") for each in (".figure .fault", ".close-up .band", ".close-up .pause")}
+    assert of_faults == {colour(".story-row.of-fault", "color")}
+
+
+def test_a_row_of_the_story_leads_to_its_messages(report):
+    report.locator(".story-row.wrong").click()
+    moment = report.locator(".moment")
+    playwright.expect(moment).to_be_in_viewport()
+    stretch = moment.bounding_box()
+    answer = report.locator(".close-up .cited").last.bounding_box()
+    assert stretch["y"] <= answer["y"] + answer["height"] <= stretch["y"] + stretch["height"]
+
+
+def test_the_axis_dates_a_fault_by_its_own_line(visit, tmp_path):
+    kill = {"process": "nemesis", "type": "info", "f": "kill"}
+    lines = calls_on_nodes()
+    lines[2:2] = [kill, kill]
+    page = page_of(visit, tmp_path, [line | {"time": second * 10**9} for second, line in enumerate(lines)])
+    labels = [label["text"] for label in page.locator("#axis").evaluate(LABELS)]
+    assert labels[labels.index("2") + 1] == "2.000000 s"
+
+
+def test_on_a_phone_the_page_of_transactions_fits(visit, tmp_path):
+    recorded = Path(__file__).parents[2] / "histories/recorded/failures/transactions.jsonl"
+    page = page_of(visit, tmp_path, map(json.loads, recorded.read_text().splitlines()))
+    page.set_viewport_size({"width": 390, "height": 800})
+    page.evaluate("document.querySelectorAll('details').forEach((each) => { each.open = true; })")
+    assert page.evaluate("document.documentElement.scrollWidth") <= 390
 
 
 @pytest.mark.parametrize("name", ["finding-*.html", "run-*.html"])

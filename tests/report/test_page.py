@@ -56,7 +56,11 @@ def data_of(page):
         name: unpack(value) if isinstance(value, dict) and "bytes" in value else value
         for name, value in data.items()
     }
-    return {**unpacked, "labels": zlib.decompress(b64decode(data["labels"])).decode().split("\n")}
+    return {**unpacked, "labels": texts_of(data["labels"])}
+
+
+def texts_of(packed):
+    return zlib.decompress(b64decode(packed)).decode().split("\n")
 
 
 def unpack(column):

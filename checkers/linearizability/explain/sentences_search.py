@@ -88,7 +88,8 @@ class SearchExplanation:
         sentences = self._returns()
         running = [names.name(call) for call in cut.open if call != cut.stuck]
         if not sentences and (len(names.members) > 1 or (self._start is not None and not names.flat)):
-            only = self._only(cut.states) + self._unless_open(cut.stuck, ())
+            states = self._with_effects(self._open_at(cut.stuck, ()))
+            only = self._only(states) if states else self._only(cut.states) + self._unless_open(cut.stuck, ())
             sentences = [f"Just before {self._again} returned, {only}."]
         if running:
             sentences.append(f"Running concurrently: {listed(running[:_CALLS_NAMED])}.")
@@ -118,16 +119,34 @@ class SearchExplanation:
             return f"the operations named here could only have left {states}"
         return f"{self._it()} could only be {states}"
 
-    def _unless_open(self, returning: int, done: Collection[int]) -> str:
-        """Qualify the states at a return. The search lets an open call take effect only once it must."""
+    def _open_at(self, returning: int, done: Collection[int]) -> list[int]:
+        """Return the calls that were open at a return, and may have changed the state."""
         names = self._names
         calls = names.calls
-        others = set(names.members) - {returning, self._cut.stuck, *done}
-        is_open = any(
-            calls.invokes[call] < calls.returns[returning] < calls.returns[call] and names.may_change(call)
+        others = sorted(set(names.members) - {returning, self._cut.stuck, *done})
+        return [
+            call
             for call in others
+            if calls.invokes[call] < calls.returns[returning] < calls.returns[call] and names.may_change(call)
+        ]
+
+    def _unless_open(self, returning: int, done: Collection[int]) -> str:
+        """Qualify the states at a return. The search lets an open call take effect only once it must."""
+        return ", unless an operation that was still open had changed it" * bool(
+            self._open_at(returning, done)
         )
-        return ", unless an operation that was still open had changed it" * is_open
+
+    def _with_effects(self, open_calls: Sequence[int]) -> list[Any]:
+        """Return the states at the cut with those that an open call leaves, or none if that is not simple."""
+        names = self._names
+        states = list(self._cut.states)
+        if len(open_calls) != 1 or len(states) > _FEW_STATES or any(map(names.is_hidden, states)):
+            return []
+        call = names.call(open_calls[0])
+        states += [
+            after for state in self._cut.states for after in names.data_type.model.next_states(state, call)
+        ]
+        return [] if any(map(names.is_hidden, states)) else states
 
     def _it(self) -> str:
         noun = self._names.data_type.state_noun

@@ -137,6 +137,8 @@ class Evidence(Document, frozen=True, kw_only=True):
     """The positions of those `operations` that are no part of the anomaly, but that its sentences name."""
     missed_by: int | None = None
     """The position of a read that lacks an append which had been acknowledged."""
+    missed: int | None = None
+    """The position of that append."""
     holds: object = UNSET
     """The strongest level that holds; None if none does."""
     times: int | None = None

@@ -66,6 +66,8 @@ class StoredFault(Document, frozen=True, kw_only=True):
     began: float
     ended: float | None = None
     took_effect: bool = True
+    is_step: bool = False
+    """Whether it is a step of a nemesis, of which it is not known what it began or ended."""
 
 
 class LateMessage(Document, frozen=True, kw_only=True):
@@ -95,7 +97,7 @@ class Strike(Document, frozen=True, kw_only=True):
 
 
 class Context(Document, frozen=True, kw_only=True):
-    """Where and when the evidence was observed (`judging/context.py`, `report/jepsen_context.py`)."""
+    """Where and when the evidence was observed (`judging/context.py`, `analysis/file_context.py`)."""
 
     faults: tuple[StoredFault, ...] | None = None
     """None if they are not known."""

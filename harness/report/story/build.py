@@ -153,7 +153,9 @@ def tell(
         return None
 
     outage = _rows_of_outage(evidence, moment, recorded)
-    evidence_rows = [*outage, *_rows_of_witness(witness, moment)] or [Row(moment, "", title, "witness")]
+    evidence_rows = [*outage, *_rows_of_witness(witness, moment)] or [
+        Row(moment, "", title, "witness", is_wrong=True)
+    ]
     evidence_began = min(evidence_rows).time
     is_outage = bool(outage) or violation.kind == "LIVE"
     if is_outage:
@@ -250,6 +252,9 @@ def _faults_of_outage(context: Context, began: float, ended: float) -> list[Faul
 
 def _fault_rows(faults: Sequence[FaultWindow], last: float) -> Iterator[Row]:
     for fault in faults:
+        if fault.is_step:
+            yield Row(fault.began, "", fault.lasting, "fault")
+            continue
         yield Row(fault.began, "", f"{fault.text} begins", "fault")
         if fault.ended is not None and fault.ended <= last:
             yield Row(fault.ended, "", f"{fault.text} ends", "fault")
@@ -286,17 +291,18 @@ def _rows_of_witness(witness: WitnessView, moment: float) -> Iterator[Row]:
     """Yield a row for each chosen note, and for each chosen operation its request and any answer."""
     for event in _choose_events(witness, moment):
         assert event.time is not None
+        is_wrong = witness.is_wrong(event)
         if event.position is None:  # a note of a node, and no operation
-            yield Row(event.time, event.node, f"{event.label} {event.fields}", "witness")
+            yield Row(event.time, event.node, f"{event.label} {event.fields}", "witness", is_wrong=is_wrong)
             continue
         on_key = "" if witness.key is None or event in witness.cited else f" on key {witness.key}"
         if event.end_time is None or (event.end_time > moment and not event.blamed):
             request = f"{event.by} sends {event.label}{on_key} (no answer yet)"
-            yield Row(event.time, event.node, request, "witness")
+            yield Row(event.time, event.node, request, "witness", is_wrong=is_wrong)
             continue
-        function = event.label.split()[0]
+        function = f"transaction {event.position}" if event.steps else event.label.split()[0]
         yield Row(event.time, event.node, f"{event.by} sends {function}{on_key}", "witness")
-        yield Row(event.end_time, event.node, _describe_answer(event), "witness")
+        yield Row(event.end_time, event.node, _describe_answer(event), "witness", is_wrong=is_wrong)
 
 
 def _choose_events(witness: WitnessView, moment: float) -> list[WitnessEvent]:
@@ -308,7 +314,7 @@ def _choose_events(witness: WitnessView, moment: float) -> list[WitnessEvent]:
     # A write that timed out long ago would draw the story away from the failure.
     cited = [event for event in witness.cited if not event.timed_out or (event.end_time or 0.0) >= began]
     events = [*reversed(witness.operations), *cited]
-    events.sort(key=lambda event: not (event.blamed or event.is_suspect))
+    events.sort(key=lambda event: not (event.blamed or event.is_suspect or event.is_missed))
     return [event for event in events if event.time is not None and event.time <= moment][:MAX_EVENTS]
 
 

@@ -64,7 +64,7 @@ def outage_rows(history: Path, evidence: Evidence, moment: float) -> list[Row]:
         if not was_served(answer.type, answer.error):
             error = answer.error if isinstance(answer.error, str) else as_json(answer.error)
             text = f"first failure: {sent.f}, sent at {clock(sent.time / SECOND)}, ends with {error}"
-            failures.setdefault(node, Row(ended, node, text, "witness"))
+            failures.setdefault(node, Row(ended, node, text, "witness", is_wrong=True))
         # A success up to `moment` shows that earlier failures were not this outage. A later success is the
         # recovery, and is ignored if the node has failed.
         elif ended <= moment or node not in failures:

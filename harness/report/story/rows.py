@@ -32,6 +32,8 @@ class Row(NamedTuple):
     source: Literal["fault", "leader", "note", "witness", "log"] = "log"
     leads: bool = False
     """For a row of the source "leader": whether the node claims to lead from now on."""
+    is_wrong: bool = False
+    """For a row of the source "witness": whether it is the wrong answer, or a failure of an outage."""
 
 
 class FailureStory(NamedTuple):

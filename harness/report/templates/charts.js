@@ -29,9 +29,7 @@ const chartTime = (left, width) => unsqueezed((left - GUTTER) / (width - GUTTER 
 find("function-legend").textContent = data.functions.map((name, f) => SHAPES[f % SHAPES.length] + "\u00a0" + name).join("\u2003");
 
 // The overview ignores a key filter that the violation set, so that it starts with the whole system.
-const passesFilters = (i) => (preselected || !filter.key || filter.key.has(data.key[i]))
-  && (!filter.process || filter.process.has(data.process[i]))
-  && (!filter.function || filter.function.has(data.function[i]));
+const passesFilters = (i) => preselected ? passesBesidesKey(i) : passes(i);
 
 const completed = (i) => data.length[i] >= 0 && passesFilters(i);
 
@@ -49,7 +47,7 @@ const readable = (microseconds) =>
   microseconds >= 1e6 ? +(microseconds / 1e6).toPrecision(3) + " s" : +(microseconds / 1e3).toPrecision(3) + " ms";
 
 function drawCharts() {
-  const state = String([charts.clientWidth, colours.ink, preselected, ...Object.values(filter).map((each) => each && [...each])]);
+  const state = String([charts.clientWidth, colours.ink, preselected, find("search").value, ...Object.values(filter).map((each) => each && [...each])]);
   const width = charts.clientWidth, x = (at) => chartX(at, width), font = "11px system-ui, sans-serif";
   if (!width) { return; }
   if (state !== drawnFor) { layOutLanes(Object.assign(charts.getContext("2d"), { font }), x, width); }
@@ -265,6 +263,7 @@ function drawWindow(pen, x, width) {
 
 // The nodes' notes around the pointer's time.
 const noted = { time: sums(await unpack(run.notes.time)), node: await unpack(run.notes.node), text: await unpackTexts(run.notes.text) };
+lineSources.push(() => noted.text.map((text, each) => text && [seconds(noted.time[each]), run.nodes[noted.node[each]], text].join("  ")));
 const NOTES_EACH_SIDE = 8;
 watchers.push((moment) => {
   if (moment === null || !time) { return; }

@@ -81,6 +81,7 @@ const acts = {
   home, all: everything, next: () => step(1), previous: () => step(-1),
   left: () => pan(-0.25), right: () => pan(0.25),
   in: () => zoom(0.6, pivot()), out: () => zoom(1.6, pivot()), after: () => neighbour(1), before: () => neighbour(-1),
+  match: nextMatch,
 };
 const keys = {
   ArrowLeft: "left", ArrowRight: "right", "+": "in", "=": "in", "-": "out", Home: "home", a: "all",
@@ -116,7 +117,7 @@ if (spots.length > 1) {
     find("spots").append(button);
   });
 }
-// Filters by key, process and function. Several processes are separated by spaces or commas.
+// Filters by key, process, function and node. Several processes are separated by spaces or commas.
 const chosenKeys = (text) => {
   const numbers = [...data.keys.keys()], exact = numbers.filter((key) => data.keys[key] === text);
   return new Set(exact.length ? exact : numbers.filter((key) => data.keys[key].includes(text)));
@@ -125,6 +126,7 @@ const filters = {
   key: chosenKeys,
   process: (text) => new Set(text.split(/[\s,]+/).map((name) => Number(Object.keys(data.clients).find((each) => data.clients[each] === name) ?? name))),
   function: (text) => new Set([data.functions.indexOf(text)]),
+  node: (text) => new Set([nodeNames.indexOf(text)]),
 };
 function choose(name) {
   const text = find("filter-" + name).value.trim();
@@ -138,6 +140,12 @@ Object.keys(filters).forEach((name) => find("filter-" + name).addEventListener("
 find("filter-function").append(...data.functions.map((name) => new Option(name)));
 find("key-names").append(...data.keys.slice(0, 1000).map((name) => new Option(name)));
 find("filter-key").parentElement.hidden = !data.key;
+find("filter-node").append(...sortedNodes.filter(Boolean).map((node) => new Option(nodeNames[node])));
+find("filter-node").parentElement.hidden = find("rows-choice").hidden = !data.node;
+find("by-node").addEventListener("change", (event) => {
+  arrangeRows(event.target.checked);
+  schedule();
+});
 
 find("time-choice").hidden = !time;
 find("points-choice").hidden = !data.rank;
@@ -149,11 +157,3 @@ find("by-time").addEventListener("change", (event) => {
 });
 matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => { readColours(); schedule(); });
 new ResizeObserver(() => { density = null; schedule(); }).observe(find("explorer"));
-
-readColours();
-measure();
-show(0);
-if (time) { pointAt((data.run && data.run.moment) || time[0]); }
-draw();
-// Milliseconds from the start of this script to the first picture.
-document.documentElement.dataset.opened = String(Math.round(performance.now() - OPENED));

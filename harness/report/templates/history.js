@@ -1,4 +1,4 @@
-// Decodes the page's history (see history_data.py), and assigns a row to each process.
+// Decodes the page's history (see history_data.py).
 const data = JSON.parse(document.getElementById("data").textContent);
 const count = data.count;
 
@@ -22,7 +22,7 @@ const sums = (column) => {
   return column;
 };
 
-for (const name of ["invoke", "span", "process", "status", "function", "key", "label", "time", "length", "rank"]) {
+for (const name of ["invoke", "span", "process", "status", "function", "key", "label", "time", "length", "rank", "node", "error"]) {
   if (data[name]) { data[name] = await unpack(data[name]); }
 }
 const labels = await unpackTexts(data.labels);
@@ -30,7 +30,13 @@ const unread = data.unread ? await unpackTexts(data.unread) : [];
 const invoke = sums(data.invoke), time = data.time && sums(data.time);
 const complete = invoke.map((position, i) => position + data.span[i]);
 const timeEnd = time && time.map((begin, i) => begin + Math.max(0, data.length[i]));
-const label = (i) => labels[data.label ? data.label[i] : i];
+const nodeNames = await unpackTexts(data.nodes), errors = await unpackTexts(data.errors);
+const wholeLabel = (i) => labels[data.label ? data.label[i] : i];
+const nodeOf = (i) => data.node ? nodeNames[data.node[i]] : "";
+const errorOf = (i) => data.error ? errors[data.error[i]] : "";
+const MAX_BAR_CHARACTERS = 40;
+const cut = (text) => text.length > MAX_BAR_CHARACTERS ? text.slice(0, MAX_BAR_CHARACTERS - 1) + "…" : text;
+const label = (i) => cut(wholeLabel(i)) + (errorOf(i) ? ": " + cut(errorOf(i)) : "");
 const status = (i) => data.status[i];
 const clientName = (process) => data.clients[process] ?? "process " + process;
 
@@ -48,39 +54,3 @@ const indexOf = (position) => {
   const i = after(position);
   return i < count && invoke[i] === position ? i : -1;
 };
-
-// One row per process. If there are many, a process reuses the row that became free last, since a client continues
-// under a new process number after an operation with an unknown outcome.
-const MAX_PROCESSES_WITH_OWN_ROW = 40;
-const rowOf = new Int32Array(count), nextInRow = new Int32Array(count).fill(-1), rowNames = [];
-(function pack() {
-  const lifetimes = new Map();
-  for (let i = 0; i < count; i++) {
-    const lifetime = lifetimes.get(data.process[i]);
-    if (lifetime) {
-      lifetime.last = Math.max(lifetime.last, complete[i]);
-    } else {
-      lifetimes.set(data.process[i], { first: invoke[i], last: complete[i] });
-    }
-  }
-  const few = lifetimes.size <= MAX_PROCESSES_WITH_OWN_ROW;
-  const order = few ? [...lifetimes.keys()].sort((one, other) => one - other) : [...lifetimes.keys()];
-  const rows = [], rowOfProcess = new Map();
-  for (const process of order) {
-    const lifetime = lifetimes.get(process);
-    let chosen = -1;
-    for (let row = 0; row < rows.length && !few; row++) {
-      if (rows[row] < lifetime.first && (chosen < 0 || rows[row] > rows[chosen])) { chosen = row; }
-    }
-    if (chosen < 0) { chosen = rows.length; rows.push(0); rowNames.push([]); }
-    rows[chosen] = lifetime.last;
-    rowNames[chosen].push([lifetime.first, process]);
-    rowOfProcess.set(process, chosen);
-  }
-  const last = new Int32Array(rows.length).fill(-1);
-  for (let i = 0; i < count; i++) {
-    const row = rowOf[i] = rowOfProcess.get(data.process[i]);
-    if (last[row] >= 0) { nextInRow[last[row]] = i; }
-    last[row] = i;
-  }
-})();

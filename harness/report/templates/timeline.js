@@ -1,18 +1,18 @@
-// The operations as bars, a row for each process: only the visible ones are drawn, so long histories stay fast.
+// The operations as bars, in the rows of rows.js: only the visible ones are drawn, so long histories stay fast.
 const find = (id) => document.getElementById(id);
 const stage = find("stage"), bars = find("bars"), axis = find("axis"), overview = find("overview");
 const tip = find("tip"), says = find("says");
 const GUTTER = 104, MARGIN = 12, AXIS_HEIGHT = 44, CHARACTER_WIDTH = 6.7, TAIL_WIDTH = 16, MAX_POINTS = 5000;
 const STATUS = ["ok", "did not happen (fail)", "may or may not have happened (info)"];
 
-const rowHeight = rowNames.length <= 60 ? 26 : rowNames.length <= 300 ? 16 : 8;
-
 // The visible range of the axis, in events or microseconds.
 let begins = invoke, ends = complete, reach = null, from = 0, to = 1, spot = 0, focused = -1, hovered = -1;
 const layers = []; // further drawing functions, called whenever the view changes
+const lineSources = []; // functions that return the lines of notes and logs, for the search
 const watchers = []; // callbacks for the time under the pointer
-// The filters: sets of key, process and function numbers, or null for all.
-const filter = { key: null, process: null, function: null };
+// The filters: sets of key, process, function and node numbers, or null for all.
+const filter = { key: null, process: null, function: null, node: null };
+let matches = null; // during a search, whether each operation matches
 let points = null; // the linearization points on the current axis
 let preselected = true; // the key filter was set from the violation, not by the user
 const marks = new Map();
@@ -115,10 +115,12 @@ function neighbour(direction) {
 const seconds = (microseconds) => data.ticks ? String(microseconds) : (microseconds / 1e6).toFixed(microseconds < 1e7 ? 6 : 3) + " s";
 function describe(i) {
   const on = data.key ? ", key " + data.keys[data.key[i]] : "";
-  const lines = [label(i) + on + ", " + clientName(data.process[i])];
+  const lines = [wholeLabel(i) + on + ", " + clientName(data.process[i])];
   lines.push("position " + invoke[i] + (data.span[i] ? " to " + complete[i] : ", never returned"));
   if (time) { lines.push(seconds(time[i]) + (data.length[i] < 0 ? "" : " to " + seconds(timeEnd[i]))); }
+  if (nodeOf(i)) { lines.push("node " + nodeOf(i) + (data.nodes_are_derived ? " (derived from the process number)" : "")); }
   if (status(i)) { lines.push(STATUS[status(i)]); }
+  if (errorOf(i)) { lines.push("error: " + errorOf(i)); }
   if (data.rank && data.rank[i]) {
     lines.push("number " + data.rank[i] + " in the linearization");
   }
@@ -150,10 +152,13 @@ function prepare(canvas, height) {
   pen.clearRect(0, 0, width, height);
   return [pen, width];
 }
-const shown = (i) => marks.has(i) || ((!filter.key || filter.key.has(data.key[i]))
+const passesBesidesKey = (i) => (!matches || matches[i])
   && (!filter.process || filter.process.has(data.process[i]))
-  && (!filter.function || filter.function.has(data.function[i])));
-const ours = (i) => !data.key || spots[spot].key === null || data.keys[data.key[i]] === spots[spot].key;
+  && (!filter.function || filter.function.has(data.function[i]))
+  && (!filter.node || filter.node.has(data.node[i]));
+const passes = (i) => (!filter.key || filter.key.has(data.key[i])) && passesBesidesKey(i);
+const shown = (i) => marks.has(i) || passes(i);
+const ours = (i) => matches || !data.key || spots[spot].key === null || data.keys[data.key[i]] === spots[spot].key;
 const firstInView = () => first(count, (i) => reach[i] >= from);
 const scale = (width) => {
   const factor = (width - GUTTER - MARGIN) / (to - from);
@@ -162,7 +167,7 @@ const scale = (width) => {
 
 function draw() {
   pending = false;
-  const [pen, width] = prepare(bars, Math.max(rowNames.length * rowHeight + 4, 60));
+  const [pen, width] = prepare(bars, Math.max(rows.length * rowHeight + 4, 60));
   const x = scale(width), height = bars.clientHeight;
   pen.font = "11px ui-monospace, 'DejaVu Sans Mono', monospace";
   pen.textBaseline = "middle";
@@ -175,7 +180,7 @@ function draw() {
     pen.fillStyle = colours.shade;
     pen.fillRect(x(begins[centre]), 0, Math.max(2, x(ends[centre]) - x(begins[centre])), height);
   }
-  const covered = new Float64Array(rowNames.length).fill(-1), late = [];
+  const covered = new Float64Array(rows.length).fill(-1), late = [];
   for (let i = firstInView(); i < count && begins[i] <= to; i++) {
     if (Math.max(ends[i], begins[i]) + (to - from) * 0.02 < from || !shown(i)) { continue; }
     if (marks.has(i) || i === focused || i === hovered) { late.push(i); continue; }
@@ -194,14 +199,13 @@ function draw() {
 }
 function drawRows(pen, width) {
   pen.strokeStyle = colours.line; pen.lineWidth = 0.5; pen.fillStyle = colours.soft;
-  for (let row = 0; row < rowNames.length; row++) {
+  for (let row = 0; row < rows.length; row++) {
     const y = row * rowHeight + 2 + rowHeight / 2;
     pen.beginPath(); pen.moveTo(GUTTER, y); pen.lineTo(width, y); pen.stroke();
-    if (rowHeight < 12) { continue; }
-    const names = rowNames[row];
+    if (rows[row].beginsGroup && row) { pen.fillRect(0, row * rowHeight + 1, width, 1); }
+    if (rowHeight < 12 && !rows[row].beginsGroup) { continue; }
     const start = begins === time ? invoke[Math.min(firstInView(), count - 1)] : from;
-    const latest = Math.max(0, first(names.length, (each) => names[each][0] > start) - 1);
-    pen.fillText(clientName(names[latest][1]), 8, y, GUTTER - 12);
+    pen.fillText(rows[row].nameAt(start), 8, y, GUTTER - 12);
   }
 }
 function bar(pen, x, i) {
@@ -315,13 +319,17 @@ function ticks(room) {
   for (let at = Math.ceil(first / size) * size; at <= last; at += size) { found.push(at); }
   return found;
 }
-// The time of the event at a position: the end of one of the operations before it, or else the last beginning.
+// The time of the event at a position, if the page has it. `last` is the last operation that had begun by then.
 const MAX_RUNNING = 500;
 function timeOfEvent(position, last) {
+  if (invoke[last] === position) { return time[last]; }
   for (let i = last; i >= Math.max(0, last - MAX_RUNNING); i--) {
     if (complete[i] === position && data.span[i] && data.length[i] >= 0) { return timeEnd[i]; }
   }
-  return time[last];
+  for (const [, begun, ended, begunAt, endedAt] of data.faults) {
+    if (position === begun || position === ended) { return position === begun ? begunAt : endedAt; }
+  }
+  return null;
 }
 function drawAxis() {
   const [pen, width] = prepare(axis, AXIS_HEIGHT), x = scale(width);
@@ -337,7 +345,8 @@ function drawAxis() {
     const i = Math.min(count - 1, Math.max(0, upper(at)));
     const clock = data.ticks ? String(at) : (at / 1e6).toFixed(to - from < 1e5 ? 4 : 2) + " s";
     pen.fillText(begins === time ? clock : at.toLocaleString("en"), left + 3, 14);
-    if (begins !== time && time) { pen.fillText(seconds(timeOfEvent(at, i)), left + 3, 26); }
+    const moment = begins !== time && time ? timeOfEvent(at, i) : null;
+    if (moment !== null) { pen.fillText(seconds(moment), left + 3, 26); }
   }
   pen.fillStyle = colours.fault;
   const spans = data.faults.map((fault) => [...faultSpan(fault).map(x), fault[0]]).sort((one, other) => one[0] - other[0]);

@@ -144,14 +144,16 @@ def _draw(box: _Box, used: Collection[tuple[object, int | None]]) -> str:
     x = box.left + PADDING
     height = box.bottom - box.top
     parts = [
-        rect(box.left, box.top, width, height, "box", rx=5),
+        rect(box.left, box.top, width, height, "box stuck" if operation.blamed else "box", rx=5),
         text(_title(operation), x, box.top + 17, "title"),
         text(operation.caption, x, box.top + 34, "row"),
     ]
     for row, (number, line) in enumerate(box.lines):
         top = box.top + HEAD_HEIGHT + row * LINE_HEIGHT
         if number is not None and (operation.position, number) in used:
-            parts.append(rect(box.left, top, width, LINE_HEIGHT, "bar cycle"))
+            parts.append(
+                rect(box.left, top, width, LINE_HEIGHT, "bar stuck" if operation.blamed else "bar cycle")
+            )
         parts.append(text(line, x, top + 14, "row" if number is None else "label"))
     return group(parts, class_="transaction")
 

@@ -20,13 +20,15 @@ from dataclasses import dataclass, replace
 from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from splitbrain.histories.clock import SECOND, origin_of
 from splitbrain.histories.history import LAST
 
+from ...analysis.file_context import HistoryFile
 from ...verdict import BEFORE_ANY_FAULT
 from ..documents import Json, typed
 from ..documents.verdict import Context, StoredFault, StoredVerdict
 from ..explanation import paragraph, where_the_proof_is
-from ..history_data import MICROSECOND, SECOND, history_data, key_text, origin_of, unread_text
+from ..history_data import MICROSECOND, history_data, key_text, unread_text
 from ..pages import for_script, render
 from ..run_timeline import lanes, notes_data
 from ..story.build import story_of
@@ -117,11 +119,13 @@ def common_parts(
         violations += anomalies.further  # counting the anomalies has found witnesses that the verdict lacks
     sections = _make_sections(violations, verdict.context, history)
     longest_valid_prefix = prefix_of(violations[0], verdict, history, proof) if violations else None
+    timeline = _timeline_parts(verdict, history, sections, proof, more or {}, with_charts=with_charts)
     return {
         **_heading_parts(verdict, sections),
         # For `violations.html`.
         "violations": sections,
         "hidden": len(violations) - len(sections),
+        "charts_lead": bool(sections) and not sections[0].figure and "run" in {**(more or {}), **timeline},
         "positions": POSITIONS,
         "clock": clock,
         # For `further.html`.
@@ -129,7 +133,7 @@ def common_parts(
         "anomalies": anomalies,
         "lost": lost_table,
         "lost_in_all": lost_count,
-        **_timeline_parts(verdict, history, sections, proof, more or {}, with_charts=with_charts),
+        **timeline,
     }
 
 
@@ -211,7 +215,9 @@ def _timeline_parts(
     with_operations = [section for section in sections if section.operations]
     spots = [_spot(section) for section in with_operations]
     opens_at_position = with_operations[0].focus if with_operations else None
-    data = history_data(history, opens_at_position, proof if verdict.valid is True else None)
+    file = HistoryFile(history)
+    history = file.history
+    data = history_data(file, opens_at_position, proof if verdict.valid is True else None)
     charts: dict[str, Any] = {}
     if with_charts:
         data["faults"] = _rename_faults(data["faults"], verdict.context)

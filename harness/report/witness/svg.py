@@ -9,7 +9,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..svg import MONOSPACE_PIXELS, arrow, element, figure, group, rect, text
-from ..text import clock
 from .text import columns_of
 
 if TYPE_CHECKING:
@@ -62,7 +61,7 @@ def draw_bars(witness: WitnessView, name: str) -> str:
         begin = _x_of(fault.began, operations, x, right)
         end = right if fault.ended is None else _x_of(fault.ended, operations, x, right)
         top = MARGIN / 2 + row * FAULT_ROW_HEIGHT
-        label = f"{fault.text} from {clock(fault.began)} {fault.until}"
+        label = fault.dated
         start = max(MARGIN, min(begin + 4, right - len(label) * MONOSPACE_PIXELS))
         parts += [
             rect(begin - 6, top, end - begin + 12, height - top, "fault"),
@@ -71,9 +70,10 @@ def draw_bars(witness: WitnessView, name: str) -> str:
         width = max(width, start + len(label) * MONOSPACE_PIXELS)
     graph = witness.graph()
     for caption, bar in zip(captions, bars.values(), strict=True):
+        role = graph.nodes[bar.operation.position or 0]["role"]
         parts += [
             text(caption, MARGIN, bar.middle + 4, "row"),
-            _draw(bar, graph.nodes[bar.operation.position or 0]["role"]),
+            _draw(bar, "unserved" if role != "stuck" and witness.is_wrong(bar.operation) else role),
         ]
     parts += _arrows(graph.graph["cycle"], bars, name)
     return figure(parts, width + MARGIN, height, name, "The operations that contradict each other")

@@ -130,7 +130,7 @@ def _table(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) -
     for fault in faults:
         began = clock(fault.began).rjust(columns[0][1]) + GAP
         place = next((n for n, (time, _) in enumerate(rows) if time > fault.began), len(rows))
-        rows.insert(place, (fault.began, wrap(f"** {fault.text} {fault.until}", width, began)))
+        rows.insert(place, (fault.began, wrap(f"** {fault.lasting}", width, began)))
     yield margin(HEADS).rstrip()
     yield from (line for _, lines in rows for line in lines)
     legend = _legend(operations, drawn=any("-" in bar or "=" in bar for bar in bars.values()))

@@ -86,6 +86,8 @@ class WitnessEvent(NamedTuple):
     """It certainly did not take effect."""
     is_suspect: bool = False
     """The violation's own words name it as the cause, as they do half a transfer."""
+    is_missed: bool = False
+    """It made the append that the wrong answer lacks."""
 
     @property
     def clock(self) -> str:
@@ -180,6 +182,10 @@ class WitnessView(NamedTuple):
         """The operation that no order explains."""
         return next((operation for operation in self.operations if operation.blamed), None)
 
+    def is_wrong(self, event: WitnessEvent) -> bool:
+        """Return whether an event is the wrong answer, or in an outage one that got no proper answer."""
+        return event.blamed or (self.kind == "LIVE" and (event.failed or event.complete is None))
+
     @property
     def closest_faults(self) -> list[FaultWindow]:
         """The faults by relevance: those on the witness's nodes first, and of these the latest."""
@@ -209,13 +215,16 @@ def witness_of(violation: StoredViolation | Json, context: Context | Json | None
     if evidence.missed_by is not None:
         blamed = evidence.missed_by
     operations, cited = _events(evidence, shown, context, mentioned)
-    operations = [event._replace(blamed=event.position == blamed) for event in operations]
+    operations = [
+        event._replace(blamed=event.position == blamed, is_missed=event.position == evidence.missed)
+        for event in operations
+    ]
     events = [*operations, *cited] or _crash(evidence)
 
     where, moment = _where(evidence, events, edges, context)
     faults = [FaultWindow.of(fault) for fault in context.faults or ()]
-    # A request that was accepted and never carried out may have been lost to a fault after its last note.
-    is_open = violation.kind == "LOST" and evidence.notes is not None and moment is not None
+    # A request that was never carried out, or stayed in doubt, may have met its fault after its last note.
+    is_open = violation.kind in ("LOST", "LIVE") and evidence.notes is not None and moment is not None
     later_faults = [fault for fault in faults if is_open and fault.began > (moment or 0.0)]
     shown_faults = faults_around(events, [fault for fault in faults if fault not in later_faults])
     if later_faults:

@@ -35,6 +35,8 @@ class FaultWindow(NamedTuple):
     ended: float | None
     down: Sequence[str] = ()
     """The nodes that it stopped."""
+    is_step: bool = False
+    """Whether it is only a step of the nemesis, which may have begun a fault or ended one."""
 
     @classmethod
     def of(cls, fault: StoredFault) -> FaultWindow:
@@ -42,26 +44,40 @@ class FaultWindow(NamedTuple):
         text = f"{fault.fault} ({fault.effect})" if fault.effect else fault.fault
         name = printable(fault.fault)
         down = fault.down
-        return cls(name, fault.nodes, printable(text), fault.began, fault.ended, down)
+        return cls(name, fault.nodes, printable(text), fault.began, fault.ended, down, fault.is_step)
 
     def is_on(self, begin: float, end: float) -> bool:
         """Whether it was on at some time between the two."""
         return self.began <= end and (self.ended is None or begin <= self.ended)
 
     @property
-    def until(self) -> str:
-        """Its end, as the end of a sentence."""
-        return "until the end" if self.ended is None else f"until {clock(self.ended)}"
+    def lasting(self) -> str:
+        """Its text and its end."""
+        if self.is_step:
+            return f"the step {self.text}"
+        return f"{self.text} until {'the end' if self.ended is None else clock(self.ended)}"
+
+    @property
+    def dated(self) -> str:
+        """Its text, its beginning and its end."""
+        if self.is_step:
+            return f"the step {self.text} at {clock(self.began)}"
+        return f"{self.text} from {clock(self.began)}{self.lasting.removeprefix(self.text)}"
 
 
 def faults_around(events: Sequence[WitnessEvent], faults: Sequence[FaultWindow]) -> list[FaultWindow]:
-    """Return the faults that were on between the first event and the last, or else the last one before."""
+    """Return the faults that were on between the first event and the last, or else the last one before.
+
+    The last steps before count in any case, since what they did may still have held.
+    """
     times = [time for each in events for time in (each.time, each.end_time) if time is not None]
     if not times:
         return []
     during = [each for each in faults if each.is_on(min(times), max(times))]
     earlier = [each for each in faults if each.ended is not None and each.ended < min(times)]
-    return during or sorted(earlier, key=lambda each: each.ended or 0.0)[-1:]
+    steps = [each for each in earlier if each.is_step][-MAX_NAMED_FAULTS:]
+    nearest = during or sorted(earlier, key=lambda each: each.ended or 0.0)[-1:]
+    return list(dict.fromkeys([*steps, *nearest]))
 
 
 def where_and_when(
@@ -89,7 +105,8 @@ def where_and_when(
         return (f"{sentence}." if last.node else ""), moment
     sentence += f", {under}."
     before = {edge.source for edge in edges if edge.why == "real-time" and edge.target == last.position}
-    earlier = [each for each in timed if each.position in before and each.node]
+    missed = [each for each in timed if each.is_missed]
+    earlier = missed or [each for each in timed if each.position in before and each.node]
     if last.blamed and earlier:
         sentence += f" Before that, {_earlier_answer(max(earlier, key=_end), faults)}."
     return sentence, moment
@@ -98,6 +115,7 @@ def where_and_when(
 def _earlier_answer(event: WitnessEvent, faults: Sequence[FaultWindow]) -> str:
     """An operation's time is when its client heard the answer. Its node may have been stopped by then."""
     stops = (fault for fault in faults if event.node in fault.down)
+    event = event._replace(node=event.node or "the system")
     if event.complete is not None and any((event.time or 0.0) <= stop.began <= _end(event) for stop in stops):
         return _happened(event, ", which the client heard at")
     return _happened(event)
@@ -183,9 +201,25 @@ def _faults_then(
     events: Sequence[WitnessEvent],
     faults: Sequence[FaultWindow],
 ) -> str:
-    """Name the faults that were on, and the last one before if it is more relevant to the witness."""
+    """Name the faults around a time, and the steps next to it, of which no span is known."""
     if not faults:
         return NO_FAULT
+    clauses = _spans_then(begin, end, nodes, events, [each for each in faults if not each.is_step])
+    steps = [each for each in faults if each.is_step]
+    if earlier := [each.dated for each in steps if each.began <= end][-MAX_NAMED_FAULTS:]:
+        clauses.append(f"after {listed(earlier)}")
+        clauses += [f"before {each.dated}" for each in steps if each.began > end][:1]
+    return ", and ".join(clauses) or NO_FAULT_YET
+
+
+def _spans_then(
+    begin: float,
+    end: float,
+    nodes: Sequence[str],
+    events: Sequence[WitnessEvent],
+    faults: Sequence[FaultWindow],
+) -> list[str]:
+    """Name the faults that were on, and the last one before if it is more relevant to the witness."""
 
     def relevance(fault: FaultWindow) -> int:
         """Rank a fault: it stopped a node on which the violation showed, hit one, or hit another's node."""
@@ -209,4 +243,4 @@ def _faults_then(
             first = min(others, key=lambda each: each.began)
             rest = f", and {plural(len(others) - 1, 'other fault')}" if len(others) > 1 else ""
             clauses.append(f"after {first.text}, which began at {clock(first.began)}{rest}")
-    return ", and ".join(clauses) or NO_FAULT_YET
+    return clauses

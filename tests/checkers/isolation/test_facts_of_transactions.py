@@ -87,21 +87,28 @@ def precedes(file, earlier, later):
     return file[earlier].returned < later
 
 
-@fact(r"= VALUE, with VALUE before VALUE")
-def is_seen_first(_file, found, earlier, later):
-    return earlier in found and later in found[found.index(earlier) :]
+ORDER = r"appended VALUE to KEY, and transaction \d+ appended VALUE to ., which must have come later: "
 
 
-@fact(r"= VALUE, with VALUE but not VALUE")
-def is_seen_alone(_file, found, seen, unseen):
-    return seen in found and unseen not in found
+@fact(ORDER + r"TXN read . = VALUE, with VALUE (before|but not) VALUE")
+def read_shows_the_order(file, earlier, key, later, reader, found, first, relation, second):
+    if (first, second) != (earlier, later) or not has_read(file, reader, key, found) or earlier not in found:
+        return False
+    return later in found[found.index(earlier) :] if relation == "before" else later not in found
 
 
 @fact(
-    r"TXN appended VALUE to . and was acknowledged, but TXN began later and read . = VALUE, which lacks VALUE"
+    r"TXN appended VALUE to KEY and was acknowledged, "
+    r"but TXN began later and read . = VALUE, which lacks VALUE"
 )
-def is_missed_later(file, writer, value, reader, found, lacking):
-    return file[writer].returned < reader and value == lacking and value not in found
+def is_missed_later(file, writer, value, key, reader, found, lacking):
+    is_told_truly = value in written(file[writer], key) and has_read(file, reader, key, found)
+    return is_told_truly and file[writer].returned < reader and value == lacking and value not in found
+
+
+@fact(r"TXN wrote KEY = \d+, and TXN wrote . = VALUE, which must have come later")
+def both_wrote_the_register(file, earlier, key, later, value):
+    return earlier != later and bool(written(file[earlier], key)) and value in written(file[later], key)
 
 
 @fact(r"= VALUE, and did not see that transaction \d+ appended VALUE")
@@ -193,7 +200,12 @@ def sentences_about(lines, model):
     history = build_history(lines, keyed="no")
     for level in LEVELS:
         for violation in check_isolation(history, model, consistency=level).violations:
-            yield from (violation.summary, *violation.evidence["explanation"])
+            sentences = (violation.summary, *violation.evidence["explanation"])
+            # The transactions that a sentence names are shown with it, and no order is told as seen.
+            named = {int(each) for each in re.findall(SHAPES["TXN"], " ".join(sentences))}
+            assert named <= {each["position"] for each in violation.evidence["operations"]}, sentences
+            assert not re.search("and later|after that", " ".join(sentences)), sentences
+            yield from sentences
 
 
 @pytest.mark.slow
@@ -210,7 +222,7 @@ def test_each_fact_about_transactions_is_true_of_the_whole_history(seeds):
                     for found in re.finditer(pattern, sentence):
                         met[holds] += 1
                         words = (
-                            word if word.isalpha() and word != "null" else json.loads(word)
+                            word if word[0].isalpha() and word != "null" else json.loads(word)
                             for word in found.groups()
                         )
                         if not holds(file, *words):

@@ -70,3 +70,12 @@ def test_appends_that_are_only_out_of_order_are_not_called_lost():
     assert (
         "transaction 4 read x = [2, 1], with 2 before 1" in verdict.violations[0].evidence["explanation"][0]
     )
+
+
+def test_the_read_that_is_named_is_the_first_since_which_the_append_is_missing():
+    history = in_turn(1, 2, [1], [1, 2], 3, [1, 3], 4, [1, 3, 4])
+    timed = [line | {"time": second * 10**9} for second, line in enumerate(history, 1)]
+    kill = {"process": "nemesis", "type": "info", "f": "kill", "time": 99 * 10**9}
+    verdict = splitbrain.check([*timed, kill])
+    assert "but transaction 10 began later and read x = [1, 3], which lacks 2." in verdict.reason
+    assert "the system answered transaction 2 at 4.000 s" in " ".join(str(verdict).split())

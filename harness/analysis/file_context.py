@@ -1,6 +1,7 @@
-"""What a folder of Jepsen or Maelstrom tells about a violation: its nodes, faults and logs.
+"""Where and when the violation of a history's file showed: its nodes, times and faults, in any format.
 
-The result has the form of a run's context (`judging/context.py`), with these further fields:
+The result has the form of a run's context (`judging/context.py`). A folder or a log of Jepsen or Maelstrom
+adds these fields:
 
     logs         each log in the folder, as its node and its path
     wall_clock   the second of the day at which the history's clock began, if `jepsen.log` has it
@@ -19,66 +20,107 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.levels import REGISTERS
 from splitbrain.checkers.values import listed
+from splitbrain.histories.clock import SECOND, has_real_times, has_ticks, origin_of
 from splitbrain.histories.columns import column
-from splitbrain.histories.dialects.quoting import native_lines
+from splitbrain.histories.dialects.quoting import native_lines, quoted
 from splitbrain.histories.directories import files_of
+from splitbrain.histories.history import LAST
 from splitbrain.histories.jepsen_cluster import Cluster, cluster_in_log, cluster_of
 from splitbrain.histories.nemesis import faults_of
+from splitbrain.histories.nodes import named_nodes
 
-from ..judging.context import cut_in_words
+from ..judging.context import context_of, cut_in_words
 from ..judging.stale_reads import stale_reads
+from ..judging.symptoms import with_symptoms
 from ..support.log_lines import DAY_SECONDS
-from .history_data import SECOND, origin_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from splitbrain.histories import History
 
+    from ..verdict import Verdict
+
 DERIVED = "The history names no nodes, so they are derived from the process numbers, as Jepsen assigns them."
 DATED = "The times are those at which jepsen.log has the operations."
-_NODE = re.compile(r':node [":]([\w.-]+)')
 _GRUDGE = re.compile(r'[":]([\w.-]+)"? (?:#\{|[\[(])([^})\]]*)')
 _FIELD = re.compile(r", :([\w?-]+) ")
 USUAL_FIELDS = frozenset({"index", "time", "type", "process", "f", "value", "key"})
 
 
-def jepsen_context(
-    history: History, model: str | None, operations: Sequence[Mapping[str, Any]]
-) -> dict[str, Any]:
-    """Return the context of some `operations` of a history in Jepsen's format."""
-    source = Path(history.source)
-    files = files_of(source) if source.is_dir() else []
-    file = files[0] if len(files) == 1 else source
-    cluster = cluster_of(file) or (cluster_in_log(file) if history.format == "jepsen-log" else None)
-    dated = _with_logged_times(history, cluster) if cluster else None
-    history = dated or history
-    lines = native_lines(
-        replace(history, source=str(file)), [operation["position"] for operation in operations]
-    )
-    fields = {name for pair in lines.values() for line in pair for name in _FIELD.findall(line)}
-    derives = bool(cluster and cluster.nodes and cluster.concurrency) and "node" not in fields
-    placed = []
-    for operation in operations:
-        quoted = lines.get(operation["position"], [])
-        node = next(iter(_NODE.findall(" ".join(reversed(quoted)))), operation["node"])
-        index = bisect_left(history.invoke, operation["position"])
-        if cluster and derives:
-            node = cluster.node_of(history.process[index])
-        says_more = cluster is not None or not fields <= USUAL_FIELDS
-        placed.append({**({"quoted": quoted} if says_more else {}), **operation, "node": node})
-        if dated:
-            placed[-1] |= {"time": dated.time[index] / SECOND, "end_time": dated.end_time[index] / SECOND}
-    faults = faults_in(history, cluster.nodes if cluster else ())
-    context: dict[str, Any] = {"operations": placed, **({"faults": faults} if faults else {})}
+class HistoryFile:
+    """A history with what its file, and the store around that, add to it."""
+
+    def __init__(self, history: History) -> None:
+        source = Path(history.source)
+        files = files_of(source) if source.is_dir() else []
+        self.path = files[0] if len(files) == 1 else source
+        is_native = history.log is None or history.log.is_native
+        self.is_of_jepsen = is_native and history.format in ("edn", "jepsen-log")
+        cluster = cluster_of(self.path) if self.is_of_jepsen else None
+        self.cluster = cluster or (cluster_in_log(self.path) if history.format == "jepsen-log" else None)
+        dated = _with_logged_times(history, self.cluster) if self.cluster and history else None
+        self.is_dated = dated is not None
+        self.history = dated or history
+        """The history, with the times of `jepsen.log` if it had none."""
+
+    def nodes(self, indices: Sequence[int]) -> tuple[list[str], bool]:
+        """Return the node of some operations ("" if it is not known), and whether they were derived."""
+        named = named_nodes(self.history, self.path, indices)
+        cluster = self.cluster
+        if any(named) or cluster is None or not (cluster.nodes and cluster.concurrency):
+            return named, False
+        return [cluster.node_of(self.history.process[index]) for index in indices], True
+
+
+def placed(verdict: Verdict) -> Verdict:
+    """Return the verdict on a file with the context of its violations. Any other stays as it is."""
+    if verdict.context is not None or verdict.history is None or not verdict.violations:
+        return verdict
+    file = HistoryFile(verdict.history)
+    history, cluster = file.history, file.cluster
+    operations = context_of(verdict.violations, history)["operations"]
+    nodes, are_derived = file.nodes([bisect_left(history.invoke, each["position"]) for each in operations])
+    lines = _quotes(file, [each["position"] for each in operations])
+    for operation, node in zip(operations, nodes, strict=True):
+        operation["node"] = node or None
+        for name in ("time", "end_time"):
+            operation[name] = _on_the_clock(history, operation[name])
+        if operation["position"] in lines:
+            operation["quoted"] = lines[operation["position"]]
+    has_clock = file.is_of_jepsen or has_real_times(history)
+    every_fault = _faults(history, cluster.nodes if cluster else ()) if has_clock else ()
+    faults = sorted(every_fault, key=lambda fault: fault["began"])
+    context: dict[str, Any] = {"operations": operations}
+    context |= {"in_nanoseconds": True} if history.has_nanoseconds else {}
+    context |= {"faults": faults} if faults else {}
     if cluster is None:
-        return context
-    in_common = _in_common(history, faults, cluster if derives else None) if model in REGISTERS else ""
-    return context | {
-        "logs": [(node, str(path)) for node, path in cluster.logs()],
+        return replace(verdict, context=context)
+    is_register = verdict.model in REGISTERS
+    in_common = _in_common(history, faults, cluster if are_derived else None) if is_register else ""
+    context |= {
+        "logs": [[node, str(path)] for node, path in cluster.logs()],
         "wall_clock": _wall_clock(history, cluster),
-        "remarks": [in_common, DERIVED * derives, DATED * bool(dated)],
+        "remarks": [in_common, DERIVED * are_derived, DATED * file.is_dated],
     }
+    checks = [with_symptoms(check, verdict.history) for check in verdict.checks]
+    return replace(verdict, context=context, checks=checks)
+
+
+def _on_the_clock(history: History, second: float | None) -> float | None:
+    """Count a time from the history's origin. None: it is missing, or its unit is not known."""
+    if second is None or second >= round(LAST / SECOND) - 1 or has_ticks(history):
+        return None
+    return round(second - origin_of(history) / SECOND, 6)
+
+
+def _quotes(file: HistoryFile, positions: Sequence[int]) -> dict[int, list[str]]:
+    """Return the lines of some operations, if their reading was guessed or the lines say more."""
+    if not file.is_of_jepsen:
+        return quoted(file.history, positions)
+    lines = native_lines(replace(file.history, source=str(file.path)), positions)
+    fields = {name for pair in lines.values() for line in pair for name in _FIELD.findall(line)}
+    return lines if file.cluster is not None or not fields <= USUAL_FIELDS else {}
 
 
 def _with_logged_times(history: History, cluster: Cluster) -> History | None:
@@ -116,11 +158,6 @@ def _wall_clock(history: History, cluster: Cluster) -> float | None:
     return cluster.began
 
 
-def faults_in(history: History, nodes: Sequence[str] = ()) -> list[dict[str, Any]]:
-    """Return the faults of a history in any format, as a context has them. `nodes` are all, if known."""
-    return sorted(_faults(history, nodes), key=lambda fault: fault["began"])
-
-
 def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
     """Yield the faults of the nemesis. A fault may hold until the step that ends it has completed."""
     origin = origin_of(history)
@@ -132,13 +169,18 @@ def _faults(history: History, nodes: Sequence[str]) -> Iterator[dict[str, Any]]:
         ended = fault.end and fault.end.completed_time
         yield {
             "id": None,
-            "fault": "partition" if links else "a fault" if fault.name == "start" else fault.name,
+            "fault": fault.name if fault.is_step else "partition" if links else _kind(fault.name),
             "nodes": hit,
             "effect": cut_in_words(links) if links else ", ".join(hit),
             "cut": sorted(map(list, links)),
             "began": (fault.begin.time - origin) / SECOND,
             "ended": None if ended is None else (ended - origin) / SECOND,
+            **({"is_step": True} if fault.is_step else {}),
         }
+
+
+def _kind(name: str) -> str:
+    return "a fault" if name == "start" else name
 
 
 def _cut_links(value: Any) -> set[tuple[str, str]]:

@@ -1,0 +1,33 @@
+"""What the time stamps of a history are: dates, nanoseconds since a test began, or of an unknown unit."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from .history import History
+
+SECOND = 10**9
+DATES_FROM = 10**18
+"""Nanoseconds since 1970 in the year 2001."""
+MIN_NANOSECONDS = 10**6
+
+
+def origin_of(history: History) -> int:
+    """Return the time from which a page counts: the first whole second, if the file has dates."""
+    first = history.time[0] if history else 0
+    return first - first % SECOND if first > DATES_FROM else 0
+
+
+def has_ticks(history: History) -> bool:
+    """Return whether the time stamps are too close for nanoseconds, and nothing tells their unit."""
+    if not history or history.has_nanoseconds or history.log is None:
+        return False
+    return history.time[-1] - history.time[0] < MIN_NANOSECONDS and history.time[-1] < 2**53
+
+
+def has_real_times(history: History) -> bool:
+    """Return whether the time stamps are nanoseconds, by the file's word or by how far apart they are."""
+    if not history or history[0].time is None:
+        return False
+    return history.has_nanoseconds or history.time[-1] - history.time[0] >= MIN_NANOSECONDS

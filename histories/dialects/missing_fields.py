@@ -1,0 +1,86 @@
+"""Asks about answers that lack a field, so that no violation rests on what was not recorded.
+
+A log may leave out false or null on purpose, so the guess reads a missing field as one of those. But the
+answer may also not have been logged. The question withholds only a violation that disappears if such
+operations count as timeouts.
+
+An outcome is missing only if other answers of the function spell success in that field. A field that stands
+only in failures, such as an error, says by its absence that all went well. An empty cell and an explicit null
+are recorded results. So is a missing `value` in the native format, which defines it as null.
+"""
+
+from __future__ import annotations
+
+from math import inf
+from typing import TYPE_CHECKING
+
+from . import vocabulary
+from .reading import Alternative, Choice, Question
+from .records import is_empty
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from .guess import Guess
+    from .records import LogRecord
+
+
+def ask_about_missing_fields(guess: Guess) -> None:
+    if guess.is_native:
+        return
+    for function in guess.calls:
+        for path in [*_lacking(guess, function)]:
+            assumed = guess.reading.meaning(path, "", function) or "ok"
+            guess.mean(path, "", assumed, function)
+            if assumed in ("ok", "absent", "mismatch") and not guess.stated_meaning(path, "", function):
+                _ask(guess, path, function, assumed)
+
+
+def _ask(guess: Guess, path: str, function: str, assumed: str) -> None:
+    name = guess.table.short_name(path)
+    as_read, unknown = (Choice(words=((f"{function}:{name}:", said),)) for said in (assumed, "info"))
+    words = f"the answer to {vocabulary.with_article(function)} without {name} was not recorded"
+    guess.questions.append(Question(path, as_read, (Alternative(words, unknown, only_excuses=True),)))
+
+
+def _lacking(guess: Guess, function: str) -> Iterator[str]:
+    """Yield the fields that some answers of a function have, and others lack without a reason."""
+    reading, table = guess.reading, guess.table
+    calls = guess.calls[function]
+    outcomes = [path for path in reading.outcomes if reading.role(path, function) not in (None, "none")]
+    results = reading.fields("result", function) if vocabulary.kind_of(function) == "read" else []
+    spell_success = [
+        path
+        for path in outcomes
+        if reading.role(path, function) != "error" and path not in results
+        if "" in (words := guess.words_of(path, calls))
+        if any(word and reading.meaning(path, word, function) == "ok" for word in words)
+    ]
+    if not results and not spell_success:
+        return
+    columns = {path: table.words(path) for path in outcomes}
+    unexplained = [
+        number
+        for call in calls
+        if (number := call.answer) is not None and call.end < inf
+        if all(is_empty(table.records[number].fields.get(path)) for path in results)
+        if all(
+            not words[number] or reading.meaning(path, words[number], function) in (None, "ok")
+            for path, words in columns.items()
+        )
+    ]
+    mapped = {path for paths in guess.mapped.values() for path in paths}
+    for path in spell_success:
+        empty = [table.records[number] for number in unexplained if not columns[path][number]]
+        # In a flag that the user has named, null is an answer: Redis refuses a conditional write with it.
+        if any(path not in mapped or not _is_recorded(record, path) for record in empty):
+            yield path
+    records = (table.records[number] for number in unexplained)
+    if results and not all(any(_is_recorded(record, path) for path in results) for record in records):
+        yield results[0]
+
+
+def _is_recorded(record: LogRecord, path: str) -> bool:
+    """Return whether a record has a field, or has null in the place of an object around it."""
+    nulls = (name for name, value in record.fields.items() if value is None)
+    return path in record.fields or any(path.startswith(f"{name}.") for name in nulls)

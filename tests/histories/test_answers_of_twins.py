@@ -1,0 +1,116 @@
+"""Two invariants over generated logs: a missing field convicts no log, and no answer is dropped in silence.
+
+Each takes a correct history in a drawn dialect, and changes one answer of each kind. The log is read both by
+guessing and with its true reading.
+"""
+
+from collections import Counter
+from random import Random
+
+import pytest
+
+import splitbrain
+from tests.histories.twins import Dialect, draw_history
+
+MAX_OPERATIONS = 30
+SEEDS = [range(1, 2), pytest.param(range(2, 26), marks=pytest.mark.slow)]
+
+
+class Lacking(Dialect):
+    """Leaves one field out of the answer of one operation."""
+
+    def __init__(self, seed, victim=None, name=None):
+        super().__init__(Random(f"dialect {seed}"))
+        self.extras = {}  # their questions would withhold every verdict
+        self.lacks = (victim, name)
+
+    def _answer(self, operation):
+        return [field for field in super()._answer(operation) if (operation, field[1]) != self.lacks]
+
+    def fields_of(self, operation):
+        return [name for _, name, _, _ in self._answer(operation)]
+
+
+def short_history(seed):
+    random = Random(seed)
+    while len(operations := draw_history(random)) > MAX_OPERATIONS:
+        pass
+    return operations
+
+
+def verdicts(dialect, operations, folder):
+    """Return the verdicts by the guess and by the true reading. None stands for a refusal."""
+    log, reading = folder / "twin.log", folder / "twin.toml"
+    log.write_text(dialect.write(operations))
+    reading.write_text(dialect.reading)
+    found = []
+    for options in ({}, {"reading": reading}):
+        try:
+            found.append(splitbrain.check(log, **options))
+        except (splitbrain.HistoryError, splitbrain.UsageError):
+            found.append(None)
+    return found
+
+
+def leaves_a_trace(dialect, operations, victim, name):
+    """Return whether the log shows that a field is missing. If not, it is the log of another history."""
+    if name == "error" or (name == "result" and victim.f == "get" and dialect.layout == "csv"):
+        return False  # a success has no error, and an empty cell is how a table writes null
+    others = (
+        each for each in operations if each is not victim and (each.f, each.outcome) == (victim.f, "ok")
+    )
+    return any(name in dialect.fields_of(each) for each in others)
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_a_missing_field_convicts_no_log(seeds, tmp_path):
+    asked = 0
+    for seed in seeds:
+        whole, operations = Lacking(seed), short_history(seed)
+        victims = {
+            (each.f, each.outcome, name): each for each in operations for name in whole.fields_of(each)
+        }
+        for (_, _, name), victim in victims.items():
+            if leaves_a_trace(whole, operations, victim, name):
+                for verdict in verdicts(Lacking(seed, victim, name), operations, tmp_path):
+                    assert verdict is None or verdict.valid is not False, (seed, victim, name)
+                    asked += verdict is not None and "was not recorded" in verdict.reason
+    assert asked >= len(seeds)
+
+
+def wrong_endings(operations):
+    """Yield operations to follow a history, of which the last has an answer that no store could give."""
+    last = operations[-1]  # a read of a value that nothing else writes
+
+    def following(step, f, value=None, expected=None, result=None, outcome="ok"):
+        start = last.end + 300 * step
+        times = {"start": start, "end": start + 100}
+        return last._replace(f=f, value=value, expected=expected, result=result, outcome=outcome, **times)
+
+    held, older = last.result, operations[-3].value
+    new = held * 7
+    yield "an old value", [following(1, "get", result=older)]
+    yield "no value", [following(1, "get", outcome="absent")]
+    yield "a cas that matched", [following(1, "cas", new, older)]
+    yield "a cas that did not match", [following(1, "cas", new, held, outcome="mismatch")]
+    yield "a delete that found nothing", [following(1, "delete", outcome="absent")]
+
+
+@pytest.mark.parametrize("seeds", SEEDS)
+def test_a_wrong_answer_is_checked_or_named_as_unchecked(seeds, tmp_path):
+    convicted = Counter()
+    for seed in seeds:
+        # A write that timed out could take effect at the end, and explain the answer.
+        operations = short_history(seed)
+        if any(each.f != "get" and each.outcome == "info" for each in operations):
+            continue
+        for answer, ending in wrong_endings(operations):
+            dialect = Lacking(seed)
+            if ending[-1].f == "delete" and dialect.absent not in ("error", "status"):
+                continue  # it has no way to record that
+            found = verdicts(dialect, [*operations, *ending], tmp_path)
+            for verdict in (each for each in found if each is not None):
+                is_named = any("not checked" in remark for remark in verdict.remarks)
+                assert verdict.valid is not True or is_named, (seed, answer)
+                convicted[answer] += verdict.valid is False
+    assert len(+convicted) >= min(len(seeds), 5)
