@@ -242,7 +242,7 @@ class ListAppends:
             pairs = [
                 (self._actions(edge)[1], read)
                 for edge in shown
-                if edge.kind in (RW, WW)
+                if edge.kind in (RW, WW, UPDATE)
                 for read in (edge.action, *self.reads_of_order(edge))
                 if read >= 0 and history.kind[read] == READ
             ]

@@ -52,7 +52,7 @@ def question_with_file(question: str, offers: Sequence[Offer], history: History,
         return question
     # Fields that compete for one role, such as two that may be the key, count once. Their questions share
     # the same assumption.
-    paths = {asked.assumed: asked.path for asked in log.questions}.values()
+    paths = {asked.assumed: asked.path for asked in log.questions if not asked.is_remote}.values()
     fields = [show_name(log.table.short_name(field)) for field in dict.fromkeys(paths)]
     if len(fields) <= 1 or (file := _write_beside(path, reading_text(log, history, path))) is None:
         return question

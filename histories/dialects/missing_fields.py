@@ -40,7 +40,8 @@ def _ask(guess: Guess, path: str, function: str, assumed: str) -> None:
     name = guess.table.short_name(path)
     as_read, unknown = (Choice(words=((f"{function}:{name}:", said),)) for said in (assumed, "info"))
     words = f"the answer to {vocabulary.with_article(function)} without {name} was not recorded"
-    guess.questions.append(Question(path, as_read, (Alternative(words, unknown, only_excuses=True),)))
+    unrecorded = Alternative(words, unknown, only_excuses=True)
+    guess.questions.append(Question(path, as_read, (unrecorded,), is_remote=True))
 
 
 def _lacking(guess: Guess, function: str) -> Iterator[str]:

@@ -163,3 +163,5 @@ class Question(NamedTuple):
     """What was not understood, if that is not the field as a whole."""
     advice: str = ""
     """Without alternatives, a sentence that begins with "If" and takes the place of "convert the log"."""
+    is_remote: bool = False
+    """Whether it is put only if its own answer reverses the verdict, and not along with other questions."""

@@ -170,6 +170,8 @@ def test_a_log_that_leaves_out_false_and_null_gets_each_verdict_that_does_not_re
     ]
     assert check([*records, {"op": "get", "value": "b"}]).valid is True
     assert check([*records, {"op": "get", "value": "a"}]).valid is False
+    proves_nothing = check([records[1], {"op": "get", "key": "y"}, {"op": "get", "key": "z", "value": None}])
+    assert (proves_nothing.valid, "--rename" in proves_nothing.reason) == ("unknown", False)
     lost = [*records, {"op": "get", "value": "b"}, {"op": "get"}]
     assert "--rename get:value:=ok" in check(lost).reason
     assert check(lost, rename={"get:value:": "ok"}).valid is False

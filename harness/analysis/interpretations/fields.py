@@ -72,6 +72,8 @@ def try_other_readings(
     if log is None or not questions:
         return result, remarks
     if result.valid == "unknown":
+        if all(each.is_remote for each in questions):
+            return result, remarks
         advice = _advice(questions, ())
         return replace(result, reason=f"{result.reason} {advice}", offers=advice.offers), remarks
     result, new_remarks = reconsider(result, case, partial(_other_readings, log, stated, prepare))
@@ -194,6 +196,7 @@ def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> _Advi
     An answer's options say nothing of another field. Otherwise a user who knows one field would confirm our
     guess of the other, and could get a wrong verdict.
     """
+    questions = [each for each in questions if not each.is_remote or set(each.alternatives) & set(reversing)]
     offered: dict[Choice, dict[Choice, str]] = {}
     for question in questions:
         earlier = {choice for answers in offered.values() for choice in answers}
