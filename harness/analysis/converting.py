@@ -29,10 +29,14 @@ def question_before_converting(history: History, options: CheckOptions) -> tuple
     questions = open_questions(history, options)
     if required := [each for each in questions if each.is_required]:
         return asking(history, required)
-    if questions or any(isinstance(each, Doubt) for each in history.notes):
+    is_open = any(not each.is_remote for each in questions)
+    is_open = is_open or any(isinstance(each, Doubt) for each in history.notes)
+    if is_open or questions:
         with suppress(UsageError):  # no built-in model fits, so no verdict can depend on the answers
             verdict = check_source(history, options)
-            return (verdict.reason, verdict.checks[0].offers) if verdict.valid == "unknown" else None
+            is_asked = is_open or any(each.assumed.flags in verdict.reason for each in questions)
+            if verdict.valid == "unknown" and is_asked:
+                return verdict.reason, verdict.checks[0].offers
     return None
 
 

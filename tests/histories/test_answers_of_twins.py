@@ -40,7 +40,8 @@ def short_history(seed):
 
 def verdicts(dialect, operations, folder):
     """Return the verdicts by the guess and by the true reading. None stands for a refusal."""
-    log, reading = folder / "twin.log", folder / "twin.toml"
+    log = folder / "twin.log"
+    reading = folder / "twin.toml"
     log.write_text(dialect.write(operations))
     reading.write_text(dialect.reading)
     found = []
@@ -66,7 +67,8 @@ def leaves_a_trace(dialect, operations, victim, name):
 def test_a_missing_field_convicts_no_log(seeds, tmp_path):
     asked = 0
     for seed in seeds:
-        whole, operations = Lacking(seed), short_history(seed)
+        whole = Lacking(seed)
+        operations = short_history(seed)
         victims = {
             (each.f, each.outcome, name): each for each in operations for name in whole.fields_of(each)
         }
@@ -87,7 +89,8 @@ def wrong_endings(operations):
         times = {"start": start, "end": start + 100}
         return last._replace(f=f, value=value, expected=expected, result=result, outcome=outcome, **times)
 
-    held, older = last.result, operations[-3].value
+    held = last.result
+    older = operations[-3].value
     new = held * 7
     yield "an old value", [following(1, "get", result=older)]
     yield "no value", [following(1, "get", outcome="absent")]
