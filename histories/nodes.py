@@ -6,6 +6,7 @@ It is the field `node` of the completion, or else of the invocation. No other na
 from __future__ import annotations
 
 import re
+from bisect import bisect_left
 from collections import Counter
 from contextlib import suppress
 from typing import TYPE_CHECKING
@@ -16,11 +17,12 @@ from .errors import HistoryError
 from .readers.source import Source
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Iterable, Iterator, Sequence
     from pathlib import Path
 
     from .dialects.log import Log
     from .history import History
+    from .readers.source import Block
 
 _IN_EDN = re.compile(rb':node [":]([\w.:-]+)')
 
@@ -37,14 +39,16 @@ def named_nodes(history: History, file: Path, indices: Sequence[int]) -> list[st
     if history.log is not None and "node" in history.log.table.paths:
         return _in_records(history, history.log, indices)
     lines = history.lines
-    by_line = _by_line(file, is_edn=history.format == "edn") if history.format in ("edn", "jsonl") else {}
-    if lines is None or not by_line:
-        return [""] * len(indices)
-
-    def node_at(position: int) -> str:
-        return by_line.get(lines[position], "") if 0 <= position < lines.count else ""
-
-    return [node_at(history.complete[index]) or node_at(history.invoke[index]) for index in indices]
+    nodes = [""] * len(indices)
+    field, read = _FORMATS.get(history.format, (b"", _of_json))
+    if lines is None or not field or not any(field in block.text for block in _blocks(file)):
+        return nodes
+    for column in (history.complete, history.invoke):
+        positions = ((place, column[index]) for place, index in enumerate(indices) if not nodes[place])
+        places = {lines[position]: place for place, position in positions if 0 <= position < lines.count}
+        for number, line in _lines(file, places.keys()):
+            nodes[places[number]] = read(line)
+    return nodes
 
 
 def _in_records(history: History, log: Log, indices: Sequence[int]) -> list[str]:
@@ -63,16 +67,21 @@ def _in_records(history: History, log: Log, indices: Sequence[int]) -> list[str]
     ]
 
 
-def _by_line(file: Path, *, is_edn: bool) -> dict[int, str]:
-    field, read = (b":node ", _of_edn) if is_edn else (b'"node"', _of_json)
-    found: dict[int, str] = {}
+def _blocks(file: Path) -> Iterator[Block]:
     with suppress(HistoryError, OSError):
         if file.is_file():  # a pipe would block
             with Source(file) as source:
-                for block in (each for each in source.blocks() if field in each.text):
-                    lines = enumerate(block.lines, block.first)
-                    found |= {number: read(line) for number, line in lines if field in line}
-    return found
+                yield from source.blocks()
+
+
+def _lines(file: Path, numbers: Iterable[int]) -> Iterator[tuple[int, bytes]]:
+    wanted = sorted(numbers)
+    for block in _blocks(file) if wanted else ():
+        start, stop = (
+            bisect_left(wanted, block.first + offset) for offset in (0, block.text.count(b"\n") + block.torn)
+        )
+        lines = block.lines if start < stop else []
+        yield from ((number, lines[number - block.first]) for number in wanted[start:stop])
 
 
 def _of_edn(line: bytes) -> str:
@@ -85,3 +94,7 @@ def _of_json(line: bytes) -> str:
         return str(_decode(line).node)
     except (ValueError, RecursionError):
         return ""
+
+
+_FORMATS = {"edn": (b":node ", _of_edn), "jsonl": (b'"node"', _of_json)}
+"""How a format spells the field, and the function that reads it from a line."""

@@ -79,7 +79,8 @@ def placed(verdict: Verdict) -> Verdict:
         return verdict
     file = HistoryFile(verdict.history)
     history, cluster = file.history, file.cluster
-    operations = context_of(verdict.violations, history)["operations"]
+    # Without a format, `context_of` doesn't read the file for the nodes, which are found here for any format.
+    operations = context_of(verdict.violations, replace(history, format=""))["operations"]
     nodes, are_derived = file.nodes([bisect_left(history.invoke, each["position"]) for each in operations])
     lines = _quotes(file, [each["position"] for each in operations])
     for operation, node in zip(operations, nodes, strict=True):
