@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 if TYPE_CHECKING:
     from .idle.remarks import judge_idle_time
     from .idle.skipper import Skipper
-    from .idle.waits import IdleTime
+    from .idle.skipping_waits import SkippingWaits
     from .maelstrom.deployment import launches_of_programs, setup_requests
     from .maelstrom.measurements import judge_programs
     from .maelstrom.simulated import MaelstromNode
@@ -74,7 +74,7 @@ SEAMS = {
     # Servers under `--skip-idle`.
     "judge_idle_time": "idle.remarks:judge_idle_time",
     "Skipper": "idle.skipper:Skipper",
-    "IdleTime": "idle.waits:IdleTime",
+    "SkippingWaits": "idle.skipping_waits:SkippingWaits",
 }
 """Where each name is, below the condition under which the core uses it."""
 

@@ -1,6 +1,7 @@
 """`--skip-idle`: while all threads of all nodes sleep, their clocks move on together.
 
-    waits.py      when a run skips; restarts.py says when a node's start needs true time
+    waits.py      when a run skips; restarts.py says when a node's start needs true time, and
+                  skipping_waits.py supplies the runner's waits with that
     skipper.py    moves the clocks; threads.py, sleeps.py and descriptors.py see whether every thread sleeps
     remarks.py    what a verdict says about it
 

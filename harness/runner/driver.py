@@ -9,8 +9,12 @@
 The driver decides nothing about the system. Whether to wait, to go on or to stop, it asks the rules that will
 judge the run (`waits.py`). What the phases share is in `ongoing_run.py`.
 
-Other kinds of run replace some phases. A sweep carries out its trials in place of the first two, and a run
-that lists its operations or follows a test has a driver of its own (`script_driver.py`, `real_scenario.py`).
+Other kinds of run supply their own phases or waits:
+
+    trials      `sweep/trials/driver.py`, in place of the first two phases
+    jobs        `job_drain.py`, in place of the final operations
+    idle time   `idle/skipping_waits.py`, in place of the waits
+    scripts     `script_driver.py`, and for a test's scenario `scenario_driver.py`, in place of this driver
 """
 
 from __future__ import annotations
@@ -21,12 +25,13 @@ from typing import TYPE_CHECKING
 from ..judging.rules import waiting
 from ..judging.rules.staying_up import stay_up_time
 from ..judging.rules.waiting import Next
-from .final_operations import FinalOperations
+from .job_drain import final_operations_of
 from .pacing import Pacer
 from .recovery import Recovery
 
 if TYPE_CHECKING:
     from ..spec.ending import Ending
+    from .final_operations import FinalOperations
     from .ongoing_run import OngoingRun
     from .waits import Waits
 
@@ -41,13 +46,13 @@ class Driver:
 
     def drive(self) -> Ending:
         """Run all phases, and return how they went. The backend stays open."""
-        final = FinalOperations(self.run, self.waits)
+        final = final_operations_of(self.run, self.waits)
         self.inject_faults(self.warm_up())
         return self.finish(final)
 
     def warm_up(self) -> Next:
         """Send operations until the nodes are at work, and say whether the faults may begin."""
-        step = self.waits.for_judge("main", waiting.before_faults, may_skip=False)
+        step = self.waits.for_warm_up()
         if step is Next.GO_ON:
             self.run.record(warm=self.run.now())
         return step

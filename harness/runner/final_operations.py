@@ -1,12 +1,10 @@
 """The last two phases of a run: the workload's final operations, and the read-back of its keys.
 
-Final operations, such as the read of a whole set or the wait for all jobs, go on for as long as they bring
-new results. The keys are then read and written through each node (`key_rounds.py`). The judge's `Facts`
-supply the bounds:
+Final operations, such as the read of a whole set, go on for as long as they bring new results. The keys are
+then read and written through each node (`key_rounds.py`). The judge's `Facts` supply the bounds:
 
-    patience       how long the system may fail to serve without a fault, before that is a violation
-    job_patience   how long a queue may hold a job back; 0 if the workload has no jobs
-    horizon        with `--skip-idle`, the time up to which the nodes' clocks may jump ahead while all sleep
+    patience   how long the system may fail to serve without a fault, before that is a violation
+    horizon    the time from which patience counts, for operations that only wait for the system
 
 A `safety_only` plan has a load under which the system need not serve. Times are nanoseconds.
 """
@@ -18,7 +16,6 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ..generators import Liftable, time_limit
 from ..judging.rules.roles import holders_of_a_role
 from ..judging.rules.thresholds import WAIT_FACTOR
 from .key_rounds import KeyRounds
@@ -26,6 +23,7 @@ from .key_rounds import KeyRounds
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from ..generators import Liftable
     from ..judging.rules.facts import Facts
     from .ongoing_run import OngoingRun
     from .waits import Waits
@@ -47,43 +45,43 @@ class FinalOperations:
 
     @property
     def has_read(self) -> bool:
-        """Whether they read at once. Those that await notes, as a drain of jobs does, take their time."""
-        return self._operations is not None and not self._run.workload.awaited_notes
+        """Whether they read at once, so that replicas must have caught up before them."""
+        return self._operations is not None
 
-    def send(self) -> None:
-        """Send the workload's final operations, if it has any."""
+    def send(self, confined: Callable[[Liftable], Liftable] = lambda operations: operations) -> None:
+        """Send the workload's final operations, if it has any. `confined` may leave them fewer clients."""
         final = self._operations
         interpreter = self._run.phases.interpreter
         self._run.record(final=self._run.now())
         # Such a plan's clients were impatient on purpose, but now they need answers.
         if self._run.spec.plan.safety_only:
             interpreter.timeout = max(interpreter.timeout, self._run.facts().recovery)
-        self._skip_until_ready()
+        self._waits.before_final(self._send_final)
         goes_on_after_crash = bool(self._run.final_reads_until)
         if goes_on_after_crash or (not self._run.ending.stuck and _has_refusing_nodes(self._run.facts())):
             self._run.workload.expects_refusals = True
             final = self._final_operations()  # anew, since they depend on that
         if final is None:
             return
-        # Only the wait for jobs may skip idle time. Other final operations have time limits of their own.
-        waits_for_jobs = bool(self._run.facts().job_patience)
         self._run.workload.wait_at_least_until(self._run.facts().horizon)
-        self._send_final(final, (lambda: 0) if waits_for_jobs else None)
+        self._send_own(confined(final))
+
+    def _send_own(self, operations: Liftable) -> None:
+        """Run the workload's operations. They have time limits of their own, so they wait for nothing."""
+        self._send_final(operations, None)
+
+    def _time_limit(self, facts: Facts) -> int:
+        """Return for how long final operations may go on, counted from the horizon."""
+        return round(max(MIN_FINAL_LIMIT_SECONDS, 2 * self._run.spec.plan.duration) * SECOND) + facts.recovery
 
     def _final_operations(self) -> Liftable:
         stream = random.Random(f"{self._run.spec.seed}/final")
         return self._run.workload.final_generator(self._options, stream)
 
-    def _skip_until_ready(self) -> None:
-        """Give the time of `--skip-idle` to a system whose usual operations don't show whether it is back."""
-        seconds_left = (self._run.facts().horizon - self._run.now()) / SECOND
-        if seconds_left > 0 and (checks := self._run.workload.until_ready(self._options)) is not None:
-            self._send_final(time_limit(seconds_left, checks), lambda: 0)
-
     def _send_final(self, operations: Liftable, waiting_since: Callable[[], int] | None) -> None:
         """Run final operations while they bring new results, and record why they were cut short, if so.
 
-        Idle time is skipped only if `waiting_since` is given (`Waits.for_final`).
+        `waiting_since` is that of `Waits.for_final`.
         """
         if self._run.is_over():
             return
@@ -96,15 +94,13 @@ class FinalOperations:
         interpreter.longer_timeouts = dict.fromkeys(self._run.workload.slow_functions, slow_timeout)
 
         # The phase ends after `silence` without a new result, or after `limit` in all. With a silence of
-        # 35 s and the last new result at 50 s, that is at 85 s. Time that may be skipped counts for neither.
+        # 35 s and the last new result at 50 s, that is at 85 s. The time up to the horizon is extra.
         silence = max(
             round(self._run.workload.longest_silence * SECOND), WAIT_FACTOR * facts.longest_patience
         )
         silence += max([interpreter.timeout, *interpreter.longer_timeouts.values()])
         horizon = began if waiting_since is None else max(began, facts.horizon)
-        skippable = horizon - began
-        limit = round(max(MIN_FINAL_LIMIT_SECONDS, 2 * duration) * SECOND)
-        limit += WAIT_FACTOR * facts.job_patience + skippable + facts.recovery
+        limit = horizon - began + self._time_limit(facts)
 
         def deadline() -> int:
             if self._run.is_pointless(self._run.now(), began):
@@ -112,7 +108,7 @@ class FinalOperations:
             return min(max(horizon, recorder.last_news) + silence, began + limit)
 
         recorder.watch_for_news()
-        is_complete = self._waits.for_final(operations, deadline, waiting_since, horizon)
+        is_complete = self._waits.for_final(operations, deadline, waiting_since)
         if is_complete or self._run.stopped:
             return
         if self._run.now() >= began + limit:

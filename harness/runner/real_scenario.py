@@ -46,5 +46,5 @@ class RealScenarioDriver(ScenarioDriver):
         """Wait before final reads. They may ask a replica, and nobody sees when that has caught up."""
         run = self.run
         has_final_operations = run.workload.final_generator(self._options, Random(0)) is not None
-        if has_final_operations and len(run.spec.members) > 1:
+        if has_final_operations and not run.workload.awaited_notes and len(run.spec.members) > 1:
             self.waits.until("recovery", at_most=run.now() + run.facts().recovery)

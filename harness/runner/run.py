@@ -58,9 +58,9 @@ from .deployment import cluster_for, source_of_launches
 from .driver import Driver
 from .every_kind import with_every_kind
 from .fact_recorder import FactRecorder
-from .final_operations import FinalOperations
 from .fresh_clients import FreshClients
 from .inspection import hold
+from .job_drain import final_operations_of
 from .loop import Phases, Watcher, interpreter_for, nemesis_for, paced_operations
 from .ongoing_run import OngoingRun
 from .open_files import make_room_for
@@ -279,7 +279,7 @@ class _Session:
         if trials:
             trials.drive(run.phases, workload)
             run.record(warm=0)
-            return Driver(run, waits).finish(FinalOperations(run, waits))
+            return Driver(run, waits).finish(final_operations_of(run, waits))
         return (Driver if spec.operations is None else ScriptDriver)(run, waits).drive()
 
     def _drive_scenario(
@@ -294,7 +294,7 @@ class _Session:
         return RealScenarioDriver(stage, self._waits(run), director).drive()
 
     def _waits(self, run: OngoingRun) -> Waits:
-        return Waits(run, parts.IdleTime(run.phases, self.backend) if self.backend.skipper else None)
+        return parts.SkippingWaits(run, self.backend) if self._spec.skip_idle else Waits(run)
 
     def hold_for_inspection(self) -> None:
         """Keep the nodes running, if the user has asked for that."""

@@ -3,7 +3,7 @@
 When the steps are over, all faults end and the system has its time to recover. The *closing* follows, in
 which one usual client for each node sends:
 
-1. the workload's final operations, such as the drain of a queue;
+1. the workload's final operations, such as the drain of a queue or the wait for its jobs;
 2. a read of each key that the scenario has used (`scenario_reads.py`);
 3. after a fault, the write of a new key, which leaves the scenario's own keys as they are;
 4. the workload's usual operations, if it had none of the above.
@@ -25,6 +25,7 @@ from ..judging.rules import waiting
 from ..judging.rules.thresholds import MIN_REFUSALS, SETTLE, WAIT_FACTOR
 from ..plugins.source_files import is_ours
 from ..workloads.final import FIRST_PROBE, RETRY_SECONDS
+from .job_drain import JobDrain
 from .read_back import Round, visit_keys
 from .scenario_reads import completions, final_operations, new_key, reads_of_keys
 from .script_driver import ScriptDriver
@@ -41,10 +42,20 @@ SILENT_PATIENCES = 20
 
 
 class ScenarioDriver(ScriptDriver):
-    """Drives one scenario. `lines` is its history, which is still growing."""
+    """Drives one scenario. `lines` is its history, which is still growing.
 
-    def __init__(self, run: OngoingRun, waits: Waits, lines: Sequence[Mapping[str, Any]]) -> None:
+    `pass_notes_on` tells the workload the notes that it has not heard yet, if they don't reach it at once.
+    """
+
+    def __init__(
+        self,
+        run: OngoingRun,
+        waits: Waits,
+        lines: Sequence[Mapping[str, Any]],
+        pass_notes_on: Callable[[], object] = lambda: None,
+    ) -> None:
         super().__init__(run, waits)
+        self._pass_notes_on = pass_notes_on
         self._lines = lines
         self._options = run.workload.settle(run.spec.workload_options)
         facts = run.facts()
@@ -81,14 +92,27 @@ class ScenarioDriver(ScriptDriver):
 
         began = run.now()
         run.record(final=began, insisted=True)
-        for operations in final_operations(workload, self._options, done, Random(f"{run.spec.seed}/final")):
-            self._send(operations)
+        self._send_final_operations(done)
         if reads := reads_of_keys(workload, self._options, done):
             run.record(read_back=run.now(), keys=len(reads))
             self._visit([read["key"] for read in reads.values()], lambda key: reads[repr(key)])
             self._write_anew(keys)
         if not run.recorder.attempts.all.invoked_during(began, run.now()):
             self._send_usual_operations(keys)
+
+    def _send_final_operations(self, done: Sequence[gen.Completion]) -> None:
+        run = self.run
+        workload = run.workload
+        for completion in done:
+            workload.take_completion(completion)
+        if workload.awaited_notes:
+            JobDrain(run, self.waits).send(self._confined)
+            return
+        for operations in final_operations(workload, self._options, done, Random(f"{run.spec.seed}/final")):
+            self._send(operations)
+
+    def _confined(self, operations: gen.Liftable) -> gen.Generator:
+        return _OnlyThreads(gen.lift(operations), self._threads, self._pass_notes_on)
 
     def _write_anew(self, keys: Sequence[Any]) -> None:
         """Write a new key after faults. A user's workload may have values of another type."""
@@ -153,7 +177,7 @@ class ScenarioDriver(ScriptDriver):
             return interpreter.done or until() or is_silent()
 
         run.recorder.watch_for_news()
-        interpreter.go_on(_OnlyThreads(gen.lift(operations), self._threads))
+        interpreter.go_on(self._confined(operations))
         self.waits.until("final", is_over)
         if is_silent():
             run.record(cut="the final operations brought no new result any more")
@@ -165,8 +189,10 @@ class _OnlyThreads(Wrapper):
     """Shows `inner` some threads as if there were no others, so that they are numbered from 0."""
 
     threads: range
+    pass_notes_on: Callable[[], object]
 
     def op(self, context: gen.Context) -> gen.Answer:
+        self.pass_notes_on()  # just now, since a replay's loop takes its turns at other times
         return Wrapper.op(self, self._narrow(context))
 
     def update(self, context: gen.Context, event: gen.Event) -> gen.Generator:

@@ -44,10 +44,6 @@ def final_operations(
     workload: Workload, options: Mapping[str, Any], done: Sequence[gen.Completion], random: Random
 ) -> list[gen.Liftable]:
     """Return the workload's final operations. Those on one fixed key are repeated for each of the test's."""
-    if workload.awaited_notes:
-        return []  # they wait for the jobs that the workload itself has submitted
-    for completion in done:
-        workload.take_completion(completion)
     final = workload.final_generator(options, random)
     if final is None:
         return []

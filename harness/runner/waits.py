@@ -4,20 +4,20 @@ Each wait turns the loop (`loop.py`), and looks out for crashes meanwhile. This 
 the system. `for_judge` hands the facts so far to the rules that will judge the run
 (`judging/rules/waiting.py`), and they say to wait, to go on or to stop.
 
-With `--skip-idle`, the nodes' clocks jump ahead while all of them sleep. Each wait gives `IdleTime` its
-turns, and tells it how far it may go: up to the `horizon` of the facts, at most. Times are nanoseconds.
+Every wait here takes its time. A part that waits otherwise supplies a subclass (`idle/skipping_waits.py`).
+That can do its own work in each turn of the loop, through `meanwhile`. Times are nanoseconds.
 """
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeAlias
 
 from splitbrain.systems.contract import SECOND
 
 from ..faults.actions import restart_allowance
 from ..judging.rules.staying_up import stay_up_time
 from ..judging.rules.thresholds import SETTLE
-from ..judging.rules.waiting import Next
+from ..judging.rules.waiting import Next, before_faults
 from .loop import HEAL_TIMEOUT_NS, NEVER
 from .ongoing_run import WATCH_INTERVAL
 
@@ -26,9 +26,11 @@ if TYPE_CHECKING:
 
     from ..generators import Liftable
     from ..judging.rules.facts import Facts
-    from ..parts import IdleTime
     from .ongoing_run import OngoingRun
     from .pacing import Pacer
+
+Send: TypeAlias = "Callable[[Liftable, Callable[[], int] | None], None]"
+"""Runs final operations to their end. It takes the `waiting_since` of `Waits.for_final` too."""
 
 ASK_INTERVAL = SECOND // 50
 """How often the judge is asked during a wait."""
@@ -36,28 +38,15 @@ REST_FACTOR = 10
 """No requests are sent while the judge is asked. So the next question waits this many times as long."""
 
 
-class TrueTime:
-    """Stands in for `IdleTime` in a run without `--skip-idle`, where every wait takes its time."""
-
-    is_skipping = False
-
-    def turn(self, since: int, until: int) -> None:
-        """Skip nothing of a wait."""
-
-    def during_fault(self, plan_ends: int = NEVER) -> None:
-        """Skip nothing of a fault."""
-
-    def stop(self) -> None:
-        """End nothing."""
+def _nothing() -> None:
+    """Do nothing in a turn of the loop."""
 
 
 class Waits:
     """The waits of one run. A `phase` is the name that progress reports show."""
 
-    def __init__(self, run: OngoingRun, idle: IdleTime | None = None) -> None:
+    def __init__(self, run: OngoingRun) -> None:
         self._run = run
-        self._idle = idle or TrueTime()
-        run.may_measure = lambda: not self._idle.is_skipping
 
     def until(
         self, phase: str, condition: Callable[[], object] = lambda: False, *, at_most: int = NEVER
@@ -68,20 +57,28 @@ class Waits:
             phase, lambda now: run.look(now) or now >= at_most or bool(condition()), by=(at_most,)
         )
 
-    def for_judge(self, phase: str, question: Callable[[Facts], Next], *, may_skip: bool = True) -> Next:
+    def for_warm_up(self) -> Next:
+        """Go on until the nodes are at work, and say whether the faults may begin."""
+        return self._ask_judge("main", before_faults)
+
+    def for_judge(self, phase: str, question: Callable[[Facts], Next]) -> Next:
         """Go on until the judge says anything but to wait, and return that."""
+        return self._ask_judge(phase, question)
+
+    def _ask_judge(
+        self, phase: str, question: Callable[[Facts], Next], meanwhile: Callable[[], object] = _nothing
+    ) -> Next:
         began = self._run.now()
         ask_at = [began]  # when to ask next. The loop holds this list, and wakes up for the time in it
         facts = self._run.recent_facts()
         answer = Next.WAIT
         measure_from = began + stay_up_time(facts)
-        horizon = facts.horizon if may_skip else 0
 
         def is_over(now: int) -> bool:
             nonlocal answer
             if self._run.is_pointless(now, began):
                 return True
-            if now >= ask_at[0] and not self._idle.is_skipping:
+            if now >= ask_at[0] and not self._run.phases.interpreter.is_held:  # or there is nothing new
                 asked = self._run.now()
                 answer = question(self._run.recent_facts())
                 if answer is Next.STOP:  # confirm it with all facts
@@ -91,63 +88,67 @@ class Waits:
             if now > measure_from:  # measuring delays the clients, so only a long wait does it
                 self._run.measure_machine(now)
             if answer is Next.WAIT:
-                self._idle.turn(began, horizon)
+                meanwhile()
             return answer is not Next.WAIT
 
         self._run.phases.phase(phase, is_over, by=ask_at)
-        self._idle.stop()
         return answer
 
     def for_slot(self, pacer: Pacer) -> None:
         """Go on until the faults of the current slot are over."""
+        self._run_slot(pacer)
+
+    def _run_slot(self, pacer: Pacer, meanwhile: Callable[[], object] = _nothing) -> None:
         run = self._run
 
         def is_slot_over(now: int) -> bool:
-            self._idle.during_fault(NEVER if run.spec.plan.paced else pacer.end)
+            meanwhile()
             return run.look(now) or pacer.is_slot_over(now)
 
         run.phases.phase("main", is_slot_over, by=(pacer.end,))
-        self._idle.stop()
 
     def for_healing(self) -> None:
         """End all faults. If that is slow, pause a heavy load: a new member may never catch up with it."""
+        self._heal()
+
+    def _heal(self, meanwhile: Callable[[], object] = _nothing) -> None:
         interpreter = self._run.phases.interpreter
         hold_from = self._run.now() + SETTLE
 
-        def meanwhile(now: int) -> None:
+        def turn(now: int) -> None:
             if self._run.spec.plan.safety_only and now > hold_from:
                 interpreter.is_held = True
             if not self._run.look(now) and not self._run.phases.cut_short:
-                self._idle.during_fault()
+                meanwhile()
 
-        self._run.phases.heal(HEAL_TIMEOUT_NS + restart_allowance(self._run.phases.backend), meanwhile)
+        self._run.phases.heal(HEAL_TIMEOUT_NS + restart_allowance(self._run.phases.backend), turn)
         interpreter.is_held = False
-        self._idle.stop()
+
+    def before_final(self, send: Send) -> None:
+        """Wait for whatever has to precede the final operations: here nothing. `send` runs operations."""
 
     def for_final(
-        self,
-        operations: Liftable,
-        deadline: Callable[[], int],
-        waiting_since: Callable[[], int] | None,
-        horizon: int,
+        self, operations: Liftable, deadline: Callable[[], int], waiting_since: Callable[[], int] | None
     ) -> bool:
         """Run final operations, and return False if the deadline, which may move, cut them short.
 
-        Idle time is skipped only if `waiting_since` is given. It returns since when the operations have been
-        waiting for the system, where 0 means from their start.
+        If they only wait for the system, `waiting_since` returns since when, where 0 means from their start.
         """
+        del waiting_since
+        return self._run_final(operations, deadline)
+
+    def _run_final(
+        self, operations: Liftable, deadline: Callable[[], int], meanwhile: Callable[[], object] = _nothing
+    ) -> bool:
         run = self._run
         began = run.now()
 
-        def meanwhile(now: int) -> None:
+        def turn(now: int) -> None:
             if now > began + SETTLE:
                 run.measure_machine(now)
-            if waiting_since is not None:
-                self._idle.turn(max(began, waiting_since()), horizon)
+            meanwhile()
 
-        is_complete = run.phases.final(operations, deadline, meanwhile)
-        self._idle.stop()
-        return is_complete
+        return run.phases.final(operations, deadline, turn)
 
 
 def _time_until_next_question(facts: Facts, *, waited: int, took: int) -> int:

@@ -53,7 +53,8 @@ class Load:
 
     def pass_on(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
         """Tell the workload and the recorder the notes that they await, as far as those are new."""
-        if not self.workload.awaited_notes or self._case.operations is not None:
+        has_final_operations = self._case.operations is None or self._case.closing
+        if not (self.workload.awaited_notes and has_final_operations):
             return
         for node, node_notes in notes.items():
             for note in node_notes[self._notes_passed_on.get(node, 0) :]:

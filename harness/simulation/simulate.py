@@ -12,6 +12,7 @@ from __future__ import annotations
 
 from contextlib import closing, contextmanager, nullcontext
 from dataclasses import dataclass, field
+from functools import partial
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from msgspec.structs import replace
@@ -299,7 +300,7 @@ class Session:
                 phases, self._recorder, world.processes.records, case, workload, machine=Machine()
             )
             if case.closing:
-                driver: Driver = ScenarioDriver(run, Waits(run), self._history.lines)
+                driver: Driver = self._scenario_driver()
             else:
                 driver = (Driver if case.operations is None else ScriptDriver)(run, Waits(run))
             self._ending = driver.drive()
@@ -307,8 +308,12 @@ class Session:
 
     def close_scenario(self) -> None:
         """Go on after `drive` as if the case had had a `closing`."""
-        self._ending = ScenarioDriver(self._run, Waits(self._run), self._history.lines).close()
+        self._ending = self._scenario_driver().close()
         self._course = self._phases.course()
+
+    def _scenario_driver(self) -> ScenarioDriver:
+        pass_notes_on = partial(self._load.pass_on, self._world.notes)
+        return ScenarioDriver(self._run, Waits(self._run), self._history.lines, pass_notes_on)
 
     def _build_loop(self, watch: Watcher, interrupted: Callable[[], bool], *, fail_fast: bool) -> Phases:
         case = self._case

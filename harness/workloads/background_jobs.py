@@ -77,6 +77,10 @@ class BackgroundJobs(Workload):
         """Return the drain."""
         return _Drain(self._ledger, round(options["patience"] * SECOND))
 
+    def take_completion(self, done: Completion) -> None:
+        """Learn of a job that a test has submitted."""
+        _Submit(self._ledger).after(done)
+
     def wait_at_least_until(self, time: int) -> None:
         self._ledger.horizon = time
 

@@ -37,6 +37,10 @@ class LeaseWorkload(Workload):
     options = {"ttl": 2}
     cannot_show = "a lease that lasts too long; keys that share a lease, or move to another"
 
+    def __init__(self) -> None:
+        self._granted: dict[str, Completion] = {}
+        """The grants of a test whose leases it has not revoked, by the `repr` of their keys."""
+
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         at_least(options, ttl=1)
         tasks = (_Task(0, "grant"), _Task(0, "leased-keys"))
@@ -45,10 +49,25 @@ class LeaseWorkload(Workload):
     def _factors(self) -> tuple[int, ...]:
         return TTL_FACTORS if self.run_mix.is_wide else (1,)
 
+    def take_completion(self, done: Completion) -> None:
+        """Learn of the leases of a test, which chooses how long they live."""
+        if done.type == "ok" and done.invocation.f == "grant":
+            self._granted[repr(done.invocation.key)] = done
+        elif done.type == "ok" and done.invocation.f == "revoke":
+            self._granted.pop(repr(done.invocation.key), None)
+
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
-        """Return reads until all keys are gone."""
-        seconds = RECOVERY_TIMEOUT_SECONDS + 2 * options["ttl"] * max(self._factors())
-        return gen.time_limit(seconds, gen.delay(RETRY_SECONDS, _UntilEmpty()))
+        """Return reads until all keys are gone. Leases that would outlive that are read, and revoked."""
+        longest_ttl = options["ttl"] * max(self._factors())
+        reads = gen.time_limit(
+            RECOVERY_TIMEOUT_SECONDS + 2 * longest_ttl, gen.delay(RETRY_SECONDS, _UntilEmpty())
+        )
+        revocations = [
+            {"f": "revoke", "key": grant.invocation.key, "value": grant.value}
+            for grant in self._granted.values()
+            if isinstance(ttl := grant.invocation.value, int | float) and ttl > longest_ttl
+        ]
+        return gen.phases({"f": "leased-keys"}, revocations, reads) if revocations else reads
 
 
 class _Task(NamedTuple):

@@ -18,6 +18,7 @@ the generator. `after` and `update` return the generator that follows a completi
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
+from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any, NamedTuple
 
@@ -30,7 +31,7 @@ from .base import Operations, Workload, at_least
 from .final import QUIET_SECONDS, RETRY_SECONDS, ROUNDS
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
 
     from ..generators import Answer, Completion, Context, Generator, Liftable
 
@@ -61,8 +62,10 @@ class PlainBank(Workload):
     cannot_show = "stale reads; a transfer that is half done only for a while; an overdraft"
 
     def __init__(self) -> None:
-        self._totals: dict[str, int] = {}
+        self._totals: dict[Any, int] = {}
         """The opening total of each bank that has been in use."""
+        self._named: dict[Any, dict[str, int | None]] = {}
+        """By bank, the accounts that a test has named, each with its opening balance if that is known."""
 
     def generator(self, options: Mapping[str, Any], random: Random) -> Generator:
         at_least(options, banks=1, accounts=2, opening=0, lifetime=0)
@@ -75,17 +78,47 @@ class PlainBank(Workload):
             totals=self._totals,
         )
 
+    def take_completion(self, done: Completion) -> None:
+        """Learn of the accounts of a test, which chooses its own."""
+        bank = done.invocation.key
+        balances = _balances_shown(done)
+        if done.type == "fail" or not (balances and isinstance(bank, str | int | None)):
+            return
+        accounts = self._named.setdefault(bank, {})
+        for account, balance in balances.items():
+            accounts.setdefault(account, balance)
+        self._totals[bank] = sum(filter(None, accounts.values()))
+
+    def _accounts_of(self, options: Mapping[str, Any], bank: Any) -> tuple[str, ...]:
+        return tuple(self._named.get(bank) or _accounts(options))
+
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
-        reads = _FinalReads(_accounts(options), self._totals, round(self.catch_up_seconds * SECOND))
+        accounts_of = partial(self._accounts_of, options)
+        reads = _FinalReads(accounts_of, self._totals, round(self.catch_up_seconds * SECOND))
         return gen.phases(gen.sleep(QUIET_SECONDS), reads)
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
         """Read all accounts, since one may have stayed locked. This read need not be atomic either."""
-        return {"f": "read", "key": key, "value": list(_accounts(options))} if key in self._totals else None
+        if not isinstance(key, str | int | None) or key not in self._totals:
+            return None
+        return {"f": "read", "key": key, "value": list(self._accounts_of(options, key))}
 
 
 def _accounts(options: Mapping[str, Any]) -> tuple[str, ...]:
     return tuple(f"a{number}" for number in range(options["accounts"]))
+
+
+def _balances_shown(done: Completion) -> dict[str, int | None]:
+    """Return the accounts of an operation, each with its balance if the operation has set or read that."""
+    is_ok = done.type == "ok"
+    match done.invocation.f, done.invocation.value:
+        case "transfer", {"from": str(source), "to": str(target)}:
+            return dict.fromkeys((source, target))
+        case "open-account", [str(account), int(balance)] if is_ok:
+            return {account: balance}
+        case "read", _ if is_ok and isinstance(done.value, dict):
+            return {name: found if isinstance(found, int) else None for name, found in done.value.items()}
+    return {}
 
 
 def _balance_in(done: Completion) -> int:
@@ -205,7 +238,7 @@ class _FinalReads(Operations):
     of the previous one.
     """
 
-    accounts: tuple[str, ...]
+    accounts_of: Callable[[str], tuple[str, ...]]
     totals: Mapping[str, int]
     recovery: int
     began: int | None = None
@@ -234,7 +267,7 @@ class _FinalReads(Operations):
         return self._begin_round(unsettled, context.time + pause).next(context)
 
     def _begin_round(self, banks: list[str], time: int) -> _FinalReads:
-        unread = tuple((bank, account) for bank in banks for account in self.accounts)
+        unread = tuple((bank, account) for bank in banks for account in self.accounts_of(bank))
         return replace(
             self, round_began=time, last_success=time, unread=unread, found={}, found_before=self.found
         )
@@ -259,7 +292,7 @@ class _FinalReads(Operations):
         """
         unsettled = []
         for bank, opening_total in self.totals.items():
-            places = [(bank, account) for account in self.accounts]
+            places = [(bank, account) for account in self.accounts_of(bank)]
             was_read_whole = all(place in self.found for place in places)
             if not was_read_whole or sum(self.found[place] for place in places) == opening_total:
                 continue

@@ -137,6 +137,14 @@ def test_a_real_step_that_did_nothing_is_named():
 
 @pytest.mark.slow
 @pytest.mark.cluster
+def test_a_scenario_that_gives_the_checker_nothing_is_warned_of():
+    cluster = Cluster("kv", workload="register", on="local", recovers=False).start()
+    with pytest.warns(IdleStep, match="nothing was tested|No operation"):
+        cluster.check()
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
 def test_an_interrupt_leaves_no_process(tmp_path):
     cluster = Cluster("raft", nodes=3, on="local", directory=tmp_path).start()
     cluster.begin("pause", "n1")

@@ -23,6 +23,7 @@ from ...plugins import registry
 from ...simulation.administration import Administration
 from ...simulation.driven_run import sample_operations
 from ...support.durations import as_seconds
+from ...workloads.background_jobs import BackgroundJobs
 from ..operations import Load, Names, Operation, as_json, listed
 from .faults import Faults
 
@@ -49,12 +50,14 @@ class Clients(Faults):
     def _invoke(self, f: str, key: Any, value: Any, at: Names | None, *, must_succeed: bool) -> Operation:
         __tracebackhide__ = True
         workload = self._resolved.workload
-        known = (*workload.functions, *workload.other_functions)
+        known = (*workload.functions, *workload.other_functions, *workload.optional_functions)
         if f not in known:
             raise UsageError(
                 f"The workload {workload.name} has no operation {f!r}{meant(str(f), known)}; it has "
                 f"{', '.join(known)}. The cluster's `workload` can be {', '.join(self.system.workloads)}."
             )
+        if issubclass(workload, BackgroundJobs) and not (key is None and isinstance(value, str)):
+            raise UsageError(f'A job has a name and no key, as in call("{f}", value="job-1").')
         nodes = () if at is None else (self._node(at),) if isinstance(at, str) else self._members(at)
         if at is not None and not nodes:
             raise UsageError("`at` names no node; leave it out for a client that knows them all.")

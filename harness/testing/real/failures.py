@@ -1,15 +1,16 @@
-"""Ends a scenario on real processes. The test's result is the verdict in the run's folder, and no more."""
+"""Ends a scenario on real processes. The test's result follows from the verdict in the run's folder."""
 
 from __future__ import annotations
 
 import shutil
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from ...judging.closing import CLOSING
 from ...report.run_page import write_report
 from ...report.verdict import render_verdict
 from ...spec.record import read_record
-from ...verdict import Verdict
+from ...verdict import Cause, Verdict
 from ..deploying import WIDTH
 from ..driven_failures import IF_MEANT
 from ..failures import Inconclusive, ViolationFound
@@ -18,6 +19,8 @@ from ..session_defaults import chosen_folder, failure_folder
 if TYPE_CHECKING:
     from collections.abc import Mapping
     from pathlib import Path
+
+    from splitbrain.checkers.result import CheckResult
 
     from ...backends.lives import NodeRecord
     from .real_run import RealRun
@@ -43,8 +46,11 @@ class RealEnding:
         __tracebackhide__ = True
         self._store = store
         self._folder = run.finish()
+        self._has_answers = any(line["type"] == "ok" for line in run.own_lines)
         self._record = read_record(self._folder)
-        self._verdict = Verdict.from_json(self._folder.read("verdict.json"))
+        self._verdict = replace(
+            Verdict.from_json(self._folder.read("verdict.json")), run=str(self._folder.path)
+        )
         self.kinds = tuple(dict.fromkeys(violation.kind for violation in self._verdict.violations))
 
     @property
@@ -53,20 +59,28 @@ class RealEnding:
         return {node.name: node for node in self._record.outcome.nodes} if self._record.outcome else {}
 
     def require_pass(self) -> list[str]:
-        """Fail unless the run is valid. Return what its verdict says was not tested.
+        """Fail unless the run is valid, or only gave a checker nothing to decide. Return what to warn of.
 
         Raises:
             ViolationFound: a property was violated.
-            Inconclusive: the verdict is unknown.
+            Inconclusive: the verdict is unknown for another reason.
         """
         __tracebackhide__ = True
         if self.kinds:
             raise self._violation()
-        if self._verdict.valid is not True:
-            is_broken = any(check.checker == CLOSING for check in self._verdict.checks)
+        undecided = [check for check in self._verdict.checks if check.valid is not True]
+        are_gates_held = all(gate.held for gate in self._verdict.gates)
+        if not (are_gates_held and all(map(self._had_nothing_to_decide, undecided))):
+            is_broken = any(check.checker == CLOSING for check in undecided)
             raise Inconclusive(f"{self._in_words()}\n{IF_MEANT}" if is_broken else self._in_words())
         self._store.discard()
-        return list((self._verdict.context or {}).get("idle", ()))
+        return [*(check.reason for check in undecided), *(self._verdict.context or {}).get("idle", ())]
+
+    def _had_nothing_to_decide(self, check: CheckResult) -> bool:
+        if check.checker == CLOSING:
+            return False
+        is_of_empty_history = check.cause == Cause.NOT_DECIDED and not self._has_answers
+        return is_of_empty_history or check.cause in ("", Cause.NOT_CHECKED)
 
     def keep_for_reading(self, error: BaseException) -> None:
         """Name the run in a note on the error with which its test has failed.

@@ -1,0 +1,38 @@
+"""The final phase of a workload that awaits the nodes' notes: the *drain*, which waits for its jobs to end.
+
+`job_patience` is how long a queue may hold a job back. It is 0 if the notes are not those of jobs.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from ..judging.rules.thresholds import WAIT_FACTOR
+from .final_operations import FinalOperations
+
+if TYPE_CHECKING:
+    from ..generators import Liftable
+    from ..judging.rules.facts import Facts
+    from .ongoing_run import OngoingRun
+    from .waits import Waits
+
+
+class JobDrain(FinalOperations):
+    """The final operations of such a run."""
+
+    @property
+    def has_read(self) -> bool:
+        """A drain takes its time, so the recovery need not wait for replicas."""
+        return False
+
+    def _send_own(self, operations: Liftable) -> None:
+        """Run the drain, which waits for the system from its start."""
+        self._send_final(operations, (lambda: 0) if self._run.facts().job_patience else None)
+
+    def _time_limit(self, facts: Facts) -> int:
+        return super()._time_limit(facts) + WAIT_FACTOR * facts.job_patience
+
+
+def final_operations_of(run: OngoingRun, waits: Waits) -> FinalOperations:
+    """Return the final phase that fits a run's workload."""
+    return (JobDrain if run.workload.awaited_notes else FinalOperations)(run, waits)
