@@ -161,7 +161,7 @@ class HistoryBuilder:
             )
         if True in map(entry.get, FINAL_MARKS):
             draft.final.add(len(draft.f))
-        draft.begin(process, function, entry.get("key"), value, _nanoseconds(entry.get("time")))
+        draft.begin(process, function, entry.get("key"), value, as_nanoseconds(entry.get("time")))
 
     def _add_completion(self, position: int, process: int, status: int, entry: Mapping[str, Any]) -> None:
         draft = self._draft
@@ -186,7 +186,7 @@ class HistoryBuilder:
         draft.final.update([index] if True in map(entry.get, FINAL_MARKS) else ())
         draft.status[index] = status
         draft.complete[index] = position
-        draft.end_time[index] = _nanoseconds(entry.get("time"))
+        draft.end_time[index] = as_nanoseconds(entry.get("time"))
         if status == OK:
             draft.results[index] = entry.get("value")
             if "value" not in entry and function in READS and draft.values[index] is None:
@@ -387,7 +387,7 @@ def _field(entry: Mapping[str, Any], name: str) -> str:
     return show(entry[name]) if name in entry else "missing"
 
 
-def _nanoseconds(time: Any) -> int:
+def as_nanoseconds(time: Any) -> int:
     """Convert a time stamp: integers are nanoseconds, floats are seconds, anything else is `NO_TIME`.
 
     Integers in another unit work too, since only their order matters.

@@ -9,13 +9,13 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from contextlib import closing, suppress
-from itertools import chain
+from itertools import chain, islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from .errors import HistoryError
 from .jepsen_store import folder_of
 from .readers.packed import Opened, UnpackError
-from .readers.source import Source
+from .readers.source import CHUNK_BYTES, Source
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -90,8 +90,9 @@ def cluster_of(history: Path) -> Cluster | None:
 
 def cluster_in_log(log: Path) -> Cluster | None:
     """Return what a log says about itself, if it is read as the history and its lines have times."""
-    text = _beginning(log.parent, log.name)
-    logged = _logged(_whole(log) if len(text) == HEAD_BYTES else [text])
+    blocks = _whole(log) if log.is_file() else iter(())  # a pipe would block
+    text = b"".join(islice(blocks, max(1, HEAD_BYTES // CHUNK_BYTES)))
+    logged = _logged(chain([text], blocks))
     nodes = NODES.search(text)
     concurrency = CONCURRENCY.search(text)
     start = CLOCK_START.search(text)

@@ -22,6 +22,9 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
+from .builder import as_nanoseconds
+from .history import NO_TIME
+
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
@@ -103,8 +106,13 @@ def faults_of(nemesis: Sequence[Mapping[str, Any]], cluster: Collection[str] = (
     return sorted(faults, key=lambda fault: fault.begin.position)
 
 
+def _time_of(line: Mapping[str, Any]) -> int | None:
+    time = as_nanoseconds(line.get("time"))
+    return None if time == NO_TIME else time
+
+
 def _step(first: Mapping[str, Any], last: Mapping[str, Any]) -> Step:
-    time, completed = (line["time"] if isinstance(line.get("time"), int) else None for line in (first, last))
+    time, completed = (_time_of(line) for line in (first, last))
     values = (first.get("value"), last.get("value"))
     return Step(str(first.get("f")), first["position"], time, last["position"], completed, values)
 

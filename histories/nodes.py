@@ -36,8 +36,9 @@ _decode = msgspec.json.Decoder(_Entry).decode
 
 def named_nodes(history: History, file: Path, indices: Sequence[int]) -> list[str]:
     """Return the node of some operations; "" where the file names none, or can't be read again."""
-    if history.log is not None and "node" in history.log.table.paths:
-        return _in_records(history, history.log, indices)
+    log = history.log
+    if log is not None and (paths := [path for path in log.table.paths if path.lower() == "node"]):
+        return _in_records(history, log, paths[0], indices)
     lines = history.lines
     nodes = [""] * len(indices)
     field, read = _FORMATS.get(history.format, (b"", _of_json))
@@ -51,7 +52,7 @@ def named_nodes(history: History, file: Path, indices: Sequence[int]) -> list[st
     return nodes
 
 
-def _in_records(history: History, log: Log, indices: Sequence[int]) -> list[str]:
+def _in_records(history: History, log: Log, path: str, indices: Sequence[int]) -> list[str]:
     """Other interpretations reorder operations, but not those of one process."""
     counts = Counter(history.process)
     records = {
@@ -60,7 +61,7 @@ def _in_records(history: History, log: Log, indices: Sequence[int]) -> list[str]
         if len(numbers) == counts[process]
     }
     of_operations = [next(records[process]) if process in records else [] for process in history.process]
-    words = log.table.words("node")
+    words = log.table.words(path)
     return [
         next((words[number] for number in reversed(of_operations[index]) if words[number]), "")
         for index in indices

@@ -28,6 +28,7 @@ from splitbrain.histories.history import LAST
 from splitbrain.histories.jepsen_cluster import Cluster, cluster_in_log, cluster_of
 from splitbrain.histories.nemesis import faults_of
 from splitbrain.histories.nodes import named_nodes
+from splitbrain.histories.readers.times import in_nanoseconds
 
 from ..judging.context import context_of, cut_in_words
 from ..judging.stale_reads import stale_reads
@@ -61,8 +62,9 @@ class HistoryFile:
         self.cluster = cluster or (cluster_in_log(self.path) if history.format == "jepsen-log" else None)
         dated = _with_logged_times(history, self.cluster) if self.cluster and history else None
         self.is_dated = dated is not None
-        self.history = dated or history
-        """The history, with the times of `jepsen.log` if it had none."""
+        may_have_dates = is_native and not self.is_of_jepsen and not history.has_nanoseconds
+        self.history = dated or (in_nanoseconds(history) if may_have_dates else history)
+        """The history, with dates in nanoseconds, and with the times of `jepsen.log` if it had none."""
 
     def nodes(self, indices: Sequence[int]) -> tuple[list[str], bool]:
         """Return the node of some operations ("" if it is not known), and whether they were derived."""

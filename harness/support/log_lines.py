@@ -58,6 +58,12 @@ def timed(lines: Iterable[str], began: float) -> Iterator[tuple[float | None, st
         yield time, line
 
 
+def has_whole_seconds(lines: Iterable[str]) -> bool:
+    """Return whether no time stamp in some lines has a fraction of a second."""
+    stamps = filter(None, map(_TIME_OF_DAY.match, lines))
+    return all(stamp[3].isdigit() for stamp in stamps)
+
+
 def open_log(log: Path) -> BinaryIO:
     """Open a log. A compressed one is unpacked up to `MAX_UNPACKED_BYTES`, or up to where it is damaged."""
     if log.suffix != ".gz":

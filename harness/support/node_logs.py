@@ -23,7 +23,15 @@ from splitbrain.systems.contract import SECOND
 
 from ..agent.exits import without_colours
 from ..agent.log_times import LOG_NAME, LOG_TIMES, POLL_SECONDS
-from .log_lines import COMPLAINT, MAX_LINE_CHARACTERS, SAMPLE_BYTES, kind_of, lines_near, timed
+from .log_lines import (
+    COMPLAINT,
+    MAX_LINE_CHARACTERS,
+    SAMPLE_BYTES,
+    has_whole_seconds,
+    kind_of,
+    lines_near,
+    timed,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -62,6 +70,8 @@ class NodeLog(NamedTuple):
         """Return the lines around a second of the run, as far as their times are known.
 
         The time of arrival is preferred to a line's own, which may be coarse or come from a skewed clock.
+        A stamp of whole seconds is put at the end of its second, so that no line stands before its cause. In
+        the second of `moment`, it is put at that moment.
         """
         sizes, times = self._arrivals()
         if sizes:
@@ -69,7 +79,13 @@ class NodeLog(NamedTuple):
         if self.wall_clock is None:
             return []
         lines = timed(lines_near(self.path, self.wall_clock, moment), self.wall_clock)
-        return [LogLine(time, self.node, text) for time, text in lines if time is not None and text.strip()]
+        dated = [LogLine(time, self.node, text) for time, text in lines if time is not None and text.strip()]
+        if not has_whole_seconds(line.text for line in dated):
+            return dated
+        return [
+            line._replace(time=moment if line.time <= moment < line.time + 1 else line.time + 1)
+            for line in dated
+        ]
 
     def last_lines(self, moment: float) -> list[LogLine]:
         """Return the end of a log as if it had come at a moment. Older runs may know no time of any line."""

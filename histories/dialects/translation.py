@@ -7,6 +7,7 @@ Fields without a role stay with their operation as `unread`.
 from __future__ import annotations
 
 from collections import Counter
+from math import isfinite
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from ..builder import FINAL_MARKS, NEMESIS, show
@@ -279,12 +280,13 @@ class Translation:
             record = table.records[row.number]
             is_invocation = self._outcomes.decisive(row.number, row.function)[0] == "invoke"
             roles = ("start", "time", "end") if is_invocation else ("end", "time", "start")
-            known = (role for role in roles if type(stamps[role][row.number]) in (int, float))
+            known = (role for role in roles if _is_finite(stamps[role][row.number]))
             role = next(known, None)
             stamp = None if role is None else _scaled(stamps[role][row.number], self._sizes[role])
             if row.fields["process"] == NEMESIS:
+                time = self.times.placeholder(stamp)
                 top = {name: value for name, value in record.fields.items() if "." not in name}
-                yield Entry(row.line, {**top, "process": NEMESIS, "f": row.function, "time": stamp})
+                yield Entry(row.line, {**top, "process": NEMESIS, "f": row.function, "time": time})
             elif is_invocation:
                 if row.fields["process"] in running and not is_native:  # the client gave up without a word
                     self._assumed["without a completion"] += 1
@@ -438,6 +440,10 @@ def _versioned_answer(version: Any, result: Any, meaning: str, *, is_read: bool)
         return {"type": "ok", "value": [0, None] if is_blank else [version, result]}
     # A put to a missing key tells the version, which is 0.
     return {"type": "ok", "value": 0 if meaning == "absent" else None, "applied": meaning == "ok"}
+
+
+def _is_finite(stamp: Any) -> bool:
+    return type(stamp) is int or (type(stamp) is float and isfinite(stamp))
 
 
 def _scaled(stamp: float, size: int) -> float:

@@ -78,7 +78,11 @@ class StampTable:
         def column(placeholders: Iterable[int]) -> array[int]:
             return array("q", (index if index in (LAST, NO_TIME) else times[index] for index in placeholders))
 
-        return replace(history, time=column(history.time), end_time=column(history.end_time))
+        nemesis = tuple(
+            {**line, "time": times[line["time"]]} if line.get("time") is not None else line
+            for line in history.nemesis
+        )
+        return replace(history, time=column(history.time), end_time=column(history.end_time), nemesis=nemesis)
 
 
 def _as_integers(stamps: Sequence[float]) -> list[int]:
@@ -127,6 +131,9 @@ def in_nanoseconds(history: History) -> History:
         # The bounds keep `LAST`, and any absurd end, within 64 bits.
         return array("q", (time if time == NO_TIME else min(LAST, max(0, time * factor)) for time in column))
 
-    return replace(
-        history, time=scaled(history.time), end_time=scaled(history.end_time), has_nanoseconds=True
+    nemesis = tuple(
+        {**line, "time": line["time"] * factor} if type(line.get("time")) is int else line
+        for line in history.nemesis
     )
+    history = replace(history, time=scaled(history.time), end_time=scaled(history.end_time))
+    return replace(history, nemesis=nemesis, has_nanoseconds=True)

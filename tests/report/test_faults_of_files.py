@@ -88,6 +88,7 @@ def test_the_story_has_the_last_fault_although_an_older_one_is_on(verdict):
 
 def test_a_log_has_its_times_beyond_the_part_that_is_read_for_its_nodes(verdict, monkeypatch):
     monkeypatch.setattr("splitbrain.histories.jepsen_cluster.HEAD_BYTES", 200)
+    monkeypatch.setattr("splitbrain.histories.readers.source.CHUNK_BYTES", 200)
     assert splitbrain.check(verdict.file).context == verdict.context
 
 
@@ -113,3 +114,27 @@ def test_the_node_of_an_operation_is_read_in_each_format(suffix, tmp_path):
     assert [each["node"] for each in with_context(verdict)["context"]["operations"]] == ["db0", "db0", "db1"]
     data = data_of((tmp_path / "page.html").read_text())
     assert [texts_of(data["nodes"])[number] for number in data["node"]] == ["db0", "db0", "db1"]
+
+
+@pytest.mark.parametrize("suffix", ["jsonl", "csv"])
+def test_faults_and_operations_are_on_one_clock_if_times_are_seconds(suffix, tmp_path):
+    lines = (line(suffix, *each).replace("000000000", ".5") for each in EVENTS)
+    (tmp_path / "a").write_text("\n".join([*HEADS[suffix], *lines, ""]))
+    context = splitbrain.check(tmp_path / "a").context
+    assert [fault["began"] for fault in context["faults"]] == [1.5, 3.5]
+    assert context["operations"][0]["time"] == 11.5
+
+
+@pytest.mark.parametrize("suffix", ["jsonl", "csv"])
+def test_they_are_also_if_times_are_milliseconds_since_1970(suffix, tmp_path):
+    lines = (line(suffix, 1_790_000_000 + second, *rest) for second, *rest in EVENTS)
+    in_milliseconds = (each.replace("000000,", ",", 1) for each in lines)
+    (tmp_path / "a").write_text("\n".join([*HEADS[suffix], *in_milliseconds, ""]))
+    context = splitbrain.check(tmp_path / "a").context
+    assert context["operations"][0]["time"] - context["faults"][0]["began"] == 10
+
+
+def test_an_event_at_an_infinite_time_has_no_time(tmp_path):
+    lines = [line("csv", *each).replace("12000000000", "inf") for each in EVENTS]
+    (tmp_path / "a.csv").write_text("\n".join([*HEADS["csv"], *lines, ""]))
+    assert splitbrain.check(tmp_path / "a.csv").valid is False

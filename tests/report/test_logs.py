@@ -67,3 +67,9 @@ def test_a_large_log_is_read_near_the_moment_even_on_its_second_day(tmp_path):
 @pytest.mark.parametrize("name", ["election_won", "NOT_LEADER", "RequestVote"])
 def test_the_kind_of_a_structured_line_has_its_message(name):
     assert kind_of(f'{{"msg": "{name}", "id": "req_7f3a"}}') == f"msg {name} id"
+
+
+@pytest.mark.parametrize(("fraction", "times"), [("", [3, 4.5, 7]), (".25", [2.25, 4.25, 6.25])])
+def test_a_stamp_of_whole_seconds_is_not_put_at_the_start_of_its_second(tmp_path, fraction, times):
+    (tmp_path / "node.log").write_text("".join(f"00:00:0{second}{fraction} up\n" for second in (2, 4, 6)))
+    assert [line.time for line in NodeLog("n1", tmp_path / "node.log", 0).lines_around(4.5)] == times

@@ -240,7 +240,9 @@ def _faults_around(witness: WitnessView, context: Context, began: float, moment:
     every = [FaultWindow.of(fault) for fault in context.faults or ()]
     of_span = faults_around([WitnessEvent("", time=min(began, moment), end_time=moment)], every)
     earlier = sorted((fault for fault in every if fault.began <= moment), key=attrgetter("began"))
-    return list(dict.fromkeys([*witness.closest_faults, *of_span, *earlier[-1:]]))
+    # The witness may cite a read that came after the wrong answer, and so after further faults.
+    closest = [fault for fault in witness.closest_faults if witness.is_open or fault.began <= moment]
+    return list(dict.fromkeys([*closest, *of_span, *earlier[-1:]]))
 
 
 def _faults_of_outage(context: Context, began: float, ended: float) -> list[FaultWindow]:

@@ -143,7 +143,7 @@ find("filter-key").parentElement.hidden = !data.key;
 find("filter-node").append(...sortedNodes.filter(Boolean).map((node) => new Option(nodeNames[node])));
 find("filter-node").parentElement.hidden = find("rows-choice").hidden = !data.node;
 find("by-node").addEventListener("change", (event) => {
-  arrangeRows(event.target.checked);
+  if (!event.target.checked) { arrangeRows(); } // the rows of nodes are arranged for each frame
   schedule();
 });
 

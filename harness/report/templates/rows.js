@@ -37,10 +37,10 @@ function rowsByProcess() {
   }));
 }
 
-// The row of a node has as many lines as the node had operations at once.
-function rowsByNode() {
-  const busyUntil = nodeNames.map(() => []);
-  for (let i = 0; i < count; i++) {
+// The row of a node has as many lines as it needs for some operations: those in view.
+function rowsByNode(operations) {
+  const busyUntil = nodeNames.map((_, node) => node ? [-1] : []);
+  for (const i of operations) {
     const lines = busyUntil[data.node[i]], free = lines.findIndex((until) => until < invoke[i]);
     rowOf[i] = free < 0 ? lines.length : free;
     lines[rowOf[i]] = complete[i];
@@ -50,18 +50,19 @@ function rowsByNode() {
     tops[node] = found.length;
     busyUntil[node].forEach((_, line) => found.push({ beginsGroup: !line, nameAt: () => line ? "" : nodeNames[node] || "no node" }));
   }
-  for (let i = 0; i < count; i++) { rowOf[i] += tops[data.node[i]]; }
+  for (const i of operations) { rowOf[i] += tops[data.node[i]]; }
   return found;
 }
 
-function arrangeRows(byNode) {
-  rows = byNode ? rowsByNode() : rowsByProcess();
+// Arranges some operations by their nodes, or else all by their processes.
+function arrangeRows(byNode = null) {
+  rows = byNode ? rowsByNode(byNode) : rowsByProcess();
   rowHeight = rows.length <= 60 ? 26 : rows.length <= 300 ? 16 : 8;
   const last = new Int32Array(rows.length).fill(-1);
   nextInRow.fill(-1);
-  for (let i = 0; i < count; i++) {
+  for (const i of byNode ?? rowOf.keys()) {
     if (last[rowOf[i]] >= 0) { nextInRow[last[rowOf[i]]] = i; }
     last[rowOf[i]] = i;
   }
 }
-arrangeRows(false);
+arrangeRows();

@@ -80,6 +80,7 @@ function home() {
   if (centre >= 0) { reveal(centre); }
 }
 function reveal(i) {
+  if (find("by-node").checked) { arrangeRows(visible()); }
   const top = rowOf[i] * rowHeight;
   if (top < stage.scrollTop || top + rowHeight > stage.scrollTop + stage.clientHeight) {
     stage.scrollTop = Math.max(0, top - stage.clientHeight / 2);
@@ -165,8 +166,17 @@ const scale = (width) => {
   return (at) => GUTTER + (at - from) * factor;
 };
 
+function visible() {
+  const found = [];
+  for (let i = firstInView(); i < count && begins[i] <= to; i++) {
+    if (Math.max(ends[i], begins[i]) + (to - from) * 0.02 >= from && shown(i)) { found.push(i); }
+  }
+  return found;
+}
 function draw() {
   pending = false;
+  const operations = visible();
+  if (find("by-node").checked) { arrangeRows(operations); }
   const [pen, width] = prepare(bars, Math.max(rows.length * rowHeight + 4, 60));
   const x = scale(width), height = bars.clientHeight;
   pen.font = "11px ui-monospace, 'DejaVu Sans Mono', monospace";
@@ -181,8 +191,7 @@ function draw() {
     pen.fillRect(x(begins[centre]), 0, Math.max(2, x(ends[centre]) - x(begins[centre])), height);
   }
   const covered = new Float64Array(rows.length).fill(-1), late = [];
-  for (let i = firstInView(); i < count && begins[i] <= to; i++) {
-    if (Math.max(ends[i], begins[i]) + (to - from) * 0.02 < from || !shown(i)) { continue; }
+  for (const i of operations) {
     if (marks.has(i) || i === focused || i === hovered) { late.push(i); continue; }
     // Draw only the first of the bars that share a pixel.
     const right = x(Math.max(ends[i], begins[i]));
@@ -286,7 +295,7 @@ function drawPoints(pen, x) {
     if (!shown(i) || Number.isNaN(points.at[i])) { continue; }
     const previous = points.previous[i];
     pen.fillRect(x(points.at[i]) - 1.5, y(i) - rowHeight / 2, 3, rowHeight);
-    if (oneKey && previous >= 0) {
+    if (oneKey && previous >= 0 && (inView(previous) || !find("by-node").checked)) {
       pen.beginPath(); pen.moveTo(x(points.at[previous]), y(previous)); pen.lineTo(x(points.at[i]), y(i)); pen.stroke();
     }
     drawn++;

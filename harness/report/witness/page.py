@@ -110,6 +110,8 @@ def common_parts(
 
     `with_charts` adds the data for the charts of a history that is no run.
     """
+    file = HistoryFile(history)
+    history = file.history
     violations = list(verdict.violations)
     lost_table, lost_count = lost_rows(violations, history)
     if lost_table:  # it covers the lost elements of all violations, so one witness of a loss is enough
@@ -119,7 +121,7 @@ def common_parts(
         violations += anomalies.further  # counting the anomalies has found witnesses that the verdict lacks
     sections = _make_sections(violations, verdict.context, history)
     longest_valid_prefix = prefix_of(violations[0], verdict, history, proof) if violations else None
-    timeline = _timeline_parts(verdict, history, sections, proof, more or {}, with_charts=with_charts)
+    timeline = _timeline_parts(verdict, file, sections, proof, more or {}, with_charts=with_charts)
     return {
         **_heading_parts(verdict, sections),
         # For `violations.html`.
@@ -204,7 +206,7 @@ def _lead(verdict: StoredVerdict, first: WitnessView | None) -> str:
 
 def _timeline_parts(
     verdict: StoredVerdict,
-    history: History,
+    file: HistoryFile,
     sections: Sequence[Section],
     proof: Mapping[str, Any] | None,
     more: Mapping[str, Any],
@@ -215,7 +217,6 @@ def _timeline_parts(
     with_operations = [section for section in sections if section.operations]
     spots = [_spot(section) for section in with_operations]
     opens_at_position = with_operations[0].focus if with_operations else None
-    file = HistoryFile(history)
     history = file.history
     data = history_data(file, opens_at_position, proof if verdict.valid is True else None)
     charts: dict[str, Any] = {}
