@@ -3,6 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
+from splitbrain.checkers.result import Violation
 from splitbrain.judging.rules.attempts import Attempt
 from splitbrain.judging.rules.missed_claims import missed_claims
 from splitbrain.judging.rules.roles import standbys_of
@@ -41,6 +42,16 @@ def test_a_lapse_needs_a_failure_at_a_node_that_serves(refusing, is_missed):
     leader = asked("n1", 0, 30, functions="read"), asked("n1", 0, 10, functions="write")
     refused = asked(refusing, 10, 20, "fail", "write")
     assert bool(missed(*leader, refused, asked("n1", 20, 30, functions="write"))) is is_missed
+
+
+@pytest.mark.parametrize(
+    ("name", "has_ended", "is_violation"),
+    [("move-shards", True, True), ("move-shards", False, False), ("membership", True, False)],
+)
+def test_an_unanswered_request_to_move_shards_excuses_no_outage(name, has_ended, is_violation):
+    unanswered = fault(name=name, silent=(), error="No node answered.", has_ended=has_ended)
+    (objection,) = judge_service(facts(AT_FIRST, asked(ALL, 5, 40, "fail"), faults=[unanswered]))
+    assert isinstance(objection, Violation) is is_violation
 
 
 def test_a_rare_kind_whose_requests_were_lost_early_has_no_lapse():

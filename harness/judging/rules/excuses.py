@@ -325,6 +325,8 @@ def _unfinished_faults(facts: Facts) -> Iterator[str]:
     for fault in facts.faults:
         # Maintenance fails on a system that is down, and leaves nothing behind.
         is_maintenance = any(action["action"] == "Maintain" for action in fault.evidence)
-        is_unfinished = fault.error or fault.has_ended is False
+        # A system has to serve wherever its shards are, so it doesn't matter whether a group has really left.
+        has_rejoined = fault.fault == "move-shards" and fault.has_ended
+        is_unfinished = (fault.error and not has_rejoined) or fault.has_ended is False
         if fault.began is not None and is_unfinished and not is_maintenance:
             yield f"{fault.id}: {fault.error or 'its end could not be confirmed'}"
