@@ -77,7 +77,9 @@ def _blocks(file: Path) -> Iterator[Block]:
 
 def _lines(file: Path, numbers: Iterable[int]) -> Iterator[tuple[int, bytes]]:
     wanted = sorted(numbers)
-    for block in _blocks(file) if wanted else ():
+    if not wanted:
+        return
+    for block in _blocks(file):
         start, stop = (
             bisect_left(wanted, block.first + offset) for offset in (0, block.text.count(b"\n") + block.torn)
         )
