@@ -25,20 +25,17 @@ from splitbrain.histories.columns import column
 from splitbrain.histories.dialects.quoting import native_lines, quoted
 from splitbrain.histories.directories import files_of
 from splitbrain.histories.history import LAST
-from splitbrain.histories.jepsen_cluster import Cluster, cluster_in_log, cluster_of
 from splitbrain.histories.nemesis import faults_of
 from splitbrain.histories.nodes import named_nodes
 from splitbrain.histories.readers.times import in_nanoseconds
 
 from ..judging.context import context_of, cut_in_words
-from ..judging.stale_reads import stale_reads
-from ..judging.symptoms import with_symptoms
-from ..support.log_lines import DAY_SECONDS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from splitbrain.histories import History
+    from splitbrain.histories.jepsen_cluster import Cluster
 
     from ..verdict import Verdict
 
@@ -58,8 +55,7 @@ class HistoryFile:
         self.path = files[0] if len(files) == 1 else source
         is_native = history.log is None or history.log.is_native
         self.is_of_jepsen = is_native and history.format in ("edn", "jepsen-log")
-        cluster = cluster_of(self.path) if self.is_of_jepsen else None
-        self.cluster = cluster or (cluster_in_log(self.path) if history.format == "jepsen-log" else None)
+        self.cluster = _cluster(self.path, history.format) if self.is_of_jepsen else None
         dated = _with_logged_times(history, self.cluster) if self.cluster and history else None
         self.is_dated = dated is not None
         may_have_dates = is_native and not self.is_of_jepsen and not history.has_nanoseconds
@@ -73,6 +69,13 @@ class HistoryFile:
         if any(named) or cluster is None or not (cluster.nodes and cluster.concurrency):
             return named, False
         return [cluster.node_of(self.history.process[index]) for index in indices], True
+
+
+def _cluster(path: Path, its_format: str) -> Cluster | None:
+    # Here and below, what only Jepsen's files need is imported late: the check of a small file must be quick.
+    from splitbrain.histories.jepsen_cluster import cluster_in_log, cluster_of
+
+    return cluster_of(path) or (cluster_in_log(path) if its_format == "jepsen-log" else None)
 
 
 def placed(verdict: Verdict) -> Verdict:
@@ -99,6 +102,8 @@ def placed(verdict: Verdict) -> Verdict:
     context |= {"faults": faults} if faults else {}
     if cluster is None:
         return replace(verdict, context=context)
+    from ..judging.symptoms import with_symptoms
+
     is_register = verdict.model in REGISTERS
     in_common = _in_common(history, faults, cluster if are_derived else None) if is_register else ""
     context |= {
@@ -128,6 +133,8 @@ def _quotes(file: HistoryFile, positions: Sequence[int]) -> dict[int, list[str]]
 
 def _with_logged_times(history: History, cluster: Cluster) -> History | None:
     """Give a history without times, such as `history.txt`, those of the log, if that has the same events."""
+    from ..support.log_lines import DAY_SECONDS
+
     if not cluster.logged or history[0].time is not None:
         return None
     positions = defaultdict(list, nemesis=[line["position"] for line in history.nemesis])
@@ -202,6 +209,8 @@ def _cut_links(value: Any) -> set[tuple[str, str]]:
 
 def _in_common(history: History, faults: Sequence[Mapping[str, Any]], cluster: Cluster | None) -> str:
     """Count the stale reads of the whole history, and say where they were."""
+    from ..judging.stale_reads import stale_reads
+
     reads = list(stale_reads(history))
     origin = origin_of(history)
     if len(reads) < 2:
