@@ -115,6 +115,8 @@ class RecordedSteps:
                 when=entry.when and replace(entry.when, node=self._renamed(entry.when.node)),
             )
         )
+        if entry.when is not None:
+            self._insist(lambda: not self._stage.is_arming, f"the trigger of {step.id} could not be set")
 
     def _follow_leader(self, step: LeaderStep) -> None:
         """Wait for a leader as the test did, and give it the part of the one that the test has found."""

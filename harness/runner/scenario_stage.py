@@ -99,6 +99,13 @@ class Stage:
         """Whether the run can't go on, as after a crash or an interrupt."""
         return self.run.look(self.run.now()) or self.run.phases.cut_short
 
+    @property
+    def is_arming(self) -> bool:
+        """Whether a trigger may not have reached its nodes yet, so that an operation could overtake it."""
+        status = self.nemesis.status
+        is_planned = status.next_planned is not None
+        return is_planned or (status.is_acting and bool(status.in_phase(Phase.ARMED)))
+
     def invoke(self, step: InvokeStep) -> Mapping[str, Any]:
         """Begin an operation, and return its line of the history.
 

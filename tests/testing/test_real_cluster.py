@@ -127,6 +127,16 @@ def test_what_real_nodes_can_not_do_is_refused_and_an_exception_leaves_the_page(
 
 @pytest.mark.slow
 @pytest.mark.cluster
+def test_a_trigger_is_set_before_the_next_operation():
+    with Cluster("kv", workload="register", on="local") as cluster:
+        cluster.call("write", "x", 1)  # so that the next one has its connection
+        fault = cluster.begin("kill", "n1", when="answer write", seconds=0.1)
+        cluster.wait(cluster.invoke("write", "x", 2))
+        cluster.run_until(lambda: fault.began, within=10)
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
 def test_a_real_step_that_did_nothing_is_named():
     cluster = Cluster("kv", workload="register", on="local").start()
     cluster.begin("kill", "n1", when="persist nothing")

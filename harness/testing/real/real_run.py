@@ -45,6 +45,7 @@ if TYPE_CHECKING:
 
 LOOK_INTERVAL = SECOND // 50
 """A wait asks its condition at least this often, since that may depend on more than the run."""
+LONGEST_ARMING = 30 * SECOND
 
 
 class RealRun:
@@ -173,6 +174,8 @@ class RealRun:
         check_set_up(entry, kind, system, *self._started)
         fault = self._faults[entry.id] = Occurrence(entry, kind.with_parameters(entry), wake=0)
         self._step(Begin(entry, seconds))
+        if when is not None:
+            self.run_until(lambda: not self._news.is_arming, self._news.now + LONGEST_ARMING)
         return fault
 
     def end_faults(self, faults: Iterable[Occurrence]) -> None:

@@ -63,6 +63,7 @@ class News(NamedTuple):
     faults: Mapping[str, Mapping[str, Any]]
     leading: Mapping[str, tuple[str, ...]]
     down: frozenset[str]
+    is_arming: bool
 
 
 class Started(NamedTuple):

@@ -173,7 +173,8 @@ class LiveSteps:
         lines = stage.lines[self._lines_sent :]
         self._lines_sent += len(lines)
         faults = {name: _shown(fault) for name, fault in stage.nemesis.status.occurrences.items()}
-        return News(stage.run.now(), lines, faults, stage.nemesis.leading(), stage.nemesis.down())
+        nemesis = stage.nemesis
+        return News(stage.run.now(), lines, faults, nemesis.leading(), nemesis.down(), stage.is_arming)
 
     def _last_news(self) -> News:
         news = self._news()
