@@ -81,6 +81,7 @@ class RealRun:
         """Start the process, and return the descriptors of the sockets that it has got for the nodes."""
         spec = self._spec
         prefix = as_root(spec.on, all_users=spec.is_of_compose_project)
+        private_nodes = spec.names if has(spec.on, NAMESPACES) else ()
         its_input, write = os.pipe()
         read, its_output = os.pipe()
         self._requests = Connection(write, readable=False)
@@ -90,7 +91,7 @@ class RealRun:
             handed_over.callback(os.close, its_output)
             listeners = {
                 node: handed_over.enter_context(socket.create_server((LOOPBACK, 0))).fileno()
-                for node in (spec.names if has(spec.on, NAMESPACES) else ())
+                for node in private_nodes
             }
             self._runner = subprocess.Popen(  # noqa: S603  this Python, and a module of ours
                 [*prefix, *python_command("-m", f"{__package__}.runner", str(its_input), str(its_output))],
