@@ -9,13 +9,15 @@ gap between two levels, and a wrong one would show only much later. Three rules 
 - What is left of a gap is paid with large timeouts of which there are many, so that there is change later.
   Paying too much shows within a few reads, since completed additions no longer fit. But paying a 2 with two
   1s shows only when a 1 is needed, and that may be thousands of reads later.
+
+About one long history in ten still runs out of change. A second attempt then hesitates before it pays.
 """
 
 from __future__ import annotations
 
 from bisect import bisect_left
 from collections import defaultdict
-from itertools import accumulate, islice, pairwise
+from itertools import accumulate, islice, pairwise, repeat
 from typing import TYPE_CHECKING, TypeAlias
 
 from ...values import ANYTHING
@@ -35,6 +37,10 @@ LEVELS_AHEAD = 20
 """How far the search looks ahead. Few additions are open for longer."""
 MAX_SETS, MAX_SUMS = 2_000, 2_000
 """For one gap: the most sets of completed additions, and the most sums of timeouts."""
+THRIFTS = (0, 40)
+"""For each attempt, how many turns pass before the last timeout of the amount 1 is spent. Cheaper ones wait
+less. In those turns, the search looks among the reads before for an order that does without it.
+"""
 
 _Change: TypeAlias = dict[int, tuple[float, tuple[int, ...]]]
 """By sum, the cheapest timeouts that have it, after their cost."""
@@ -56,14 +62,20 @@ def find_order(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None
             levels[call] = sign * (each.result - initial)
         else:
             amounts[call] = sign * each.value if each.f == "add" else 0
-    order = ReadByRead(calls, _LikelyAdditions(calls, levels, amounts), 0).run(watch, patience_for(calls))
-    return None if order is None else Linearization(order)
+    for thrift in THRIFTS:
+        guide = _LikelyAdditions(calls, levels, amounts, thrift)
+        if (order := ReadByRead(calls, guide, 0).run(watch, patience_for(calls))) is not None:
+            return Linearization(order)
+    return None
 
 
 class _LikelyAdditions:
     """A state is a level. No amount is negative."""
 
-    def __init__(self, calls: Calls, levels: Mapping[int, int], amounts: Mapping[int, int]) -> None:
+    def __init__(
+        self, calls: Calls, levels: Mapping[int, int], amounts: Mapping[int, int], thrift: int
+    ) -> None:
+        self._thrift = thrift
         self._invokes, self._returns = calls.invokes, calls.returns
         self.states = levels
         self._amounts = amounts
@@ -98,8 +110,12 @@ class _LikelyAdditions:
             if rest in change[usable]:
                 cost, timeouts = change[usable][rest]
                 paid.append((cost, len(paid), sorted([*chosen, *timeouts]), left))
-        for _, _, segment, left in sorted(paid):
-            yield [*segment, read] if self._has_room(read, left, node.cursor) else None
+        for cost, _, segment, left in sorted(paid):
+            if self._has_room(read, left, node.cursor):
+                yield from repeat(None, int(self._thrift * cost))
+                yield [*segment, read]
+            else:
+                yield None
 
     def last_segment(self, node: AfterRead) -> list[int]:
         return sorted(node.updates)
@@ -129,7 +145,7 @@ class _LikelyAdditions:
         change: _Change = {0: (0.0, ())}
         for amount, equal in by_amount.items():
             for taken, call in enumerate(equal[: most // amount]):
-                own = 1 / (amount * (len(equal) - taken))
+                own = 1 / (amount**2 * (len(equal) - taken))
                 for total, (cost, calls) in [*islice(change.items(), MAX_SUMS)]:
                     known = change.get(total + amount)
                     if total + amount <= most and (known is None or cost + own < known[0]):

@@ -20,7 +20,7 @@ Value = TypeVar("Value")
 
 PAGE_SIZE = 256
 PAGES_BEFORE_PACKING = 200
-"""At this size, all tables of a cluster of five nodes together take about 100 MB."""
+"""At this size, all tables of a cluster of five nodes together take about 150 MB."""
 MAX_OPEN_PAGES = 3
 """Once packing has begun."""
 

@@ -61,6 +61,7 @@ def unequal_additions(count, clients):
 LONG = {
     "unequal amounts": (Counter, lambda: unequal_additions(3_000, 15)),
     "small amounts needed late": (Counter, lambda: history_of("counter", 2_000, 0.02, seed=5)),
+    "change runs out": (Counter, lambda: history_of("counter", 2_500, 0.02, seed=122)),
     "many clients": (Bank, lambda: history_of("bank", 600, 0, clients=50)),
     "many timeouts": (Bank, lambda: history_of("bank", 2_000, 0.05)),
 }
