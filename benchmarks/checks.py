@@ -107,7 +107,7 @@ class Seeds(tuple[Used, ...]):
 
 
 def shown(seconds: float) -> str:
-    return "-" if seconds == inf else f"{seconds:.{2 if seconds < 1 else 1}f} s"
+    return "-" if seconds == inf else f"{seconds:.{2 if seconds < 1 else 1}f}"
 
 
 class Measurements:
@@ -164,14 +164,14 @@ class Measurements:
 
 
 def sizes(measured: Measurements, _asked: argparse.Namespace) -> Iterator[Sequence[str]]:
-    yield "history", "verdict", "median", "slowest", "memory"
+    yield "history", "verdict", "median (s)", "slowest (s)", "memory (MB)"
     for case in filter(measured.wants, SIZES):
         ours = measured.ours(case)
-        yield case.name, ours.verdicts, *ours.times, f"{max(used.megabytes for used in ours):.0f} MB"
+        yield case.name, ours.verdicts, *ours.times, f"{max(used.megabytes for used in ours):.0f}"
 
 
 def porcupine(measured: Measurements, asked: argparse.Namespace) -> Iterator[Sequence[str]]:
-    yield "model", "store", "timeouts", "verdict", "median", "slowest", "Porcupine's median"
+    yield "model", "store", "timeouts", "verdict", "median (s)", "slowest (s)", "Porcupine's median (s)"
     for model, store, percent in product(COMPARED, ("correct", "broken"), (0, TIMEOUTS_PERCENT)):
         case = of_store(model, percent, store)
         if not measured.wants(case):
@@ -186,7 +186,7 @@ def porcupine(measured: Measurements, asked: argparse.Namespace) -> Iterator[Seq
 
 def models(measured: Measurements, _asked: argparse.Namespace) -> Iterator[Sequence[str]]:
     """Yield the slowest of the models that the other table lacks, and one row for the rest of them."""
-    yield "model", "verdict", "median", "slowest"
+    yield "model", "verdict", "median (s)", "slowest (s)"
     cases = {model: of_store(model, TIMEOUTS_PERCENT, "correct") for model in STORES if model not in COMPARED}
     found = {model: measured.ours(case) for model, case in cases.items() if measured.wants(case)}
     slowest_first = sorted(found, key=lambda model: -found[model].seconds[-1])

@@ -7,7 +7,7 @@ operation is a number of message delays, and two of them are a round trip. Opera
 other, each from a client of another node; the client that was served best counts, since it asks the right
 node. What nodes send anyway (heartbeats) is counted apart, in a run without operations.
 
-With --write it draws the space-time diagram of each system's run, and renews the table in benchmarks.md.
+With --write it draws the space-time diagram of each system's run, and renews the table in README.md.
 """
 
 from __future__ import annotations
@@ -173,7 +173,7 @@ def main() -> None:
         for name in names:
             (asked.write / "systems" / f"{name}.svg").write_text(draw(name), encoding="utf-8")
         if not asked.systems:
-            renew_table(asked.write / "benchmarks.md", rows)
+            renew_table(Path(__file__).with_name("README.md"), rows)
 
 
 def row(cost: Cost) -> dict[str, str]:
@@ -191,7 +191,7 @@ def renew_table(page: Path, rows: Sequence[Mapping[str, str]]) -> None:
     """Replace the table between the two marks in a page."""
     before, _, rest = page.read_text(encoding="utf-8").partition(MARK)
     _, _, after = rest.partition(MARK)
-    link = "[{0}](reference/catalog/systems.md#{0})"
+    link = "[{0}](../docs/reference/catalog/systems.md#{0})"
     linked = [{**each, "system": link.format(each["system"])} for each in rows]
     lines = [list(rows[0]), ["---"] * len(rows[0]), *(list(each.values()) for each in linked)]
     table = "\n".join(f"| {' | '.join(line)} |" for line in lines)

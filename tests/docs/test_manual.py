@@ -109,8 +109,8 @@ def test_every_page_that_the_code_names_exists():
 
 def test_the_figures_of_the_readme_are_those_of_their_pages():
     new_bugs = PAGES["docs/bugs-found.md"].partition("## New bugs")[2].partition("\n## ")[0].count("\n| [")
-    seconds = re.search(r"\| 100,000 such operations \| (\S+ s) \|", PAGES["docs/benchmarks.md"])[1]
-    assert re.findall(r"\[(\d[^]]*)\]\(", PAGES["README.md"]) == [f"{new_bugs} new bugs", seconds]
+    seconds = re.search(r"\| 100,000 such operations \| VALID \| (\S+) \|", PAGES["docs/benchmarks.md"])[1]
+    assert re.findall(r"\[(\d[^]]*)\]\(", PAGES["README.md"]) == [f"{new_bugs} new bugs", f"{seconds} s"]
 
 
 def test_the_run_in_the_picture_of_a_bug_is_one_that_is_tested_on_the_real_server():
