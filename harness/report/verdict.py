@@ -70,10 +70,11 @@ def render_verdict(
     colour: bool | None = None,
     verbose: bool = False,
     further: Sequence[str] = (),
+    options: Sequence[str] = (),
 ) -> str:
     """Return a verdict as text. `width` and `colour` default to those of the terminal.
 
-    With `verbose`, the lines of `further` follow the violations.
+    With `verbose`, the lines of `further` follow the violations. The commands at its end get the `options`.
     """
     verdict = typed(StoredVerdict, verdict)
     width = terminal_width() if width is None else width
@@ -84,7 +85,7 @@ def render_verdict(
         from .measurements import measurement_lines
 
         measured += measurement_lines(verdict.measurements, width)
-    after = [measured, list(_commands(verdict))]
+    after = [measured, list(_commands(verdict, options))]
     violations = verdict.violations
     context = verdict.context
     if not violations:
@@ -409,14 +410,14 @@ def _remarks(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[s
         yield f"--verbose shows {plural(hidden, 'more remark')}."
 
 
-def _commands(verdict: StoredVerdict) -> Iterator[str]:
+def _commands(verdict: StoredVerdict, options: Sequence[str]) -> Iterator[str]:
     """Paths and commands are never wrapped: they are there to be copied."""
     if run := verdict.run:
         yield f"run:    {run}"
-        yield command_line("report", "report", run)
+        yield command_line("report", "report", run, *options)
     if verdict.replay and not (run and verdict.valid is True):
-        yield f"repeat: {verdict.replay}"
+        yield f"repeat: {verdict.replay} {shlex.join(options)}".rstrip()
     if verdict.valid is False and run and verdict.trace:
-        yield command_line("shrink", "shrink", run)
+        yield command_line("shrink", "shrink", run, *options)
     elif verdict.valid is False and verdict.file is not None:
         yield "next:   add --html FILE.html to see this in a browser"

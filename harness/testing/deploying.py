@@ -9,6 +9,7 @@ own, not the test's module, and import no part of splitbrain but `splitbrain.sys
 from __future__ import annotations
 
 from dataclasses import replace
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, NamedTuple, Unpack
 
 from splitbrain.systems.system import System
@@ -17,20 +18,20 @@ from ..api import execute_run
 from ..backends.capabilities import LOCAL, NETNS, usual_backend
 from ..errors import MISSED, VALID, UsageError
 from ..plugins import registry
+from ..plugins.allowed_code import allowing
+from ..plugins.source_files import package_of
 from ..report.verdict import render_verdict
 from ..runner.prepare import prepare
 from ..runner.run import passing_interrupts_on
 from ..servers.endpoints import secrets_forgotten
 from ..spec.keywords import run_options
-from ..spec.record import read_record
+from ..spec.record import RunRecord, read_record
 from ..support.durations import as_seconds
 from .failures import Inconclusive, SimulationFailure, ViolationFound
 from .session_defaults import failure_folder, first_seed
 from .simulating import reference
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from ..spec.options import RunKeywords
     from ..verdict import Verdict
 
@@ -82,12 +83,11 @@ def deploy(
         verdict, run = execute_run(prepare(asked), failure_folder(directory))
     if verdict.exit_code == VALID:
         return Deployment(verdict, run.path)
-    text = render_verdict(verdict.to_json(), width=WIDTH, colour=False)
+    record = read_record(run)
+    text = in_words(verdict, record)
     if verdict.valid is False:
         kinds = tuple(dict.fromkeys(each.kind for each in verdict.violations))
-        raise ViolationFound(
-            text, kinds=kinds, seed=read_record(run).spec.seed, narrative=text, path=run.path
-        )
+        raise ViolationFound(text, kinds=kinds, seed=record.spec.seed, narrative=text, path=run.path)
     if verdict.exit_code == MISSED:
         raise SimulationFailure(text)
     raise Inconclusive(text)
@@ -106,3 +106,13 @@ def _findable(tested: Any) -> str:
             "can import it."
         )
     return name
+
+
+def in_words(verdict: Verdict, record: RunRecord) -> str:
+    """Return a verdict as a failing test shows it.
+
+    The test has loaded the user's code, but a command may not until that is named (`allowed_code.py`).
+    """
+    classes = (Path(file.original) for file in record.code if not file.program)
+    roots = dict.fromkeys(str(package_of(file)[0]) for file in classes)
+    return render_verdict(verdict.to_json(), width=WIDTH, colour=False, options=allowing(roots))

@@ -1,6 +1,8 @@
 """A scenario on real processes is the same class on the same runner and judge, and leaves an ordinary run."""
 
 import json
+import re
+import shlex
 import socket
 import subprocess
 import sys
@@ -95,6 +97,24 @@ def test_a_lost_write_of_an_adapter_is_found_without_a_read_in_the_scenario():
     cluster.kill("n1")
     assert cluster.violations() == ("LIN",)
     assert [line["f"] for line in cluster.history if line["type"] == "invoke"] == ["write"]
+
+
+@pytest.mark.slow
+@pytest.mark.cluster
+@pytest.mark.needs("redis-server")
+def test_the_commands_of_a_failure_work_as_they_are_printed(tmp_path, monkeypatch):
+    monkeypatch.setenv("XDG_STATE_HOME", str(tmp_path / "state"))
+    monkeypatch.chdir(tmp_path)
+    cluster = Cluster(ADAPTER, on="local", settings={"log": "no"}, directory=tmp_path).start()
+    cluster.call("write", "x", 1)
+    cluster.kill("n1")
+    with pytest.raises(ViolationFound) as failure:
+        cluster.check()
+    printed = dict(re.findall(r"^(report|repeat): splitbrain (.*)", str(failure.value), re.MULTILINE))
+    assert {label: command(*shlex.split(line)) for label, line in printed.items()} == {
+        "report": 0,
+        "repeat": 1,
+    }
 
 
 @pytest.mark.slow

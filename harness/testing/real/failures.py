@@ -8,10 +8,9 @@ from typing import TYPE_CHECKING
 
 from ...judging.closing import CLOSING
 from ...report.run_page import write_report
-from ...report.verdict import render_verdict
 from ...spec.record import read_record
 from ...verdict import Cause, Verdict
-from ..deploying import WIDTH
+from ..deploying import in_words
 from ..driven_failures import IF_MEANT
 from ..failures import Inconclusive, ViolationFound
 from ..session_defaults import chosen_folder, failure_folder
@@ -100,4 +99,4 @@ class RealEnding:
 
     def _in_words(self) -> str:
         page, _ = write_report(self._folder)
-        return f"{render_verdict(self._verdict.to_json(), width=WIDTH, colour=False)}\npage:   {page}"
+        return f"{in_words(self._verdict, self._record)}\npage:   {page}"
