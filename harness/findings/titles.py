@@ -141,10 +141,9 @@ def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
         return next((f"two leaders in term {fields['term']}" for fields in sources if "term" in fields), "")
     if kind in ("LIN", "ISO") and "anomaly" in evidence:
         name = str(evidence["anomaly"])
-        # Only a read that has a later append, and not this one, makes a cycle of writes alone.
-        return (
-            f"lost append ({name})" if "missed_by" in evidence and name.startswith("G0") else _anomaly(name)
-        )
+        # Only a read that has another append in the place of this one makes these. Others may just be stale.
+        is_lost = "missed_by" in evidence and name.startswith(("G0", "incompatible-order"))
+        return f"lost append ({name})" if is_lost else _anomaly(name)
     if is_alone(evidence) and evidence.get("value_from") in BY_SOURCE:
         return BY_SOURCE[evidence["value_from"]]
     return str(evidence.get("title") or _wrong_answer(evidence)) if kind == "LIN" else ""
