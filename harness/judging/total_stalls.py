@@ -51,6 +51,9 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
         spans = _healthy_spans(facts, _combine(run.excused_reach, claimed_reach(facts)))
         lost_requests = _lost_with_their_node(facts, run)
         result = check_liveness(spans, run.history, facts.patience, waits, lost=lost_requests)
+        # `waits` are of the run's last second, which says nothing about a stall that has ended.
+        if result.violations and facts.attempts.all.first_served(result.violations[0].evidence["to"]):
+            result = check_liveness(spans, run.history, facts.patience, (), lost=lost_requests)
     if result.violations and isinstance(doubt := unless(unasked_leader(facts), result.violations[0]), Doubt):
         return [CheckResult(result.checker, "unknown", result.method, doubt.sentence, cause=doubt.cause)]
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]

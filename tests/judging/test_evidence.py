@@ -14,6 +14,7 @@ from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.simulate import simulate
+from splitbrain.spec.resolve import resolve
 from splitbrain.store.run_journals import RunResult
 from splitbrain.systems.contract import SECOND
 from tests.fixtures.command import call
@@ -54,6 +55,17 @@ def test_a_leader_with_a_slow_link_has_to_serve_clients_that_wait(system, has_ou
     assessment = assess(run.resolved, outcome)
     assert [gate.gate for gate in assessment.failed_gates] == ["served-during-faults"] * has_outage
     assert (bool(assessment.outage), assessment.kinds) == (has_outage, ())
+
+
+@pytest.mark.parametrize(("deaf", "tells_of_the_end"), [(10, False), (1000, True)])
+def test_only_a_stall_that_lasts_is_explained_by_the_last_second(deaf, tells_of_the_end):
+    run = prepare(RunOptions(f"{HABITS}:StaysDeaf", "sim", faults=("kill",), rate=10, seed=1))
+    plan = Plan(1, 15.0, 0.5, (PlannedFault("kill-1", "kill", 0.2, at=1.0),))
+    case = replace(run.spec, plan=plan, settings={"deaf": deaf})
+    resolved = resolve(case)
+    checks = assess(resolved, simulate(case, resolved, trace=True)).checks
+    (stall,) = next(check.violations for check in checks if check.checker == "liveness")
+    assert bool(stall.evidence["waits"]) is tells_of_the_end
 
 
 def test_a_crash_point_may_strike_the_start_with_which_a_kill_ends():
