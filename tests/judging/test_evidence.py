@@ -60,7 +60,7 @@ def test_a_leader_with_a_slow_link_has_to_serve_clients_that_wait(system, has_ou
 @pytest.mark.parametrize(("deaf", "tells_of_the_end"), [(10, False), (1000, True)])
 def test_only_a_stall_that_lasts_is_explained_by_the_last_second(deaf, tells_of_the_end):
     run = prepare(RunOptions(f"{HABITS}:StaysDeaf", "sim", faults=("kill",), rate=10, seed=1))
-    plan = Plan(1, 15.0, 0.5, (PlannedFault("kill-1", "kill", 0.2, at=1.0),))
+    plan = Plan(1, 25.0, 0.5, (PlannedFault("kill-1", "kill", 0.2, at=1.0),))
     case = replace(run.spec, plan=plan, settings={"deaf": deaf})
     resolved = resolve(case)
     checks = assess(resolved, simulate(case, resolved, trace=True)).checks
