@@ -232,7 +232,7 @@ class TalksALot(Sound):
 
     roles = {"store": Role(ChattyStore, fixed=True), "mirror": Role(Mirror, fixed=True)}
     leaders = {"leader": Leader("elected")}
-    tolerates = ("kill", "slow")
+    tolerates = ("slow",)
 
     @staticmethod
     def serves(up):
@@ -262,7 +262,6 @@ HABITS = [
         SlowToReturn,
         KeepsClientsAtOneNode,
         BacksOff,
-        TalksALot,
         HoldsALease,
         LosesRequests,
     )

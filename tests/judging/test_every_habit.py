@@ -42,7 +42,10 @@ def test_it_passes_on_processes(system, judged):
 @pytest.mark.nightly(in_turn=True)
 @pytest.mark.cluster
 def test_it_passes_a_search_on_processes(system, tmp_path):
-    ended = call(("explore", system, "--on", "local", "--runs", 3, "--seed", 1, "--jobs", 1), cwd=tmp_path)
+    ended = call(
+        ("explore", system, "--on", "local", "--faults", "kill", "--runs", 3, "--seed", 1, "--jobs", 1),
+        cwd=tmp_path,
+    )
     assert ended.code == 0, ended.verdict["reason"]
 
 

@@ -31,6 +31,7 @@ from ...faults.base import faults_like
 from ...faults.kinds.process import Blackout
 from ...faults.plan import PlannedFault, Trigger
 from ...faults.targets import split_aim
+from ...runner.pacing import delayed
 from ..generate.cases import draw, surveyed
 from ..generate.chases import draw_chase, has_chase
 from ..generate.distributions import draws
@@ -50,7 +51,10 @@ EXPENSIVE = frozenset({"clocks", "disks"})
 EXPENSIVE_PERIOD = 4
 """Only one case in so many keeps the faults that need them."""
 CALM_PERIOD, CALM_RATE, CALM_CLIENTS = 4, 30.0, 6
-"""One case in so many is calm, with at most this many operations a second and clients."""
+"""One case in so many is calm, with at most this many operations a second. It has to show that the system
+serves, which fewer clients may not: they could all stay with followers."""
+CALM_START = 2.0
+"""Its first seconds have no fault. They show which nodes serve, so that a standby isn't blamed later."""
 SLOW_NETWORK, SLOW_DISK = SECOND // 200, SECOND // 100
 """Processes take about this long by themselves."""
 MAX_ADDED, ADDED_SECONDS = 2, 1.0
@@ -104,7 +108,9 @@ class DenseCases:
         random = draws(seed, "processes")
         is_chase = has_chase(simulated, seed)
         spec = draw_chase(simulated, seed) if is_chase else draw(simulated, seed)
-        duration = round(min(spec.plan.duration, seconds), 3)
+        is_calm = seed % CALM_PERIOD == CALM_PERIOD - 1
+        start = min(CALM_START, seconds / 2) if is_calm else 0.0
+        duration = round(min(spec.plan.duration, seconds - start), 3)
         faults = [*spec.plan.faults, *_crash_points(spec), *self._environment(spec, random)]
         kept = [
             replace(fault, when=_until(fault.when, duration))
@@ -119,8 +125,10 @@ class DenseCases:
             # Their triggers may never fire, and a run without any fault is lost.
             kept.append(PlannedFault("", plain, round(0.1 * duration, 3), round(0.9 * duration, 3)))
         kept.sort(key=lambda fault: fault.instant)
+        if is_calm:
+            kept = [delayed(fault, start) for fault in kept]
         load = Load(
-            duration,
+            round(start + duration, 3),
             spec.rate,
             spec.concurrency,
             spec.operation_timeout,
@@ -128,11 +136,10 @@ class DenseCases:
             is_harsh=True,
         )
         settings = {**self._defaults, **spec.settings}
-        if seed % CALM_PERIOD == CALM_PERIOD - 1:
+        if is_calm:
             rate = min(spec.rate, CALM_RATE)
-            clients = min(spec.concurrency, CALM_CLIENTS)
             load = load._replace(
-                rate=rate, concurrency=clients, operation_timeout=self._timeout, is_harsh=False
+                rate=rate, concurrency=CALM_CLIENTS, operation_timeout=self._timeout, is_harsh=False
             )
             settings = {**self._defaults, **simulated.settings}
         sizes = Counter(member.role for member in spec.members)

@@ -95,7 +95,7 @@ class PlannedRun:
             drawn,
             settings=fixed.settings,
             rate=min(drawn.rate or CALM_RATE, CALM_RATE) if fixed.rate is None else fixed.rate,
-            concurrency=fixed.concurrency or min(drawn.concurrency or CALM_CLIENTS, CALM_CLIENTS),
+            concurrency=fixed.concurrency or CALM_CLIENTS,
         )
         return PlannedRun(options, structs.replace(self.plan, safety_only=UNSET), self.number)
 

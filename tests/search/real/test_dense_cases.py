@@ -83,6 +83,7 @@ def test_only_a_calm_case_has_to_serve(paxos, dense):
     calm = [case for case in dense if not case.plan(paxos).safety_only]
     assert len(calm) == len(dense) // 4
     assert all(case.options(paxos).rate <= 30 and not case.settings for case in calm)
+    assert all(fault.instant >= 2 for case in calm for fault in case.plan(paxos).faults)
 
 
 def test_a_search_does_not_borrow_the_plan_or_the_settings_of_a_seeded_bug():
