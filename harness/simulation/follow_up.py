@@ -19,8 +19,9 @@ by the first row that fits:
 
 A simulation has no busy machine, so a run that never recovered did so by the system's own doing. It counts as
 recovered only if the case *explains* its outage: it passes with calmer clients, or the nodes that refused
-were standbys, which only a calm start can show. Crash points that struck the final operations explain a
-cleared outage too. Any other counts against a search, as it does on processes (`conclusion/suspicions.py`).
+were standbys, which only a calm start can show. A cleared outage is also explained if crash points
+struck the final operations, or if only one node was asked. Any other counts against a search, as it does on
+processes (`conclusion/suspicions.py`).
 
 If a repeat with patient clients has had a wrong answer or a crash, that repeat is the follow-up.
 """
@@ -113,7 +114,29 @@ def _after_passing_follow_up(first: JudgedRun, last: JudgedRun, resolved: Resolv
         return assessment.without_outage(is_explained=True)
     if first.outcome.ending.stuck or not _has_repeated(last.outcome, first.outcome):
         return assessment
-    return assessment.without_outage(is_explained=_was_only_hit_at_the_end(first))
+    is_explained = _was_only_hit_at_the_end(first) or _has_asked_only_one_node(first)
+    return assessment.without_outage(is_explained=is_explained)
+
+
+def _has_asked_only_one_node(run: JudgedRun) -> bool:
+    """Return whether each lapse of a run was a recovery in which only one node of several was asked in vain.
+
+    That node may be slow to return, which the claim allows. The follow-up has asked them all.
+    """
+    judgement = run.assessment.judgement
+    if judgement is None or spans_with_a_rise(facts := judgement.facts):
+        return False
+    asked = [
+        {
+            each.node
+            for each in missed.lapse.failures
+            if each.invoked >= missed.stretch.start and not each.served
+        }
+        for missed in missed_claims(facts)
+    ]
+    are_recoveries = all(missed.lapse.is_recovery for missed in missed_claims(facts))
+    has_other_nodes = len(facts.system.served_by(facts.members)) > 1
+    return has_other_nodes and are_recoveries and bool(asked) and all(len(nodes) == 1 for nodes in asked)
 
 
 def _was_only_hit_at_the_end(run: JudgedRun) -> bool:
