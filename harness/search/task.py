@@ -20,6 +20,7 @@ from ..backends.capabilities import any_can
 from ..backends.sim.watchdog import StuckError
 from ..conclusion.suspicions import has_outage
 from ..errors import HarnessError, UndecidedError, UsageError
+from ..faults.kinds.process import CrashStop
 from ..findings.known import NO_MARKS, Marks
 from ..judging.remarks.excused_outages import excused_outage
 from ..simulation.check_case import assess
@@ -142,13 +143,15 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
     """Return the first result with a new violation, or else with an open outage, or with a known violation.
 
     Otherwise one with a cleared outage, or `first`, stands for all. So it gets the longest of their excused
-    outages.
+    outages, and the fault `crash-stop`, which only further cases have.
     """
     known = None
     suspicious = None
     cleared = None
     outages = []
+    has_lost_a_node = False
     for run in chain([first], further):
+        has_lost_a_node |= CrashStop.name in run.faults
         if run.excused_outage:
             seconds, sentence = run.excused_outage
             outages.append((seconds, sentence if run is first else f"{sentence} {IN_A_FURTHER_CASE}"))
@@ -160,7 +163,10 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
             suspicious = suspicious or run
         if run.cleared_outage:
             cleared = cleared or run
-    return suspicious or known or replace(cleared or first, excused_outage=max(outages, default=None))
+    passed = replace(cleared or first, excused_outage=max(outages, default=None))
+    if has_lost_a_node:
+        passed = replace(passed, faults=tuple(sorted({*passed.faults, CrashStop.name})))
+    return suspicious or known or passed
 
 
 def case_of(space: Space, run: RunResult) -> RunSpec:

@@ -164,6 +164,12 @@ def test_the_outage_of_an_extra_case_counts_for_its_seed():
     assert worst_of(usual, [extra], NO_MARKS).excused_outage == (4.0, f"It was long. {IN_A_FURTHER_CASE}")
 
 
+def test_a_node_that_stayed_dead_in_an_extra_case_counts_as_a_fault_of_its_seed():
+    usual = RunResult(system="raft", started="", seed=2, verdict="valid", faults=("kill",))
+    extra = replace(usual, extra_case=0, faults=("crash-stop",))
+    assert worst_of(usual, [extra], NO_MARKS).faults == ("crash-stop", "kill")
+
+
 @pytest.mark.slow
 def test_a_server_whose_disk_is_replaced_while_it_is_removed_has_lost_no_entry(tmp_path, capsys):
     removed = {"id": "removed", "fault": "membership", "at": 4, "for": 4, "target": ["n3"]}
