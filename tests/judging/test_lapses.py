@@ -54,6 +54,12 @@ def test_an_unanswered_request_to_move_shards_excuses_no_outage(name, has_ended,
     assert isinstance(objection, Violation) is is_violation
 
 
+def test_prompt_refusals_are_no_slowness_although_answers_take_longer():
+    refused = [attempt for start in range(10, 20) for attempt in one(start, start + 0.001, "fail")]
+    answered = [attempt for start in (*range(10), *range(20, 30)) for attempt in one(start, start + 0.002)]
+    assert [kind for kind, _ in missed(refused, answered)] == [None]
+
+
 def test_a_rare_kind_whose_requests_were_lost_early_has_no_lapse():
     lost = [attempt for start in (5.8, 5.9, 6.1) for attempt in one(start, start + 5, "info", "write")]
     reads = asked(ALL, 5, 30, functions="read")

@@ -35,7 +35,14 @@ from .keys import CHANGES, FINAL_READS
 from .lapses import Lapse, has_lasted, lapses_of_system
 from .objections import Doubt, seconds
 from .shares import Share, chance_of_rise
-from .thresholds import FAULTS_FOR_A_LATE_RECOVERY, IN_FLIGHT, LATE_FACTOR, MIN_REFUSALS, SIGNIFICANCE_LEVEL
+from .thresholds import (
+    FAULTS_FOR_A_LATE_RECOVERY,
+    IN_FLIGHT,
+    LATE_FACTOR,
+    MIN_REFUSALS,
+    PROMPT,
+    SIGNIFICANCE_LEVEL,
+)
 from .timeline import Stretch, must_serve, timeline_of
 
 if TYPE_CHECKING:
@@ -181,7 +188,8 @@ def _is_only_slow(facts: Facts, lapse: Lapse) -> bool:
         return False
     waits = [each.duration for each in lapse.failures if each.node == answer.node and not each.served]
     took = answer.duration
-    if not waits or max(waits) >= took or (lapse.is_recovery and took > facts.recovery):
+    has_timeouts = max(waits, default=0) >= PROMPT  # any answer takes longer than a refusal
+    if not has_timeouts or max(waits) >= took or (lapse.is_recovery and took > facts.recovery):
         return False
     later = facts.attempts.by_node[answer.node].invoked_during(answer.ended, answer.ended + facts.recovery)
     return any(each.served and each.duration > max(waits) for each in later)
