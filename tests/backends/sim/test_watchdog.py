@@ -104,10 +104,11 @@ def test_the_pilot_run_of_a_program_obeys_a_short_time(tmp_path, monkeypatch):
 
 @pytest.mark.parametrize("kept", [True, False], ids=["during the search", "while its findings are kept"])
 @pytest.mark.slow
-def test_an_interrupt_keeps_what_was_found(system, kept, tmp_path, capsys, monkeypatch):
+def test_an_interrupt_keeps_what_was_found(system, kept, tmp_path, capsys, monkeypatch, wait_until):
     def interrupt(*_arguments, violations=1, **_counts):
+        # The SIGTERMs of one second are a single request, so a second interrupt takes that long.
         if violations:
-            signal.raise_signal(signal.SIGTERM)
+            wait_until(lambda: signal.raise_signal(signal.SIGTERM), seconds=5)
 
     monkeypatch.delenv(watchdog.VARIABLE)
     monkeypatch.setattr(ExplorationLine, "campaign", interrupt)
