@@ -19,6 +19,7 @@ AT_NIGHT = [
     pytest.param(name, marks=pytest.mark.nightly) for name in registry.names("systems") if name not in BY_DAY
 ]
 """Twenty seconds each; tests/replays runs all of them in simulation by day."""
+ONLY_SIMULATED = ("liveness", "kept-words")
 
 pytestmark = [pytest.mark.cluster, pytest.mark.timeout(180)]
 
@@ -66,7 +67,7 @@ def test_a_correct_system_keeps_the_same_promises_in_both(system, both):
     real, simulated = both(system, "--time-limit", 5)
     assert plan(real) == plan(simulated)
     assert (real.code, simulated.code) == (0, 0), (real.verdict["reason"], simulated.verdict["reason"])
-    assert [name for name in checks(simulated) if name != "liveness"] == checks(real)
+    assert [name for name in checks(simulated) if name not in ONLY_SIMULATED] == checks(real)
 
 
 @pytest.mark.slow

@@ -103,6 +103,6 @@ def test_a_run_checks_the_level_that_it_is_given_in_place_of_the_systems(capsys)
         main(["run", *KV, "--workload=register", "--faults=none", "--consistency=sequential", "--json"]) == 0
     )
     verdict = json.loads(capsys.readouterr().out)
-    assert [check["checker"] for check in verdict["checks"]] == ["sequential", "crash"]
+    assert [check["checker"] for check in verdict["checks"]] == ["sequential", "crash", "kept-words"]
     assert main(["check", verdict["run"], "--json"]) == 0
     assert json.loads(capsys.readouterr().out)["checks"][0]["checker"] == "sequential"
