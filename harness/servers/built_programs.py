@@ -21,9 +21,9 @@ from functools import cache, cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from ..agent.digests import digest_of_file
 from ..agent.servers.builds import is_binary
 from ..agent.servers.executed import ARCHIVE_SUFFIXES, CODE_SUFFIXES, library_name
-from ..agent.user_code import digest_of_file
 from ..backends.hosts.bundle import DISTRIBUTION, INTERPRETER, projects_of
 from ..plugins.build_commands import build_command_of
 from .shipping import is_packaged, local_path

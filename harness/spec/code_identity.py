@@ -29,7 +29,7 @@ from msgspec import Struct
 from msgspec.json import encode
 from msgspec.structs import replace
 
-from ..agent.user_code import digest_of_file
+from ..agent.digests import digest_of_file
 from ..errors import UsageError
 from ..plugins.allowed_code import code_files
 from ..plugins.libraries import digest_of_environment, library_digests

@@ -36,6 +36,7 @@ def test_a_history_is_checked_verified_and_explained(without_unix):
 
 
 @pytest.mark.slow
+@pytest.mark.every_push
 def test_a_stored_run_is_checked_and_reported(without_unix, tmp_path):
     assert (
         main(

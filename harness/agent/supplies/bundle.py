@@ -24,8 +24,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..bootstrap import CACHE, MIN_FREE_BYTES, let_others_pass
+from ..digests import digest_of_file
 from ..leftovers import BUNDLE
-from ..user_code import digest_of_file
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

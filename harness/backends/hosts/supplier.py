@@ -21,9 +21,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from ...agent.clock import library
+from ...agent.digests import digest_of_file
 from ...agent.servers.executed import library_name
 from ...agent.supplies.bundle import BundledFile
-from ...agent.user_code import digest_of_file
 from ...errors import UsageError
 from .bundle import DISTRIBUTION, ON_HOST, placed, shared_libraries
 from .cache import cached_file

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.agent.digests import digest_of_file
 from splitbrain.agent.json_pipe import JsonPipe
-from splitbrain.agent.user_code import digest_of_file
 from splitbrain.backends.hosts.admin import PlannedTest, check
 from splitbrain.backends.hosts.bundle import Bundle
 from splitbrain.backends.hosts.inventory import NamedHost

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.agent.digests import digest_of_file
 from splitbrain.agent.servers.builds import is_installed
-from splitbrain.agent.user_code import digest_of_file
 from splitbrain.backends.events import ServerProgram
 from splitbrain.backends.hosts.bundle import ON_HOST, Bundle, placed
 from splitbrain.backends.hosts.packages import FIREWALL, Lack, Requirement, package_names, refuse_lacking
