@@ -111,12 +111,11 @@ test: WORKERS = $(CORES)
 test: $(VENV)/installed
 	$(BIN)/pytest -m 'not (costly or slow or nightly)' -n $(WORKERS) --dist worksteal $(TESTS)
 
-# Some slow tests compute for minutes, and their workers share the cores. The usual limit would take that for a hang.
 test-slow: $(VENV)/installed
-	$(BIN)/pytest -m '(costly or slow) and not nightly' -n $(WORKERS) --dist worksteal --timeout 900 $(TESTS)
+	$(BIN)/pytest -m '(costly or slow) and not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
 test-all: $(VENV)/installed
-	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal --timeout 900 $(TESTS)
+	$(BIN)/pytest -m 'not nightly' -n $(WORKERS) --dist worksteal $(TESTS)
 
 test-push: $(VENV)/installed
 	$(BIN)/pytest -m 'every_push or not (slow or nightly)' -n $(WORKERS) --dist worksteal $(TESTS)
