@@ -59,19 +59,24 @@ $(VENV)/files: always | $(VENV)/bin/python
 	@echo '$(FILES)' | cmp -s - $@ || echo '$(FILES)' > $@
 
 # The tools of the build stay in the environment. Otherwise pip would install them anew for each link.
-$(VENV)/setuptools $(VENV)/cython: constraints.txt | $(VENV)/bin/python
-	@$(PIP) $(@F)
+# The pip that comes with Python 3.11 takes twice as long to install packages, and can't pin the tools of a build.
+$(VENV)/tools: constraints.txt | $(VENV)/bin/python
+	@$(PIP) pip setuptools
+	@touch $@
+
+$(VENV)/cython: constraints.txt | $(VENV)/tools
+	@$(PIP) cython
 	@touch $@
 
 # splitbrain also runs as plain Python, and the demo's histories are short.
-$(VENV)/runnable: $(LINK_INPUTS) | $(VENV)/setuptools
+$(VENV)/runnable: $(LINK_INPUTS) | $(VENV)/tools
 	@echo "Installing splitbrain into $(VENV)."
 	@rm -rf build $(VENV)/linked
 	@SPLITBRAIN_BUILD_KERNELS=0 $(LINK)
 	@touch $@
 
 # This only fills the cache. pip would do that too, but it hides the progress.
-$(VENV)/built: $(KERNELS) constraints.txt | $(VENV)/setuptools $(VENV)/cython
+$(VENV)/built: $(KERNELS) constraints.txt | $(VENV)/cython
 	@$(BIN)/python setup.py --quiet build_ext --build-temp $(VENV)/building --build-lib $(VENV)/building
 	@rm -rf $(VENV)/building
 	@touch $@
