@@ -103,28 +103,23 @@ def test_it_fails_under_pytest(defect, tmp_path):
     assert set(failure.value.kinds) <= OUTAGES
 
 
-@st.composite
-def defects(draw):
-    """Two things narrow what fails. A share of one key, or of one node's writes, is too rare to tell."""
-    choices = {
-        "kind": st.sampled_from(["read", "write"]),
-        "key": st.sampled_from(["k0", "k1"]),
-        "node": st.sampled_from(["gateway1", "gateway3"]),
-        "share": st.sampled_from([0.4, 0.6, 0.9]),
-    }
-    narrowed = draw(
-        st.sampled_from([("kind", "node"), ("kind", "share"), ("key", "node"), ("node", "share"), ("key",)])
-    )
-    return {
-        "how": draw(st.sampled_from(["refuses", "is silent"])),
-        **{name: draw(choices[name]) for name in narrowed},
-    }
+CHOICES = {
+    "how": st.sampled_from(["refuses", "is silent"]),
+    "kind": st.sampled_from(["read", "write"]),
+    "key": st.sampled_from(["k0", "k1"]),
+    "node": st.sampled_from(["gateway1", "gateway3"]),
+    "share": st.sampled_from([0.4, 0.6, 0.9]),
+}
+# Two things narrow what fails. A share of one key, or of one node's writes, is too rare to tell.
+NARROWED = [("kind", "node"), ("kind", "share"), ("key", "node"), ("node", "share"), ("key",)]
 
 
 @pytest.mark.slow
-@settings(max_examples=25, suppress_health_check=[HealthCheck.function_scoped_fixture])
-@given(defect=defects())
-def test_a_drawn_store_passes_neither_a_run_nor_a_search(defect, tmp_path_factory):
+@pytest.mark.parametrize("narrowed", NARROWED, ids=" and ".join)
+@settings(max_examples=6, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@given(data=st.data())
+def test_a_drawn_store_passes_neither_a_run_nor_a_search(narrowed, data, tmp_path_factory):
+    defect = data.draw(st.fixed_dictionaries({name: CHOICES[name] for name in ("how", *narrowed)}))
     folder = tmp_path_factory.mktemp("drawn")
     system = write_store(folder, defect)
     verdict = splitbrain.run(system, on="sim", faults=["kill"], time_limit=10, rate=40, seed=1, store=folder)

@@ -54,9 +54,12 @@ def test_writes_that_keep_to_real_time_spare_the_search_among_all_orders(level, 
     assert check_history(stale_readers(Random(1), 600, lag=15), RwRegister, consistency=level).valid is True
 
 
+MORE_SEEDS = [pytest.param(range(first, first + 100), marks=pytest.mark.slow) for first in range(0, 400, 100)]
+
+
 @pytest.mark.costly
-@pytest.mark.parametrize("count", [15, pytest.param(400, marks=pytest.mark.slow)])
-def test_the_search_changes_no_verdict_of_the_solver(count, monkeypatch):
+@pytest.mark.parametrize("seeds", [range(15), *MORE_SEEDS], ids=str)
+def test_the_search_changes_no_verdict_of_the_solver(seeds, monkeypatch):
     pytest.importorskip("pysat")
     levels = [
         "serializable",
@@ -65,7 +68,7 @@ def test_the_search_changes_no_verdict_of_the_solver(count, monkeypatch):
         "strong-snapshot-isolation",
     ]
     verdicts = set()
-    for seed in range(count):
+    for seed in seeds:
         history = stale_readers(Random(seed), 25, lag=4, stale_writers=0.15, keys=3)
         for level in levels:
             result = check_history(history, RwRegister, consistency=level)
