@@ -2,6 +2,7 @@
 
 import json
 import shutil
+from itertools import product
 from pathlib import Path
 
 import pytest
@@ -9,9 +10,20 @@ import pytest
 from splitbrain.testing import simulate
 from tests.fixtures.command import call
 from tests.judging.habits import HABITS
-from tests.judging.test_every_defect import COMMANDS, RUN
+from tests.judging.test_every_defect import COMMANDS, RUN, explore
 
-pytestmark = pytest.mark.parametrize("habit", HABITS)
+# A verdict needs 100 seeds. With these habits a seed takes about 2 s of processor time, since many of its
+# cases wait out the judge's patience, and are then repeated for longer.
+LONG_SEARCHES = [(explore, "Batches"), (explore, "KeepsClientsAtOneNode")]
+SIMULATIONS = [
+    pytest.param(*case, marks=pytest.mark.timeout(900) if case in LONG_SEARCHES else ())
+    for case in product(COMMANDS, HABITS)
+]
+
+
+@pytest.fixture(params=HABITS)
+def habit(request):
+    return request.param
 
 
 @pytest.fixture
@@ -21,7 +33,7 @@ def system(habit, tmp_path):
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("command", COMMANDS)
+@pytest.mark.parametrize(("command", "habit"), SIMULATIONS)
 def test_it_passes_in_simulation(command, system, tmp_path):
     ended = command(system, tmp_path)
     assert ended.code == 0, ended.verdict["reason"]
