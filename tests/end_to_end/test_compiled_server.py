@@ -99,7 +99,7 @@ def test_each_refusal_advises_a_command_that_works(desk):
 
 
 @pytest.mark.nightly
-def test_nights_say_new_still_failing_and_not_seen_and_a_commit_closes_the_finding(tmp_path):
+def test_nights_say_new_still_failing_and_gone_and_a_commit_closes_the_finding(tmp_path):
     service = Service(tmp_path)
     repository = service.repository
     options = ("--install", "vendor/splitbrain", "--time-limit", 8, "--night", 15, "--", "--on", "local")
@@ -120,7 +120,7 @@ def test_nights_say_new_still_failing_and_not_seen_and_a_commit_closes_the_findi
 
     write_server(repository.folder)
     service.commit()
-    assert ": not seen in " in service.run("schedule").log
+    assert ": gone." in service.run("schedule").log
 
     for finding in findings:
         repository.type("findings", "fixed", finding, "--by", "HEAD", "--in-repo")
