@@ -214,6 +214,16 @@ def test_a_cluster_that_freezes_at_the_end_or_restarts_too_slowly_is_never_valid
     settings(max_examples=CLUSTERS // 2)(given(clusters_that_freeze())(check_frozen))()
 
 
+@pytest.mark.parametrize(("delay", "valid"), [(18, "unknown"), (10, True)])
+def test_a_node_that_restarts_by_its_policy_wins_the_system_no_time_to_recover(delay, valid):
+    # The worker exits when the database is killed, and is back 1.75 s after it.
+    cluster = Cluster(
+        gateways=1, portless=1, has_restart_policy=True, start_time=6, faults=(("kill", "db", 3),)
+    )
+    verdict = Run(replace(cluster, defect=Defect("db", SLOW_RESTART, delay=delay))).verdict()
+    assert verdict.valid == valid, verdict.reason
+
+
 @pytest.mark.parametrize("workload", ["registers", "set"])
 def test_a_busy_machine_explains_timeouts_but_no_prompt_refusals(workload):
     cluster = Cluster(workload=workload, faults=(("kill", "api1", 4),))

@@ -9,6 +9,9 @@ A run can't pass if the system doesn't serve then. But a violation needs more: t
 For that the system has to tolerate all the faults, none of them may be ending, and the nodes must still be
 enough without those whose links are slow or lossy.
 
+A node that exits and is restarted by its own policy changes only what is certain. Its return is part of the
+system's recovery, so the claim goes on meanwhile, and its time doesn't count anew.
+
 For example, three nodes claim to recover in 2 s. n1 is killed at 10 s, started at 20 s and back at 21 s:
 
     stretch       service            a violation may rest on
@@ -49,7 +52,7 @@ class Stretch(NamedTuple):
     faults: tuple[str, ...] = ()
     is_claimed: bool = False
     certain_nodes: frozenset[str] | None = None
-    """The nodes that must serve, or None if the claim is not certain."""
+    """The nodes that must serve, or None if the claim is not certain. Rules use `spans_to_serve` instead."""
 
 
 class SpanToServe(NamedTuple):
@@ -83,7 +86,8 @@ def spans_to_serve(facts: Facts) -> list[SpanToServe]:
     """
     if not facts.had_faults:
         return []
-    after_baseline = (stretch for stretch in timeline_of(facts) if stretch.start >= facts.quiet[0].end)
+    stretches = _stretches(facts, facts.disturbances, since=0, with_restarts=True)
+    after_baseline = (stretch for stretch in stretches if stretch.start >= facts.quiet[0].end)
     return [span for stretch in after_baseline if (span := _span_to_serve(facts, stretch))]
 
 
@@ -91,7 +95,7 @@ def span_to_serve_now(facts: Facts) -> SpanToServe | None:
     """Return the last of the `spans_to_serve` if it has no fault and still lasts, without cutting all."""
     if facts.after_faults is None or not facts.had_faults:
         return None
-    stretches = list(_stretches(facts, (), since=facts.after_faults.start))
+    stretches = list(_stretches(facts, (), since=facts.after_faults.start, with_restarts=True))
     if not stretches or stretches[-1].faults or stretches[-1].end < facts.now:
         return None
     return _span_to_serve(facts, stretches[-1])
@@ -104,11 +108,13 @@ def _span_to_serve(facts: Facts, stretch: Stretch) -> SpanToServe | None:
     return SpanToServe(stretch.start, recovered, stretch.end, stretch.certain_nodes, stretch.faults)
 
 
-def _stretches(facts: Facts, faults: Sequence[FaultRecord], *, since: int) -> Iterator[Stretch]:
+def _stretches(
+    facts: Facts, faults: Sequence[FaultRecord], *, since: int, with_restarts: bool = False
+) -> Iterator[Stretch]:
     """Yield the stretches from one change on. `faults` has at least those that were on since then."""
     end = facts.now if facts.ending.final is None else facts.ending.final
     records = [replace(fault, began=facts.injection_of(fault)) for fault in faults]
-    records += absences(facts)
+    records += absences(facts, with_restarts=with_restarts)
     times = {since, *_times_of_changes([*faults, *records])}
     changes = sorted(time for time in times if since <= time < end)
     claims = _Claims(facts)
@@ -215,13 +221,16 @@ def claimed_reach(facts: Facts) -> list[Reach]:
     return disturbances(records)
 
 
-def absences(facts: Facts) -> Iterator[FaultRecord]:
-    """Yield the spans in which a node was silent although no fault says so, as if one had held it down."""
+def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultRecord]:
+    """Yield the spans in which a node was silent although no fault says so, as if one had held it down.
+
+    `with_restarts` adds those in which a node had exited, and its own policy had yet to bring it back.
+    """
     yield from _waits_at_triggers(facts)
     for node in facts.nodes.values():
         up_times = sorted(life.up for life in node.lives if life.up is not None)
         for life in node.lives:
-            if life.left_node_down or life.restarts:
+            if life.left_node_down or (with_restarts and life.restarts):
                 next_up = bisect_right(up_times, life.end)
                 back = up_times[next_up] if next_up < len(up_times) else None
                 yield FaultRecord(
