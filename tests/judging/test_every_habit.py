@@ -12,11 +12,11 @@ from tests.fixtures.command import call
 from tests.judging.habits import HABITS
 from tests.judging.test_every_defect import COMMANDS, RUN, explore
 
-# A verdict needs 100 seeds. With these habits a seed takes about 2 s of processor time, since many of its
+# A verdict needs 100 seeds. With this habit a seed takes about 2 s of processor time, since many of its
 # cases wait out the judge's patience, and are then repeated for longer.
-LONG_SEARCHES = [(explore, "Batches"), (explore, "KeepsClientsAtOneNode")]
+LONG_SEARCH = (explore, "KeepsClientsAtOneNode")
 SIMULATIONS = [
-    pytest.param(*case, marks=pytest.mark.timeout(900) if case in LONG_SEARCHES else ())
+    pytest.param(*case, marks=pytest.mark.timeout(900) if case == LONG_SEARCH else ())
     for case in product(COMMANDS, HABITS)
 ]
 
