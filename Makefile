@@ -22,13 +22,16 @@ WORKERS ?= $(shell expr $(CORES) + 2)
 # More arguments for pytest, such as a folder or --shuffle=1.
 TESTS =
 
+# The programs that `make compare` runs: `simulated`, `real`, or parts of their names; all by default.
+PROGRAMS =
+
 # The pages or folders that `make docs` updates; all by default.
 PAGES =
 
 # Tests start some hundred interpreters; each would compile the linked source again.
 unexport PYTHONDONTWRITEBYTECODE
 
-.PHONY: always demo demo-ssh test test-slow test-all test-push lint nightly mutants bench matrix rates release recorded constraints docs site clean help
+.PHONY: always demo demo-ssh test test-slow test-all test-push lint nightly mutants bench matrix rates release compare recorded constraints docs site clean help
 
 help:
 	@echo "make demo     set up, then run a five-node Raft under partitions and crashes, and detect the bug of a broken one"
@@ -48,6 +51,7 @@ help:
 	@echo "make recorded record the failures in histories/recorded anew, on real processes"
 	@echo "make constraints  pin the newest versions of all dependencies in constraints.txt"
 	@echo "make release REV=COMMIT  record a release in tests/releases, which later versions are held to"
+	@echo "make compare REV=COMMIT  what has changed for users' programs since that commit; PROGRAMS=simulated for a part"
 
 $(VENV)/bin/python:
 	@$(PYTHON) -c 'import sys; sys.exit("splitbrain needs Python 3.11 or later; name one with make PYTHON=...") if sys.version_info < (3, 11) else None'
@@ -153,6 +157,10 @@ rates: $(VENV)/installed
 
 release: $(VENV)/bin/python
 	$(BIN)/python -m tests.releases.add $(REV)
+
+compare: $(VENV)/installed
+	@test -n '$(REV)' || { echo 'Name the commit to compare with: make compare REV=COMMIT' >&2; exit 2; }
+	@set -f; $(BIN)/python -m tests.programs.compare $(REV) $(PROGRAMS)
 
 recorded: $(VENV)/installed
 	$(BIN)/python -m tests.histories.record_failures

@@ -1,0 +1,222 @@
+"""Shows what the work tree changes for users' programs: `make compare REV=COMMIT`.
+
+Each command of `table.toml` runs on that commit and on the work tree. Every changed verdict or first
+sentence is printed, and then the ratio of processor time. The exit code is 1 if a verdict that was right has
+become wrong.
+
+The commit is installed into ~/.cache/splitbrain-compare, and its results are kept there. So the next
+comparison runs only the work tree, and the commit only on programs that were added or edited. Times that were
+measured on different days compare poorly: `--again` forgets the kept results, and measures both in turn.
+"""
+
+import argparse
+import fcntl
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+import tempfile
+import tomllib
+from concurrent.futures import ThreadPoolExecutor
+from fnmatch import fnmatch
+from pathlib import Path
+from typing import NamedTuple
+
+from tests.programs.table import Result, Row, digest_of, read_rows, run
+
+TOP = Path(__file__).resolve().parents[2]
+CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "splitbrain-compare"
+
+
+class Change(NamedTuple):
+    """What a row gave on the release, and what it gives now."""
+
+    row: Row
+    then: Result
+    now: Result
+
+    @property
+    def is_regression(self):
+        """Whether a right verdict became wrong, a correct program red, or a twin green."""
+        was_right = self.then.verdict == self.row.verdict
+        if self.now.verdict in (self.row.verdict, self.then.verdict):
+            return False
+        if self.row.is_correct:
+            return was_right or self.then.verdict == "VALID" or self.now.verdict == "INVALID"
+        return was_right or self.now.verdict == "VALID"
+
+    @property
+    def kind(self):
+        """Its heading in the report, or "" if the verdict is right and nothing has changed."""
+        if self.is_regression:
+            return "worse"
+        if self.now.verdict != self.row.verdict:
+            return "a known limit" if self.row.limit else "still wrong"
+        if self.then.verdict != self.now.verdict:
+            return "mended"
+        return "reworded" if self._wording(self.then) != self._wording(self.now) else ""
+
+    def _wording(self, result):
+        """Return the first sentence. The figures of a real run differ each time, so they are left out."""
+        return re.sub(r"\d[\d,.]*", "0", result.sentence) if self.row.is_real else result.sentence
+
+
+class Release:
+    """An installed commit, with the results that it has given."""
+
+    def __init__(self, revision):
+        self.commit = _commit_of(revision)
+        self._folder = CACHE / self.commit
+        self.programs = self._folder / "venv/bin"
+        (self._folder / "results").mkdir(parents=True, exist_ok=True)
+
+    def install(self):
+        """Install the commit with the work tree's libraries, unless that is done. One process at a time."""
+        extras = tomllib.loads((TOP / "pyproject.toml").read_text())["project"]["optional-dependencies"]
+        libraries = [*extras["dev"], *extras["servers"]]
+        wanted = json.dumps([sys.version, libraries, (TOP / "constraints.txt").read_text()])
+        with (self._folder / "installed").open("a+") as installed:
+            fcntl.flock(installed, fcntl.LOCK_EX)
+            installed.seek(0)
+            if installed.read() != wanted:
+                print(f"Installing {self.commit} into {self._folder}.", flush=True)
+                self._install(libraries)
+                installed.truncate(0)
+                installed.write(wanted)
+
+    def _install(self, libraries):
+        with tempfile.TemporaryDirectory(prefix="splitbrain-compare-") as scratch:
+            archive = Path(scratch, "source.tar")
+            subprocess.run(["git", "archive", "--output", archive, self.commit], cwd=TOP, check=True)
+            with tarfile.open(archive) as source:
+                source.extraction_filter = getattr(tarfile, "tar_filter", None)  # Python 3.12 warns without
+                source.extractall(Path(scratch, "source"))
+            subprocess.run([sys.executable, "-m", "venv", "--without-pip", self.programs.parent], check=True)
+            pip = [sys.executable, "-m", "pip", "--python", self.programs / "python"]
+            pins = ["--constraint", TOP / "constraints.txt", "--build-constraint", TOP / "constraints.txt"]
+            wanted = [Path(scratch, "source"), *libraries]
+            subprocess.run([*pip, "install", "--quiet", "--no-compile", *pins, *wanted], check=True)
+
+    def result_of(self, row, *, again):
+        kept = self._folder / "results" / f"{digest_of(row)}.json"
+        if kept.exists() and not again:
+            return Result(*json.loads(kept.read_text()))
+        result = _result(row, self.programs)
+        # A busy machine makes a real run UNKNOWN. If that were kept, it would hide each later regression.
+        if not (row.is_real and result.verdict == "UNKNOWN" != row.verdict):
+            draft = kept.with_suffix(f".{os.getpid()}")
+            draft.write_text(json.dumps(result))
+            draft.replace(kept)
+        return result
+
+
+def _commit_of(revision):
+    words = ["git", "rev-parse", "--verify", "--quiet", "--short=10", f"{revision}^{{commit}}"]
+    found = subprocess.run(words, cwd=TOP, capture_output=True, text=True, check=False)
+    return found.stdout.strip() or sys.exit(
+        f"This clone has no commit {revision}. Try `git fetch --unshallow`."
+    )
+
+
+def _result(row, programs):
+    with tempfile.TemporaryDirectory(prefix="splitbrain-compare-", ignore_cleanup_errors=True) as scratch:
+        Path(scratch).chmod(0o755)
+        return run(row, programs, scratch)[0]
+
+
+def choose(rows, patterns):
+    """Return the rows that match any pattern. `simulated` and `real` name the two parts of the table."""
+    chosen = set()
+    for pattern in patterns:
+        matching = [row for row in rows if _matches(row, pattern)]
+        if not matching:
+            sys.exit(f"No program in tests/programs/table.toml matches {pattern}.")
+        chosen.update(matching)
+    return [row for row in rows if row in chosen or not patterns]
+
+
+def _matches(row, pattern):
+    if pattern in ("simulated", "real"):
+        return row.is_real == (pattern == "real")
+    return fnmatch(row.name, f"*{pattern}*")
+
+
+def _lacking(row):
+    path = f"{os.environ['PATH']}:/usr/sbin:/sbin"
+    return [program for program in row.needs if shutil.which(program, path=path) is None]
+
+
+def describe(change, commit):
+    return (
+        f"{change.kind}: {change.row.name}, which should be {change.row.verdict}\n"
+        f"  $ {change.row.command}\n"
+        f"  {commit}  {change.then.verdict}  {change.then.sentence}\n"
+        f"  {'now':{len(commit)}}  {change.now.verdict}  {change.now.sentence}\n"
+    )
+
+
+def summarise(changes, commit):
+    correct = [change for change in changes if change.row.is_correct]
+    twins = [change for change in changes if not change.row.is_correct]
+    lines = [f"Compared with {commit}:"]
+    for name, part in (("correct programs", correct), ("twins", twins)):
+        then = sum(change.then.verdict == change.row.verdict for change in part)
+        now = sum(change.now.verdict == change.row.verdict for change in part)
+        lines.append(f"  {len(part)} commands of {name}: {then} were right, and {now} are right now.")
+    for kind in ("worse", "mended", "still wrong", "a known limit", "reworded"):
+        names = [change.row.name for change in changes if change.kind == kind]
+        listed = f" ({', '.join(names)})" if names and kind != "reworded" else ""
+        lines.append(f"  {kind}: {len(names)}{listed}")
+    # A search ends at its first violation, so only passes have done the same work.
+    alike = [change for change in correct if change.then.verdict == change.now.verdict == "VALID"]
+    if alike:
+        then = sum(change.then.processor_seconds for change in alike)
+        now = sum(change.now.processor_seconds for change in alike)
+        ratio = f"{now / then:.2f} times ({now:.0f} s against {then:.0f} s)"
+        lines.append(f"  Processor time of the {len(alike)} that pass on both: {ratio}.")
+    return "\n".join(lines)
+
+
+def compare(release, rows, *, jobs, again):
+    """Yield the change of each row. Real runs come last, so that no search starves them."""
+
+    def change_of(row):
+        then = release.result_of(row, again=again)
+        return Change(row, then, _result(row, Path(sys.executable).parent))
+
+    for is_real in (False, True):
+        with ThreadPoolExecutor(jobs) as pool:
+            try:
+                yield from pool.map(change_of, [row for row in rows if row.is_real == is_real])
+            finally:
+                pool.shutdown(cancel_futures=True)
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
+    parser.add_argument("revision", metavar="REV", help="the commit to compare with")
+    parser.add_argument("patterns", nargs="*", help="`simulated`, `real`, or parts of names [default: all]")
+    parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="commands at a time")
+    parser.add_argument("--again", action="store_true", help="run the commit too, whatever results are kept")
+    arguments = parser.parse_intermixed_args()
+    rows = choose(read_rows(), arguments.patterns)
+    release = Release(arguments.revision)
+    release.install()
+    changes = []
+    possible = [row for row in rows if not _lacking(row)]
+    for change in compare(release, possible, jobs=arguments.jobs, again=arguments.again):
+        changes.append(change)
+        if change.kind:
+            print(describe(change, release.commit), flush=True)
+    print(summarise(changes, release.commit))
+    for row in rows:
+        if lacking := _lacking(row):
+            print(f"  Not run: {row.name} needs {', '.join(lacking)}.")
+    return int(any(change.is_regression for change in changes))
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,4 @@
+FROM scratch
+COPY busybox /busybox
+COPY web.sh /web.sh
+COPY price /price

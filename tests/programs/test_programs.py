@@ -1,0 +1,39 @@
+"""Each program of `table.toml` gets its right verdict."""
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.programs.table import MAX_SECONDS, read_rows, run
+
+
+def cases():
+    for row in read_rows():
+        marks = [pytest.mark.needs(*row.needs)]
+        if row.on_push:
+            marks.append(pytest.mark.every_push)
+        if row.is_real:
+            marks.append(pytest.mark.cluster)
+        if row.limit:
+            marks.append(pytest.mark.xfail(reason=row.limit))
+        yield pytest.param(row, id=row.name, marks=marks)
+
+
+def stored_verdict(ended):
+    """Return the verdict of a command that stored a single run, which says whether the machine was busy."""
+    _, _, folder = ended
+    files = list(folder.glob("store/*/2*/verdict.json"))
+    return json.loads(files[0].read_text()) if len(files) == 1 else {}
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(MAX_SECONDS)
+@pytest.mark.parametrize("row", list(cases()))
+def test_a_program_gets_its_right_verdict(row, tmp_path, conclusive):
+    result, output, _ = conclusive(
+        lambda: run(row, Path(sys.executable).parent, tmp_path),
+        lambda ended: stored_verdict(ended) if row.is_real else {},
+    )
+    assert result.verdict == row.verdict, f"$ {row.command}\n{output}"
