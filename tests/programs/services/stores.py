@@ -1,7 +1,9 @@
 """Runs each program of programs.py, which stands in a module of its own, as a user's does.
 
-`--setting drops_writes=true` gives each its twin.
+With TWIN=1, each drops some writes.
 """
+
+import os
 
 from splitbrain.systems import Service
 
@@ -9,14 +11,14 @@ from splitbrain.systems import Service
 class Plain(Service):
     nodes = 1
     workloads = ("read-write",)
-    settings = {"drops_writes": False}
+    drops_writes = os.environ.get("TWIN") == "1"
 
     def program(self):
         import programs
 
         program = getattr(programs, type(self).__name__)()
         program.host = self.host
-        program.drops_writes = self.settings["drops_writes"]
+        program.drops_writes = self.drops_writes
         return program
 
     def main(self):
