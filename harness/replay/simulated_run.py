@@ -89,7 +89,7 @@ def execute_simulated(
             outcomes.append(outcome)
             return None if outcome.cut_short else outcome.trace
 
-        divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1], runs=1, here=here)
+        divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1], here=here)
     stopped = found[0] if found else first_crash(outcomes[0].exits) if fail_fast else None
     verdict, failing_repeat = _keep(directory, written, outcomes[0], stopped, divergence)
     if failing_repeat and verdict.valid is not False:

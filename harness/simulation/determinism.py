@@ -5,21 +5,18 @@ A *case* is the specification of one simulated run, and its *trace* has a line f
 
 A node runs differently in another process if it reads the clock, global randomness or an address, iterates
 over a set to make a decision, or keeps state in a module or class. Its failures then can't be replayed or
-shrunk. The other processes use other hash seeds. Digests are compared first. If they differ, the first
-differing trace entry is reported with the source line that is the likely cause (`nondeterminism.py`,
-`global_state.py`). State outside the nodes is reported even if the traces are equal, since another case may
-read what this one only wrote.
+shrunk. The other processes use other hash seeds and run the case twice, which exposes state that outlives a
+run. Digests are compared first. If they differ, the first differing trace entry is reported with the source
+line that is the likely cause (`nondeterminism.py`, `global_state.py`). State outside the nodes is reported
+even if the traces are equal, since another case may read what this one only wrote.
 
-Such state can't be seen in a closure or a library. A search runs many cases in one process, where it would
-pass from one to the next, so its other processes run the case twice. A single run is repeated only once.
-
-Of a long run, only the first 200,000 entries are compared. Otherwise the check would double its cost.
+Of a long run, only the first 200,000 entries are compared. Otherwise the check would triple its time.
 
     python -m splitbrain.simulation.determinism
 
 is the other process. It reads a case, and then requests about it, as lines of JSON:
 
-    digests N  run the case N times; answer with the digests of the traces, and the globals that changed
+    digests    run the case twice; answer with the digests of the traces, and the globals that changed
     lines N    the entries of the Nth of those traces
     suspects   the calls of clocks, global randomness and the like that a run makes
     places     the globals that a run changes
@@ -127,23 +124,19 @@ def compare_traces(
     resolved: Resolved | None = None,
     *,
     hash_seeds: Sequence[str] = HASH_SEEDS,
-    runs: int = 2,
     here: Callable[[], Trace | None] | None = None,
 ) -> Divergence | None:
     """Return the first step in which a case runs differently in another process, or None.
 
-    Each other process makes that many `runs`. `here` runs the case in this process meanwhile, and returns its
-    trace, which must keep "lines". If it returns None, nothing is compared.
+    `here` runs the case in this process meanwhile, and returns its trace, which must keep "lines". If it
+    returns None, nothing is compared.
     """
     resolved = resolved or resolve(case)
     if has_python_programs(resolved.system):  # the case pins their hash seed, so one other process is enough
         hash_seeds = [hash_seed_of(case.settings) for _ in hash_seeds[:1]]
-        runs = 1  # their modules are new in each run
     has_own_processes = any_can(resolved.classes.values(), OWN_PROCESS)
     with ExitStack() as stack:
-        others = [
-            stack.enter_context(closing(_OtherProcess(case, seed, "digests", runs))) for seed in hash_seeds
-        ]
+        others = [stack.enter_context(closing(_OtherProcess(case, seed, "digests"))) for seed in hash_seeds]
         trace = _record_trace(case, resolved) if here is None else here()
         if trace is None:
             return None
@@ -238,7 +231,7 @@ def _find_likely_cause(case: RunSpec, other: _OtherProcess, *, has_own_processes
     """
     if has_own_processes:  # we can't look into such nodes for the cause
         return PROGRAM_HINT
-    with closing(_OtherProcess(case, other.hash_seed, "digests", len(other.digests))) as again:
+    with closing(_OtherProcess(case, other.hash_seed, "digests")) as again:
         is_repeatable = again.digests == other.digests
     suspects = other.ask("suspects")
     calls_hash = any("hash" in suspect for suspect in suspects)
@@ -426,7 +419,7 @@ class _Responder:
         run = partial(simulate, self._case, self._resolved)
         match request:
             case "digests":
-                return self._run_for_digests(arguments[0])
+                return self._run_for_digests()
             case "lines":
                 return self._traces[arguments[0]].lines
             case "suspects":
@@ -436,9 +429,10 @@ class _Responder:
             case _:  # "changes"
                 return _describe_changes(run, [Place(*fields) for fields in arguments[0]])
 
-    def _run_for_digests(self, runs: int) -> dict[str, Any]:
+    def _run_for_digests(self) -> dict[str, Any]:
+        """Run the case twice, or once if it has Python programs, whose modules are new in each run."""
         places = changed_by(self._add_trace, self._resolved.classes.values())
-        for _ in range(runs - 1):
+        if not has_python_programs(self._resolved.system):
             self._add_trace()
         return {"digests": [_digest_of_lines(trace) for trace in self._traces], "places": places}
 
