@@ -179,11 +179,17 @@ def run_with_progress(
 ) -> tuple[Verdict, RunDirectory]:
     """Execute a prepared run and print its progress; return its verdict and directory."""
     from ..api import describe, execute_run
+    from ..backends.capabilities import is_simulated
     from ..backends.netns.network import become_root
     from ..report.progress import LiveLine
     from .which_code import say_if_no_revision
 
+    # Either may start the command again, so they come before its first line of output.
     become_root(prepared.spec.on, all_users=prepared.spec.is_of_compose_project)
+    if is_simulated(prepared.spec.on):
+        from ..simulation.programs import check_simulable_programs
+
+        check_simulable_programs(prepared.resolved.system, prepared.spec.settings)
     click.echo(describe(prepared), err=True)
     say_if_no_revision(prepared.resolved.system)
     plan = prepared.spec.plan

@@ -350,7 +350,6 @@ class Session:
         course = self._course
         status = self._phases.nemesis.status
         entries = world.trace.entries if world.trace else []
-        of_programs = dict.fromkeys(remark for log in processes.logs.values() for remark in log.remarks)
         return SimulatedOutcome(
             case=self._case,
             system=self._resolved.system,
@@ -361,7 +360,7 @@ class Session:
             records=status.records,
             strikes=[strike.entry for strike in status.strikes],
             exits=course.exits,
-            remarks=[*course.remarks, *self._phases.interpreter.remarks, *of_programs],
+            remarks=[*course.remarks, *self._phases.interpreter.remarks],
             logs={node: log.entries for node, log in processes.logs.items() if log.entries},
             reach=[Reach(*change) for change in world.reach],
             ended=course.ended,

@@ -21,11 +21,10 @@ KEPT_LINES, MAX_LOG_ENTRIES = 5, 10_000
 
 
 class ProgramLog:
-    """What all incarnations of a node logged, and `remarks` for the verdict."""
+    """What all incarnations of a node logged."""
 
     def __init__(self) -> None:
         self.entries: deque[str] = deque(maxlen=MAX_LOG_ENTRIES)
-        self.remarks: dict[str, None] = {}
 
 
 class Output:
@@ -64,9 +63,6 @@ class Output:
         self._log(lambda: program_traceback(error).rstrip() if is_new else f"{found[0]}: {error}")
         if is_new and found[1]:
             self._process.note("exception", error=found[0], at=found[1])
-            node = self._process.node
-            remark = f"{node.name} survived {found[0]} at {found[1]}; see nodes/{node.name}/node.log."
-            node.program_log.remarks[remark] = None
 
     def _log(self, text: Callable[[], str]) -> None:
         """Log a text whose making may run the program's code. That takes no time, so logs change no run."""

@@ -25,10 +25,13 @@ ADVICE = "Run it as a server instead (docs/servers.md), or a Maelstrom node with
 
 UNSUPPORTED_PACKAGES = frozenset(
     {"grpc", "zmq", "uvloop", "gevent", "eventlet", "pycares", "aiodns", "pycurl", "curl_cffi", "pynng"}
-    | {"psycopg2", "psycopg", "MySQLdb", "confluent_kafka", "granian", "ray", "mpi4py"}
+    | {"psycopg2", "psycopg", "MySQLdb", "confluent_kafka", "granian", "ray", "mpi4py", "trio"}
     | {"plyvel", "leveldb", "lmdb", "rocksdb", "rocksdict", "duckdb", "apsw", "berkeleydb", "_gdbm", "_dbm"}
 )
-"""Packages whose C code opens sockets or stores data, or that switch stacks themselves."""
+"""Packages whose C code opens sockets or stores data, or that switch stacks themselves.
+
+Trio insists on the real locks of the interpreter.
+"""
 
 NETWORK_EVENTS = frozenset(
     f"socket.{name}"

@@ -10,8 +10,12 @@ from collections import defaultdict
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
+from splitbrain.systems.promise import of_kind
+
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.systems.promise import NodeNote
 
     from ...backends.events import ServerProgram
 
@@ -65,3 +69,13 @@ def remarks_on_shared_hosts(hosts: Sequence[Sequence[str]]) -> list[str]:
     """Say which links no fault could hit. `hosts` has the servers of each."""
     shared = "; ".join(" and ".join(nodes) for nodes in hosts if len(nodes) > 1)
     return [f"Some nodes shared a host, so no network fault came between them: {shared}."] if shared else []
+
+
+def remarks_on_exceptions(notes: Mapping[str, Sequence[NodeNote]]) -> Iterator[str]:
+    """Name the exceptions that a simulated program logged, or that ended one of its threads or tasks."""
+    for node, of_node in notes.items():
+        raised = (
+            note.fields for note in of_kind(of_node, "exception") if note.fields.keys() == {"error", "at"}
+        )
+        for exception in dict.fromkeys(f"{fields['error']} at {fields['at']}" for fields in raised):
+            yield f"{node} survived {exception}; see nodes/{node}/node.log."
