@@ -43,6 +43,10 @@ GC_THRESHOLD = 50_000
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run `splitbrain` with these arguments (the process's own by default); return its exit code."""
     words = sys.argv[1:] if arguments is None else [*arguments]
+    if arguments is None and sys.flags.ignore_environment:
+        from .support.python import heed_environment
+
+        heed_environment()
     _prepare_process()
     is_brief = arguments is None and bool(words) and words[0] in OF_FILES
     if is_brief:

@@ -18,6 +18,18 @@ if TYPE_CHECKING:
 SAFE_PATH, SET_BY_US = "PYTHONSAFEPATH", "splitbrain"
 
 
+def heed_environment() -> None:
+    """Start the command again without Python's option `-E`, which pipx puts into its first line.
+
+    With that option, Python would ignore the variables that pin the hash seed and that protect the workers.
+    """
+    options = sys.orig_argv[1 : -len(sys.argv)]
+    if "-E" in options and os.name == "posix":
+        options.remove("-E")
+        words = [sys.executable, *options, *sys.orig_argv[-len(sys.argv) :]]
+        os.execv(sys.executable, words)  # noqa: S606  this very command
+
+
 def python_command(*words: str, is_sent_path: bool = True) -> list[str]:
     """Return the command that starts this Python with some options and arguments.
 

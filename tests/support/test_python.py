@@ -39,10 +39,11 @@ def test_the_programs_under_test_get_the_variable_only_from_the_user(monkeypatch
 @pytest.mark.parametrize(
     "words", ["explore kv --runs 8 --jobs 2", "campaign night.toml --jobs 2"], ids=["explore", "campaign"]
 )
-def test_no_command_runs_a_file_that_is_named_like_a_module(tmp_path, words):
+@pytest.mark.parametrize("python", [[], [sys.executable, "-E"]], ids=["pip", "pipx"])
+def test_no_command_runs_a_file_that_is_named_like_a_module(tmp_path, words, python):
     for name in ("signal", "socket", "queue", "json", "click", "msgspec"):
         (tmp_path / f"{name}.py").write_text("open('shadowed', 'w').close(); raise SystemExit(9)")
     (tmp_path / "night.toml").write_text('runs = 8\n[[tests]]\nsystem = "kv"\n')
-    ended = subprocess.run([COMMAND, *words.split()], cwd=tmp_path, capture_output=True, check=False)
+    ended = subprocess.run([*python, COMMAND, *words.split()], cwd=tmp_path, capture_output=True, check=False)
     assert not (tmp_path / "shadowed").exists()
     assert ended.returncode in (0, 2), ended  # so few runs may be inconclusive
