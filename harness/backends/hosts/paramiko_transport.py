@@ -37,10 +37,14 @@ logging.getLogger("paramiko").addHandler(logging.NullHandler())  # it would prin
 
 @dataclass
 class _Account:
-    """A user at an sshd, which blocks a machine after a few failed logins. So paramiko fails there once."""
+    """A user at an sshd, which blocks a machine after a few failed logins. So paramiko fails there once.
+
+    Logins take turns only until one has worked. On a slow host, the last would otherwise miss its deadline.
+    """
 
     turn: threading.Lock = field(default_factory=threading.Lock)
     needs_fallback: bool = False
+    has_worked: bool = False
 
 
 _ACCOUNTS: dict[tuple[str, ...], _Account] = {}
@@ -111,16 +115,23 @@ class ParamikoTransport:
         """
         account = _ACCOUNTS.setdefault(tuple(map(self._config.one, ("user", "hostname", "port"))), _Account())
         with account.turn:
-            if self._fallback is not None and account.needs_fallback:
-                return False
-            try:
-                self._log_in()
-            except Exception as error:
-                lacks_algorithms = isinstance(error, paramiko.ssh_exception.IncompatiblePeer)
-                if self._fallback is None or not (lacks_algorithms or self._why(error).step == "login"):
-                    raise
-                account.needs_fallback = True
-                return False
+            if not account.has_worked:
+                return self._log_in_to(account)
+        return self._log_in_to(account)
+
+    def _log_in_to(self, account: _Account) -> bool:
+        if self._fallback is not None and account.needs_fallback:
+            return False
+        try:
+            self._log_in()
+        except Exception as error:
+            account.has_worked = False
+            lacks_algorithms = isinstance(error, paramiko.ssh_exception.IncompatiblePeer)
+            if self._fallback is None or not (lacks_algorithms or self._why(error).step == "login"):
+                raise
+            account.needs_fallback = True
+            return False
+        account.has_worked = True
         return True
 
     def _hand_over(self, command: Sequence[str], streams: tuple[int, int, int]) -> None:

@@ -17,6 +17,7 @@ from typing import NamedTuple
 import pytest
 
 from splitbrain.backends.hosts.inventory import NamedHost
+from splitbrain.backends.hosts.paramiko_transport import ParamikoTransport
 from splitbrain.backends.hosts.ssh import OpenSsh, find
 from tests.servers.own_servers import eventually
 
@@ -271,6 +272,17 @@ def test_ssh_takes_over_after_one_failed_login_of_paramiko(configure, server, tm
         assert list(logins.map(attempt, [config] * 4, [None] * 4)) == [None] * 4
     assert log.read_text().count(refused) == 1
     assert "accepts no key" in attempt(configure(Case(identity="{dir}/other")), None)
+
+
+@pytest.mark.slow
+def test_logins_overlap_once_one_has_worked(configure, monkeypatch):
+    config = configure(Case())
+    assert attempt(config, "paramiko") is None
+    both = threading.Barrier(2, timeout=20)
+    log_in = ParamikoTransport._log_in
+    monkeypatch.setattr(ParamikoTransport, "_log_in", lambda self: (both.wait(), log_in(self)))
+    with ThreadPoolExecutor() as logins:
+        assert list(logins.map(attempt, [config] * 2, ["paramiko"] * 2)) == [None] * 2
 
 
 @pytest.mark.slow
