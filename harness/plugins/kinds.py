@@ -10,6 +10,7 @@ import importlib
 import inspect
 import re
 from dataclasses import dataclass
+from itertools import islice, product
 from typing import TYPE_CHECKING, Any
 
 from ..errors import UsageError
@@ -22,6 +23,8 @@ NODE = "splitbrain.systems.contract:BaseNode"
 HANDLERS, WORD = "splitbrain.systems.node:Node", "splitbrain.systems.word:Word"
 LABEL = re.compile(r"answer|(?:send|note|answer) \S+")
 """What a word can be about."""
+MAX_CALLS_OF_SERVES = 100
+"""`serves` is tried on so many sets of nodes at most, since their number triples with each role."""
 
 # The forms that an attribute may have to take, as an error message describes them.
 NAME = "a name of letters, digits, '-', '_' and '.'"
@@ -89,7 +92,37 @@ def validated(kind: str, value: Any, reference: str) -> Any:
             raise UsageError(f"The {wanted.word} {reference} needs `{name}`, {form}{given}.")
     if kind == "systems":
         _check_words([role.node for role in value.roles.values()])  # type: ignore[attr-defined]  # as checked
+        _check_serves(value, reference)
     return value
+
+
+def _check_serves(system: Any, reference: str) -> None:
+    """Raise `UsageError` if `serves` raises. Otherwise only the judge would call it, after the run.
+
+    Its conditions may short-circuit, so it is asked with each role whole, one short, and down.
+    """
+    from splitbrain.systems.crash import describe_crash
+    from splitbrain.systems.system import defines_serves
+    from splitbrain.systems.topology import Up
+
+    if not defines_serves(system):
+        return
+    try:
+        members = system.members()
+    except ValueError:  # that is reported together with the sizes that the user has asked for
+        return
+    by_role = [[member.name for member in members if member.role == role] for role in system.roles]
+    choices = [dict.fromkeys((len(names), len(names) - 1, 0)) for names in by_role]
+    for counts in islice(product(*choices), MAX_CALLS_OF_SERVES):
+        up = [name for names, count in zip(by_role, counts, strict=True) for name in names[: max(count, 0)]]
+        try:
+            if up:
+                system.serves(Up(members, up))
+        except Exception as error:
+            raise UsageError(
+                f"`serves` of {reference} raised {describe_crash(error)}. Write it as a @staticmethod that "
+                "returns a condition, such as `up.members.majority`, `up.members.all` or `up.ROLE.any`."
+            ) from error
 
 
 def _check_words(nodes: Sequence[type]) -> None:
