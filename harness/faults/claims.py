@@ -4,7 +4,8 @@ A system that is safe when all messages of a link are lost must be safe when som
 that is safe when a process stalls must be safe when its disk does. It has not promised to serve meanwhile.
 
 A system that must serve while a node is killed must also serve if that node stays dead. A search tests that.
-A single run does so only if `crash-stop` is listed, since a dead node's data can't be read at the end.
+But the system has not promised that a dead node's data exists elsewhere. So the fault is not implied under a
+workload whose final operations ask for all data, and a single run has it only if `crash-stop` is listed.
 """
 
 from __future__ import annotations
@@ -46,12 +47,14 @@ def implied_weather(system: type[System]) -> list[str]:
     return [name for name, harsher in WEATHER.items() if harsher in claimed and name not in claimed]
 
 
-def implies_crash_stop(system: type[System], members: Sequence[Member]) -> bool:
-    """Return whether a system has to survive `crash-stop` although it lists only `kill`."""
+def implies_crash_stop(
+    system: type[System], members: Sequence[Member], *, has_final_operations: bool
+) -> bool:
+    """Return whether a system has to survive `crash-stop` under a workload, although it lists only `kill`."""
     claimed = system.tolerated()
     is_implied = Kill.name in claimed and CrashStop.name not in claimed
     has_to_serve = "served-after-faults" not in system.skipped_gates
-    return is_implied and has_to_serve and bool(_spare_nodes(system, members))
+    return is_implied and has_to_serve and not has_final_operations and bool(_spare_nodes(system, members))
 
 
 def draw_lost_node(system: type[System], members: Sequence[Member], random: Random, turn: int) -> Target:

@@ -176,7 +176,7 @@ def _describe_fault(record: FaultRecord, began: int) -> dict[str, Any]:
         fields["effect"] = cut_in_words(cut_links)
         fields["cut"] = sorted(map(list, cut_links))
     fields["began"] = _seconds(began)
-    fields["ended"] = _seconds(record.cleared)
+    fields["ended"] = None if record.dead else _seconds(record.cleared)  # dead nodes don't come back
     if not record.took_effect:
         fields["took_effect"] = False
     return fields

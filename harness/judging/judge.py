@@ -67,7 +67,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from splitbrain.checkers.result import CheckResult, Violation
-    from splitbrain.systems.promise import NodeNote
 
     from ..spec.run_spec import RunSpec
     from ..store.directory import RunDirectory
@@ -142,7 +141,7 @@ def _complete_verdict(
     requirements = _check_requirements(record, draft.measurements)
     of_properties = optional.take("A measurement", lambda: _measure_properties(resolved, recorded))
     sensitivity = optional.take("The sensitivity", lambda: _sensitivity(history, resolved, results, spec))
-    coverage = optional.take("The coverage", lambda: _coverage(judgement.facts, spec, outcome, run.notes))
+    coverage = optional.take("The coverage", lambda: _coverage(judgement.facts, run))
     return conclude(
         results,
         gates=[gate for gate in draft.gates if gate.gate not in resolved.system.skipped_gates],
@@ -329,16 +328,16 @@ def _history(directory: RunDirectory, max_memory_mb: int | None) -> History:
         raise UsageError(str(error)) from error
 
 
-def _coverage(
-    facts: Facts, spec: RunSpec, outcome: Outcome, notes: Mapping[str, Sequence[NodeNote]]
-) -> dict[str, Any]:
+def _coverage(facts: Facts, run: StoredRun) -> dict[str, Any]:
     """Return what the run has tested, and what it has left out."""
+    notes = run.notes
     of_members = {member.name: notes.get(member.name, []) for member in facts.members}
     coverage: dict[str, Any] = {"notes": dict(sorted(count_kinds(notes).items()))}
-    coverage |= coverage_of_faults(facts, unsent_values(spec))
+    has_final_operations = run.resolved.workload.has_final_operations()
+    coverage |= coverage_of_faults(facts, unsent_values(run.spec), has_final_operations=has_final_operations)
     coverage["exposure"] = exposure(facts)
     coverage["leader_changes"] = leader_changes(facts, of_members)
-    if crash_points := to_json(outcome.crash_points):
+    if crash_points := to_json(run.outcome.crash_points):
         coverage["crash_points"] = crash_points
     if assertions := coverage_of(notes):
         coverage["assertions"] = assertions

@@ -373,7 +373,8 @@ def _faults(
             continue
         recovery = next(measured, Recovery())
         since = began[record.id]
-        lasted = "to the end" if record.cleared is None else _seconds((record.cleared - since) / SECOND)
+        cleared = None if record.dead else record.cleared
+        lasted = "to the end" if cleared is None else _seconds((cleared - since) / SECOND)
         effect = {True: "yes", False: "no", None: "not observed"}[record.took_effect]
         cells = [record.id, ", ".join(record.nodes) or "no node", clock(since / SECOND), lasted, effect]
         cells += map(_seconds, (recovery.outage, recovery.begin, recovery.end))

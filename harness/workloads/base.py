@@ -121,6 +121,11 @@ class Workload(ABC):
         """Return what to do once no fault is on and all is quiet; by default nothing."""
         return None
 
+    @classmethod
+    def has_final_operations(cls) -> bool:
+        """Return whether a run ends with a look at all data, such as the read of a whole set."""
+        return cls.final_generator is not Workload.final_generator
+
     def until_ready(self, options: Mapping[str, Any]) -> Liftable:
         """Return checks that repeat until the system is back. Idle time may be skipped between them."""
         return None

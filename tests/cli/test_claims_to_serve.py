@@ -5,6 +5,10 @@ from pathlib import Path
 
 import pytest
 
+from splitbrain.errors import UsageError
+from splitbrain.plugins.kinds import validated
+from splitbrain.systems.raft import RaftSystem
+
 SYSTEMS = Path(__file__).with_name("never_fails_over.py")
 
 
@@ -55,3 +59,28 @@ def test_a_primary_that_stays_dead_convicts_a_store_that_never_fails_over(splitb
     options = ("--on", on, "--plan", path, "--seed", 1, "--rate", 30)
     ended = splitbrain("run", f"{SYSTEMS}:NeverFailsOver", *options)
     assert (ended.code, ended.kinds) == (1, {"LIVE"})
+
+
+@pytest.mark.slow
+def test_no_text_says_that_a_crash_for_good_has_ended(splitbrain):
+    store = Path(__file__).parents[1] / "programs/nodes/gset.py"
+    options = ("--on", "sim", "--faults", "crash-stop", "--seed", 3, "--time-limit", 6, "--rate", 100)
+    ended = splitbrain("run", f"{store}:Good", *options, "--verbose", json_output=False)
+    said = " ".join(ended.out.split())
+    assert (ended.code, "during crash-stop" in said, "until the end" in said) == (1, True, True), said
+    assert "ended at" not in said
+
+
+@pytest.mark.parametrize(
+    ("method", "said"),
+    [
+        (staticmethod(lambda up: up.all), "there is no role 'all'"),
+        (staticmethod(lambda up: up.members.all or up.members.most), "'most'"),
+        (lambda self, up: up.members.all, "missing 1 required"),
+    ],
+    ids=["no-role", "behind-or", "no-staticmethod"],
+)
+def test_a_mistake_in_serves_is_refused_before_a_run(method, said):
+    system = type("Mistyped", (RaftSystem,), {"serves": method})
+    with pytest.raises(UsageError, match=f"`serves` of mine raised .*{said}"):
+        validated("systems", system, "mine")

@@ -35,7 +35,9 @@ SPECIAL_CASES = {Blackout.name: PowerCut.name, StrictPowerCut.name: PowerCut.nam
 """The faults that are counted under the name of a more general one."""
 
 
-def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
+def coverage_of_faults(
+    facts: Facts, unsent: Sequence[str], *, has_final_operations: bool = False
+) -> dict[str, Any]:
     """Return the roles that each kind of fault has `hit`, and what was `not_tested`."""
     roles = {member.name: member.role for member in members_at_work(facts)}
     roles_hit: dict[str, set[str]] = defaultdict(set)
@@ -46,7 +48,7 @@ def coverage_of_faults(facts: Facts, unsent: Sequence[str]) -> dict[str, Any]:
     return {
         "hit": {name: sorted(targets) for name, targets in sorted(roles_hit.items())},
         "not_tested": {
-            "faults": _unused_faults(facts, set(roles_hit)),
+            "faults": _unused_faults(facts, set(roles_hit), has_final_operations=has_final_operations),
             "roles": _spared_roles(facts, set(roles.values()), roles_hit),
             "values": list(unsent),
         },
@@ -65,13 +67,13 @@ def _spared_roles(facts: Facts, roles: set[str], roles_hit: Mapping[str, set[str
     return spared
 
 
-def _unused_faults(facts: Facts, used: set[str]) -> list[str]:
+def _unused_faults(facts: Facts, used: set[str], *, has_final_operations: bool) -> list[str]:
     """Return the faults that the system claims to survive, but that the run has not tested."""
     system = facts.system
     claimed = {SPECIAL_CASES.get(name, name) for name in registry.references(system, system.tolerated())}
     # "Weather" is loss, delay and slow disks. A system that survives a harsher fault must survive these too.
     claimed.update(implied_weather(system))
-    if implies_crash_stop(system, facts.members):
+    if implies_crash_stop(system, facts.members, has_final_operations=has_final_operations):
         claimed.add(CrashStop.name)
     # What loss, delay and slow disks leave behind shows only if the system has to serve afterwards.
     tested = used - WEATHER.keys() if facts.is_safety_only else used

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ...backends.sim.steps import StepFilter, Steps
+from ...faults.kinds.process import CrashStop
 from ...runner.interpreter import NEMESIS
 from .connections import as_delivered
 from .phrases import Words, words_of
@@ -336,7 +337,7 @@ def _spans(journal: Iterable[Mapping[str, Any]]) -> list[FaultSpan]:
     for entry in journal:
         if entry["phase"] == "begin":
             begun[entry["id"]] = entry
-        elif entry["phase"] == "off":
+        elif entry["phase"] == "off" and entry["fault"] != CrashStop.name:  # its nodes don't come back
             ended.setdefault(entry["id"], entry["time"])
     return [
         FaultSpan(

@@ -75,7 +75,7 @@ def kinds_of(space: Space, seed: int) -> list[Callable[[Space, RunSpec, Draws], 
     can_replace = bool(system.leaders) and {"membership", "kill"} <= faults
     if turn in (1, 3) and system.catches_up and faults_like(space.faults, *WAYS):
         return [_hurt_again if turn == 3 and "kill" in faults else _calm_end]
-    if turn in (0, 9) and space.limits.faults is None and implies_crash_stop(system, _largest(space)):
+    if turn in (0, 9) and space.limits.faults is None and _workloads_for_dead_node(space):
         return [_dead_node]
     if turn == 5 and "kill" in faults:
         return [_bare_majority]
@@ -88,6 +88,16 @@ def kinds_of(space: Space, seed: int) -> list[Callable[[Space, RunSpec, Draws], 
 
 def _largest(space: Space) -> tuple[Member, ...]:
     return space.described.members({role: sizes[-1] for role, sizes in space.sizes().items()}, space.settings)
+
+
+def _workloads_for_dead_node(space: Space) -> list[str]:
+    """Return the workloads under which the system has to survive a lost node, if it is large enough."""
+    members = _largest(space)
+    return [
+        name
+        for name, workload in space.workloads.items()
+        if implies_crash_stop(space.described, members, has_final_operations=workload.has_final_operations())
+    ]
 
 
 def lowest_settings(space: Space, names: Collection[str]) -> dict[str, Any]:
@@ -173,7 +183,8 @@ def _hurt_again(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 def _dead_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     """Kill a node for good. Any other fault ends, so a failover that needs that node only looks slow."""
-    if not implies_crash_stop(space.described, case.members_of(space.described)):
+    case = replace(case, workload=_workloads_for_dead_node(space)[0])
+    if not implies_crash_stop(space.described, case.members_of(space.described), has_final_operations=False):
         case = replace(case, members=places(_largest(space)))
     script = _Script(space, case, random)
     turn = case.seed % PERIOD  # even for the leader

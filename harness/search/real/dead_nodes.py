@@ -1,7 +1,8 @@
 """Ends some cases with a node that stays dead, if the system has to serve while one is killed.
 
 Other faults end, so a failover that needs the lost node merely looks slow. The node dies after all other
-episodes, and the run then waits for service as usual.
+episodes, and the run then waits for service as usual. A workload that ends by asking for all data loses no
+node, since some of that data may exist only there.
 """
 
 from __future__ import annotations
@@ -25,7 +26,8 @@ SECONDS = 1.0
 
 def with_dead_node(space: RealSpace, case: RealCase, number: int) -> RealCase:
     """Return the `number`-th case of episodes, counted from 0, with that end if it is its turn."""
-    if not space.final or number % PERIOD != 1:
+    workload = space.usual[case.workload].resolved.workload
+    if not space.final or number % PERIOD != 1 or workload.has_final_operations():
         return case
     cluster = space.rooms[case.nodes][0].cluster
     random = Random(f"dead/{case.seed}")

@@ -141,7 +141,7 @@ def open_space(options: RunOptions) -> RealSpace:
         },
         faults=faults,
         weather=_weather(faults, first, may_add=options.faults is None),
-        final=_final(faults, first) if options.faults is None else {},
+        final=_final(faults, first, usual) if options.faults is None else {},
         has_named_faults=options.faults is not None,
         usual=usual,
         varies_load=options.rate is None and options.concurrency is None and not has_own_pace,
@@ -185,10 +185,14 @@ def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> di
     return weather
 
 
-def _final(faults: Mapping[str, Fault], run: Prepared) -> dict[str, Fault]:
-    """Return `crash-stop` if it follows from a kill among some faults."""
+def _final(faults: Mapping[str, Fault], run: Prepared, usual: Mapping[str, Prepared]) -> dict[str, Fault]:
+    """Return `crash-stop` if it follows from a kill among some faults, under any of the usual runs."""
     system = run.resolved.system
-    is_implied = Kill.name in faults and implies_crash_stop(system, run.resolved.members(run.spec))
+    is_implied = Kill.name in faults and implies_crash_stop(
+        system,
+        run.resolved.members(run.spec),
+        has_final_operations=all(other.resolved.workload.has_final_operations() for other in usual.values()),
+    )
     if not is_implied or CrashStop.name in faults or system.defaults.get("end_under_faults"):
         return {}
     return {CrashStop.name: find_fault(system, CrashStop.name).make()}

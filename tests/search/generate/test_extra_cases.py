@@ -73,3 +73,9 @@ def test_a_bare_majority_has_the_node_that_was_hurt(system, stopped):
 def test_a_node_stays_dead_if_the_system_has_to_serve_while_it_is_killed(system, faults, is_used):
     cases = extra_cases(open_space(system, (), Limits(faults=faults)), 0)
     assert any("crash-stop" in case.faults for case in cases) is is_used
+
+
+def test_no_node_stays_dead_under_a_workload_that_ends_by_asking_for_all_data():
+    cases = extra_cases(open_space("eventual-kv", (), Limits(workload="sessions")), 0)
+    assert cases
+    assert not any("crash-stop" in case.faults for case in cases)

@@ -1,7 +1,9 @@
 """The cases by which a search of processes packs much into little time: dense ones, and weather."""
 
 import json
+import shutil
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 from msgspec import structs
@@ -159,3 +161,16 @@ def test_a_real_search_leaves_a_node_dead_at_the_end_of_a_case():
     assert ended.plan(space).faults[-1].fault == "crash-stop"
     assert with_dead_node(space, case, 0) == without_dead_node(space, ended) == case
     assert not open_space(RunOptions("multipaxos", faults=("kill",))).final
+
+
+def test_a_real_search_leaves_no_node_dead_if_the_run_ends_by_asking_for_all_data(tmp_path):
+    programs = Path(__file__).parents[2] / "programs/nodes"
+    assert not open_space(RunOptions(f"{programs}/gset.py:Good")).final
+    file = shutil.copy(programs / "gset.py", tmp_path / "sets_and_registers.py")
+    with file.open("a") as text:
+        text.write("class Both(Good):\n    workloads = ('set', 'register')\n    client = Requests()\n")
+    space = open_space(RunOptions(f"{file}:Both"))
+    case = CaseGenerator(space, 0).fresh()
+    for workload, loses_a_node in (("set", False), ("register", True)):
+        case = replace(case, workload=workload)
+        assert (with_dead_node(space, case, 1) != case) is loses_a_node
