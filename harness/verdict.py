@@ -69,7 +69,7 @@ KINDS = {
     "UNREADABLE": "a key that was written can't be read any more",
     "UNWRITABLE": "a key that was written can't be written any more",
     "VALIDITY": "a value was chosen that was never proposed",
-    "WORD": "a node said what its disk or a real majority did not back, whether or not a client was hurt",
+    "WORD": "a node said what its disk or a quorum did not back, whether or not a client was hurt",
 }
 """Descriptions of the kinds of violations. User-defined properties may add other kinds."""
 

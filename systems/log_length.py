@@ -7,6 +7,9 @@ never compacted shows in a few notes, and a short one in none.
 Compaction writes the whole state. So that the cost of a write stays level, a node with a large state also
 waits until its log has as many bytes as that state (Ongaro's thesis, section 5.1.2). Its notes then have
 `bytes` and `state_bytes` too, and its log is too long only if it is past both limits.
+
+A note has `kept` if the node's `compact_state` has chosen to keep the log. A subclass of a built-in system
+that does so has not claimed a bound, unless it says `bounded_log = True` itself.
 """
 
 from __future__ import annotations

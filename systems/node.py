@@ -420,15 +420,17 @@ class Node(contract.BaseNode):
         """Compact the log if that is due. Only between two steps does the state match the records."""
         has_enough_records = self._records_in_log - self._records_after_compaction >= threshold
         is_due = has_enough_records and self._log_size.is_worth_compacting()
-        if is_due and compacts_its_log(self.__class__) and (records := self.compact_state()) is not None:
+        can_compact = is_due and compacts_its_log(self.__class__)
+        records = self.compact_state() if can_compact else None
+        if records is not None:
             answers = [
                 (client, latest.msg_id, latest.answer) for client, latest in self._latest_requests.items()
             ]
             cached = [("cached_answers", {"answers": answers})] if self.once and answers else []
             self.replace_log([*records, *cached])
         if log_length.is_worth_a_note(self._records_at_last_step, self._records_in_log, threshold):
-            sizes = self._log_size.fields()
-            self.note(log_length.NOTE, after=None, length=self._records_in_log, threshold=threshold, **sizes)
+            more = self._log_size.fields() | ({"kept": True} if can_compact and records is None else {})
+            self.note(log_length.NOTE, after=None, length=self._records_in_log, threshold=threshold, **more)
         self._records_at_last_step = self._records_in_log
 
     def _drop(self, src: str, body: Body, handler: Handler | None) -> None:

@@ -181,6 +181,10 @@ class System:
     """Defaults of `run`: `faults`, `time_limit`, `rate`, `concurrency`, `operation_timeout` and the like."""
     skipped_gates: ClassVar[tuple[str, ...]] = ()
     """The sanity checks that don't apply to this system."""
+    skipped_invariants: ClassVar[Sequence[str]] = ()
+    """The rules that its nodes have inherited and that don't apply, by the names that a verdict gives them.
+
+    No rule of a built-in system applies unless `tolerates` has `power-cut`."""
 
     def __init_subclass__(cls) -> None:
         roles = vars(cls).get("roles")

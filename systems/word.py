@@ -7,10 +7,11 @@ with what a power cut would leave of the node. `backends/sim/words.py` does the 
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Hashable, Mapping
+    from collections.abc import Callable, Hashable, Iterable, Mapping
 
     from .contract import Json
 
@@ -19,7 +20,8 @@ class Said(NamedTuple):
     """A message, an answer or a note as it leaves its `node`. `label` is the one of `Word.about` that it has.
 
     `dest` is None for a note. An answer's `fields` have `in_reply_to`. `request` is the client's request if
-    the node answers in the very step in which it got that, and otherwise None.
+    the node answers in the very step in which it got that, and otherwise None. `time` is in nanoseconds
+    since the run began.
     """
 
     label: str
@@ -27,6 +29,7 @@ class Said(NamedTuple):
     dest: str | None
     fields: Mapping[str, Json]
     request: Mapping[str, Json] | None = None
+    time: int = 0
 
 
 class Word:
@@ -58,7 +61,31 @@ class Word:
         """Return whether a claim is true of `disk`, a node that has only the speaker's synced records."""
         raise NotImplementedError(f"{type(self).__name__} has no method `is_kept`")
 
+    def explain(self, claim: Any, disk: Any) -> str:
+        """Return a sentence for the verdict that says what was true instead, such as what the disk has.
+
+        It is called only after `is_kept` has returned False, with the same arguments.
+        """
+        del claim, disk
+        return ""
+
+    def earlier_cause(self, claim: Any, disk: Any) -> Said | None:
+        """Return another node's message if that is to blame for a broken claim, for the verdict to name."""
+        del claim, disk
+        return None
+
     def subject(self, claim: Any) -> Hashable:
         """Return what a claim is about, such as a key. It replaces the node's last claim on that subject."""
         del claim
         return None
+
+
+def name_of(word: type[Word]) -> str:
+    """Return the name that verdicts use: `durable-vote` for the class `DurableVote`."""
+    return re.sub(r"\B(?=[A-Z])", "-", word.__name__).lower()
+
+
+def named(nodes: Iterable[str]) -> str:
+    """Return some nodes for an explanation, such as "n1, n2 and n3", or "no node"."""
+    *others, last = sorted(nodes) or ["no node"]
+    return f"{', '.join(others)} and {last}" if others else last

@@ -13,6 +13,9 @@ class CopiedToDisk(Word):
     def is_kept(self, claim, disk):
         return len(disk.log) >= claim["count"]
 
+    def explain(self, claim, disk):
+        return f"It confirmed {claim['count']}, with {len(disk.log)} on disk."
+
 
 class CarefulCopy(Copy):
     """The same node, with that rule."""

@@ -28,6 +28,7 @@ from ..verdict import Cause
 from .administration import check_administration
 from .catching_up import absent_members, check_catching_up
 from .elections import check_elections
+from .inherited import with_way_out
 from .log_growth import check_log_growth
 from .symptoms import with_symptoms
 
@@ -114,10 +115,16 @@ def check_nodes(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
         results.append(_check_property(Assertions(), run, certain=recorded.certain))
     results += check_elections(resolved.system, recorded.members, recorded.notes)
     results += check_administration(run, recorded.records)
-    results += check_log_growth(resolved.system, run)
-    absent = absent_members(recorded.records)
-    results += check_catching_up(resolved.system, run, absent, certain=recorded.certain)
-    return results
+    system = resolved.system
+    of_claims = {
+        "bounded_log": check_log_growth(system, run),
+        "catches_up": check_catching_up(
+            system, run, absent_members(recorded.records), certain=recorded.certain
+        ),
+    }
+    return results + [
+        with_way_out(result, system, claim) for claim in of_claims for result in of_claims[claim]
+    ]
 
 
 def as_run(recorded: RecordedRun) -> Run:

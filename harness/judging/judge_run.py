@@ -48,7 +48,9 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     if run.spec.closing and not any(check.valid is False for check in checks):
         checks = [*checks, *check_closing(facts)]
         judgement = replace(judgement, remarks=[*judgement.remarks, *remarks_on_closing(facts)])
-    judgement = replace(judgement, checks=[*checks, *check_words(run.outcome.words, checks)])
+    judgement = replace(
+        judgement, checks=[*checks, *check_words(run.resolved.system, run.outcome.words, checks)]
+    )
     return judgement if run.spec.scenario is UNSET else as_real_scenario(judgement, run.resolved)
 
 

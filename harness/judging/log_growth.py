@@ -16,6 +16,7 @@ from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.systems.log_length import MAX_BYTES_FOR_EACH_OF_THE_STATE, NOTE, SETTINGS, limit_for
 
 from ..verdict import Cause
+from .inherited import inherited_from
 
 if TYPE_CHECKING:
     from splitbrain.systems.promise import NodeNote, Run
@@ -44,6 +45,8 @@ def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
             f"`threshold`. Add them to the note of {named[0].node}, or give it another name."
         )
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.SET_UP)]
+    if inherited_from(system, "bounded_log"):
+        notes = [note for note in notes if not note.fields.get("kept")]
     if not notes:
         return []
     too_long = [note for note in notes if _excess(note) > 0 and not _is_small_beside_its_state(note)]

@@ -15,10 +15,11 @@ from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import Caveat
 from splitbrain.systems.claims import lost_claims_in_words
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.word import name_of
 
 from ..plugins.source_files import is_ours
 from ..verdict import Cause
-from .rules.objections import seconds
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -30,11 +31,13 @@ if TYPE_CHECKING:
 CHECK, KIND, METHOD = "kept-words", "WORD", "simulation"
 
 
-def check_words(words: Sequence[WordRecord], others: Sequence[CheckResult]) -> list[CheckResult]:
+def check_words(
+    system: type[System], words: Sequence[WordRecord], others: Sequence[CheckResult]
+) -> list[CheckResult]:
     """Return the result for a run whose nodes keep words. `others` are the results of all other checks."""
     breaches = sorted(((word, word.breach) for word in words if word.breach), key=lambda pair: pair[1].time)
     if breaches:
-        violations = [_violation(word, breach, _harm(others)) for word, breach in breaches]
+        violations = [_violation(system, word, breach, _harm(others)) for word, breach in breaches]
         return [CheckResult(CHECK, False, METHOD, violations[0].summary, violations)]
     if failed := next((word for word in words if word.error and not word.is_built_in), None):
         reason = f"The rule {failed.name} can't be checked: it raised {failed.error}."
@@ -58,7 +61,9 @@ def remarks_on_unchecked(system: type[System], words: Sequence[WordRecord]) -> l
     if idle := sorted({word.name for word in words if not word.is_built_in} - reached):
         sentences.append(f"No node said anything that falls under the rule {listed(idle)}.")
     kept = (word for role in system.roles.values() for word in getattr(role.node, "kept_words", ()))
-    if not words and not all(map(is_ours, kept)):
+    if not words and any(
+        not is_ours(word) and name_of(word) not in system.skipped_invariants for word in kept
+    ):
         sentences.append("The nodes' `kept_words` were not checked. That needs `--on sim`.")
     return [Caveat(sentence) for sentence in sentences if sentence]
 
@@ -72,12 +77,20 @@ def _harm(others: Sequence[CheckResult]) -> str:
     return "No harm to a client was proved in this run."
 
 
-def _violation(word: WordRecord, breach: Breach, harm: str) -> Violation:
-    said = f"At {seconds(breach.said_at)} it {breach.what}"
+def _violation(system: type[System], word: WordRecord, breach: Breach, harm: str) -> Violation:
+    said = f"At {breach.said_at / SECOND:.3f} s it {breach.what}"
     if breach.after:
-        how = f"{said}, and after {breach.after} at {seconds(breach.time)} its disk no longer backed that."
+        after = f"after {breach.after} at {breach.time / SECOND:.3f} s"
+        how = f"{said}, and {after} its disk no longer backed that."
     else:
-        how = f"{said}, although what was safely on disk at that moment did not back it."
+        how = f"{said}." if breach.explanation else f"{said}, although its disk did not back that."
     rule = f": {word.rule.removesuffix('.')}." if word.rule else "."
-    summary = f"{breach.node} broke the rule {word.name}{rule} {how} {harm}".strip()
+    sentences = [f"{breach.node} broke the rule {word.name}{rule}", how, breach.explanation, harm]
+    if word.is_built_in and not is_ours(system):
+        skipped = ", ".join(f'"{name}"' for name in (*system.skipped_invariants, word.name))
+        sentences.append(
+            f"{system.__name__} has inherited this rule. If your protocol doesn't need it, add "
+            f"`skipped_invariants = [{skipped}]` to that class."
+        )
+    summary = " ".join(filter(None, sentences))
     return Violation(KIND, summary, {"word": word.name, "speaker": breach.node, "time": breach.time})

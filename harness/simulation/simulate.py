@@ -21,6 +21,7 @@ from splitbrain.histories import build_history
 from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.external import External
 from splitbrain.systems.system import find_bug
+from splitbrain.systems.word import Word, name_of
 
 from ..backends.capabilities import check_simulable
 from ..backends.external_nodes import prepare_nodes
@@ -29,6 +30,8 @@ from ..backends.sim.trace import Keep, Trace
 from ..backends.sim.waits import waits
 from ..backends.sim.watchdog import unwinding_on_termination, watching_steps
 from ..compat.simulated_phases import OldPhases, has_old_phases
+from ..faults.kinds.process import Blackout, PowerCut, StrictPowerCut
+from ..faults.targets import split_aim
 from ..judging.finished_run import FinishedRun
 from ..judging.gather import history_of_workload
 from ..plugins.source_files import is_ours
@@ -229,9 +232,21 @@ def cluster_of(
         trace=trace,
         record=record,
         census=census,
-        checks_words=not _shows_only_harm(case, resolved),
+        checks_word=partial(_is_checked, case, resolved),
         replaces_machines=resolved.system.membership,
     )
+
+
+def _is_checked(case: RunSpec, resolved: Resolved, word: type[Word]) -> bool:
+    """Return whether a system is held to a rule of its nodes.
+
+    The built-in rules compare messages with what is synced, which matters only if the power can fail.
+    """
+    system = resolved.system
+    if name_of(word) in system.skipped_invariants or _shows_only_harm(case, resolved):
+        return False
+    faults = {split_aim(name)[0] for name in system.tolerated()}
+    return not is_ours(word) or not faults.isdisjoint((PowerCut.name, StrictPowerCut.name, Blackout.name))
 
 
 def _shows_only_harm(case: RunSpec, resolved: Resolved) -> bool:

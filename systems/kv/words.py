@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ..json_text import encode
 from ..word import Said, Word
 
 if TYPE_CHECKING:
@@ -49,6 +50,11 @@ class DurableAnswer(Word):
 
     def is_kept(self, claim: Answer, disk: KvNode) -> bool:
         return disk.machine.apply(claim.read).get("value") == claim.value or disk.has_answered(*claim.request)
+
+    def explain(self, claim: Answer, disk: KvNode) -> str:
+        key = encode(claim.read["key"])
+        on_disk = encode(disk.machine.apply(claim.read).get("value"))
+        return f"The key {key} was {encode(claim.value)} in its memory, and {on_disk} on its disk."
 
 
 WORDS = (DurableAnswer,)

@@ -1,8 +1,7 @@
 """What the messages of Multi-Paxos promise: the words of Paxos, for each slot (Lamport 2001, section 3).
 
 The simulator checks each message as it leaves (`systems/word.py`). A `disk` is a server that has replayed
-only the synced records. A subclass with other quorums than majorities leaves the last three out of its
-`kept_words`.
+only the synced records.
 """
 
 from __future__ import annotations
@@ -85,31 +84,33 @@ class CompletePromise(Slots):
         return None
 
     def is_kept(self, claim: tuple[Report, Mapping[int, paxos.Ballot]], disk: Server) -> bool:
+        return not self.unreported(claim, disk)
+
+    def explain(self, claim: tuple[Report, Mapping[int, paxos.Ballot]], disk: Server) -> str:
         report, acceptances = claim
-        return all(
-            report.told.get(slot, ()) >= ballot or self.knows_the_choice(disk, slot)
-            for slot, ballot in acceptances.items()
-            if slot >= report.first and ballot < report.ballot
+        slot = min(self.unreported(claim, disk))
+        return (
+            f"It accepted {paxos.told(acceptances[slot])} in slot {slot}, but its promise of "
+            f"{paxos.told(report.ballot)} reported {paxos.told(report.told.get(slot, ()))} there."
         )
 
+    def unreported(self, claim: tuple[Report, Mapping[int, paxos.Ballot]], disk: Server) -> list[int]:
+        report, acceptances = claim
+        return [
+            slot
+            for slot, ballot in acceptances.items()
+            if slot >= report.first
+            and report.told.get(slot, ()) < ballot < report.ballot
+            and not self.knows_the_choice(disk, slot)
+        ]
 
-class PreparedByMajority(Slots, paxos.PreparedByMajority):
-    """A server proposes only with the promises of a majority (Lamport 2001, 2.2, phase 2a)."""
+
+class QuorumsIntersect(Slots, paxos.QuorumsIntersect):
+    """Each quorum of phase 1 shares a server with each quorum of phase 2 (Howard et al. 2016)."""
 
 
 class SafeProposal(Slots, paxos.SafeProposal):
     """A command is proposed only if no other can be chosen under a lower ballot (Lamport 2001, 2.2, P2c)."""
 
 
-class ChosenByMajority(Slots, paxos.ChosenByMajority):
-    """A command is chosen only when a majority has accepted it under one ballot (Lamport 2001, 2.3)."""
-
-
-WORDS = (
-    DurablePromise,
-    DurableAcceptance,
-    CompletePromise,
-    PreparedByMajority,
-    SafeProposal,
-    ChosenByMajority,
-)
+WORDS = (DurablePromise, DurableAcceptance, CompletePromise, QuorumsIntersect, SafeProposal)

@@ -2,8 +2,8 @@
 
 Only what safety needs is here. For example, a candidate may ask for votes before its own is on disk, and a
 leader may send entries before it has written them (thesis 10.2.1). A `disk` is a server that has replayed
-only the synced records. A subclass with other quorums than majorities leaves the last three out of its
-`kept_words`.
+only the synced records. A subclass with other quorums than majorities names the last three in the
+`skipped_invariants` of its system.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, NamedTuple
 
 from ..topology import is_majority
-from ..word import Said, Word
+from ..word import Said, Word, named
 
 if TYPE_CHECKING:
     from .log import Log
@@ -62,6 +62,11 @@ class DurableVote(Word):
     def is_kept(self, claim: Vote, disk: RaftNode) -> bool:
         return disk.term > claim.term or (disk.term, disk.vote) == claim
 
+    def explain(self, claim: Vote, disk: RaftNode) -> str:
+        on_disk = f"a vote for {disk.vote}" if disk.vote else "no vote"
+        voted = f"It voted for {claim.candidate} in term {claim.term}"
+        return f"{voted}, with term {disk.term} and {on_disk} on disk."
+
 
 class DurableAcknowledgement(Word):
     """A follower acknowledges only entries that are on its disk, and keeps them (Raft paper, figure 2).
@@ -91,6 +96,17 @@ class DurableAcknowledgement(Word):
             return True
         return disk.term > claim.term or any(self.disk_of(peer).term > claim.term for peer in disk.peers)
 
+    def explain(self, claim: Position, disk: RaftNode) -> str:
+        acknowledged = f"It acknowledged index {claim.last}"
+        if claim.last > disk.log.last_index:
+            return f"{acknowledged}, with {disk.log.last_index} on disk."
+        if claim.is_in(disk.log):
+            return f"{acknowledged} in term {claim.term}, with term {disk.term} on disk."
+        on_disk = disk.log.term_at(claim.last)
+        return (
+            f"{acknowledged} of term {claim.entry_term}, but its disk has an entry of term {on_disk} there."
+        )
+
 
 class ElectedByMajority(Word):
     """A server acts as leader only with the durable votes of a majority (Raft paper, 5.2)."""
@@ -116,8 +132,17 @@ class ElectedByMajority(Word):
 
     def is_kept(self, claim: tuple[Vote, tuple[str, ...]], disk: RaftNode) -> bool:
         vote, members = claim
-        voters = [name for name in members if name in self.voters[vote] or self.has_cast(name, vote)]
-        return is_majority(voters, members)
+        return is_majority(self.voters_among(members, vote), members)
+
+    def explain(self, claim: tuple[Vote, tuple[str, ...]], disk: RaftNode) -> str:
+        vote, members = claim
+        voters = named(self.voters_among(members, vote))
+        return (
+            f"It led in term {vote.term} with the durable votes of {voters}, of the members {named(members)}."
+        )
+
+    def voters_among(self, members: tuple[str, ...], vote: Vote) -> list[str]:
+        return [name for name in members if name in self.voters[vote] or self.has_cast(name, vote)]
 
     def has_cast(self, server: str, vote: Vote) -> bool:
         """Look at a disk, since a candidate sends no vote to itself."""
@@ -158,13 +183,24 @@ class CommittedByMajority(Word):
         position = claim.position
         for members in claim.electorates:
             holders = [name for name in members if self.has_acknowledged(name, position)]
-            if is_majority(holders, members):
+            if is_majority(holders, members):  # which spares a look at the disks
                 return True
-            others = (name for name in members if name not in holders)
-            holders += [name for name in others if position.is_in(self.disk_of(name).log)]
-            if is_majority(holders, members):
+            if is_majority(self.holders_among(members, position), members):
                 return True
         return False
+
+    def explain(self, claim: Commit, disk: RaftNode) -> str:
+        members = claim.electorates[0]
+        holders = named(self.holders_among(members, claim.position))
+        committed = f"It committed index {claim.position.last}"
+        return f"{committed}, which was on the disk of {holders}, of the members {named(members)}."
+
+    def holders_among(self, members: tuple[str, ...], position: Position) -> list[str]:
+        return [
+            name
+            for name in members
+            if self.has_acknowledged(name, position) or position.is_in(self.disk_of(name).log)
+        ]
 
     def has_acknowledged(self, server: str, position: Position) -> bool:
         return self.acknowledged.get((server, position.term), 0) >= position.last
@@ -183,16 +219,29 @@ class CommitIsFinal(Word):
         return None if said.fields["term"] == said.fields["in_term"] else _commit_of(said, node)
 
     def is_kept(self, claim: Commit, disk: RaftNode) -> bool:
-        return any(not self.has_rival(claim.position, members) for members in claim.electorates)
+        return any(not self.rivals(claim.position, members) for members in claim.electorates)
 
-    def has_rival(self, position: Position, members: tuple[str, ...]) -> bool:
-        disks = [self.disk_of(name) for name in members]
-        ends = [(disk.log.last_term, disk.log.last_index) for disk in disks if not disk.abstains()]
-        rivals = [disk.log for disk in disks if not position.is_in(disk.log)]
-        return any(
-            is_majority([end for end in ends if end <= (log.last_term, log.last_index)], members)
-            for log in rivals
+    def explain(self, claim: Commit, disk: RaftNode) -> str:
+        position = claim.position
+        rival = self.rivals(position, claim.electorates[0])[0]
+        log = self.disk_of(rival).log
+        return (
+            f"It committed index {position.last} of the earlier term {position.entry_term}. {rival} lacks "
+            f"that entry, and can still win an election with a log that ends at index {log.last_index} of "
+            f"term {log.last_term}."
         )
+
+    def rivals(self, position: Position, members: tuple[str, ...]) -> list[str]:
+        """Return the servers that lack an entry, and whose logs are recent enough for a majority's votes."""
+        disks = {name: self.disk_of(name) for name in members}
+        ends = {name: (disk.log.last_term, disk.log.last_index) for name, disk in disks.items()}
+        of_voters = [ends[name] for name, disk in disks.items() if not disk.abstains()]
+        return [
+            name
+            for name, disk in disks.items()
+            if not position.is_in(disk.log)
+            and is_majority([end for end in of_voters if end <= ends[name]], members)
+        ]
 
 
 WORDS = (DurableVote, DurableAcknowledgement, ElectedByMajority, CommittedByMajority, CommitIsFinal)

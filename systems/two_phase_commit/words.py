@@ -11,7 +11,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
 from ..contract import Send
-from ..word import Said, Word
+from ..word import Said, Word, named
 
 if TYPE_CHECKING:
     from .coordinator import Coordinator
@@ -50,17 +50,24 @@ class DurableYes(OfTransactions):
         has_outcome = claim in disk.outcomes or disk.may_have_forgotten(claim)
         return not is_bound or claim in disk.prepared or has_outcome
 
+    def explain(self, claim: str, disk: Participant) -> str:
+        return f"Its disk has neither the prepared writes of {claim} nor an outcome."
+
 
 class DurableCommit(OfTransactions):
     """A commit is on the coordinator's disk while a participant is in doubt (Mohan & Lindsay 1983, 3)."""
 
-    about = ("send prepare", "send decision", "answer txn")
+    about = ("send prepare", "send decision", "answer txn", "send done")
 
     def __init__(self) -> None:
         self.of_request: dict[tuple[str | None, int], str] = {}  # by client and `msg_id`
+        self.acknowledgements: dict[tuple[str, str], Said] = {}  # by participant and transaction
 
     def claim(self, said: Said, node: Coordinator) -> str | None:
         fields = said.fields
+        if said.label == "send done":
+            self.acknowledgements.setdefault((said.node, fields.get("txn")), said)
+            return None
         if said.label == "send decision":
             return fields["txn"] if fields["outcome"] == "commit" else None
         if said.label == "answer txn":
@@ -71,10 +78,29 @@ class DurableCommit(OfTransactions):
         return None
 
     def is_kept(self, claim: str, disk: Coordinator) -> bool:
-        if claim in disk.committed:
-            return True
-        in_doubt = (name for name in disk.of_role("participant") if self.would_lose_a_write(name, claim))
-        return not any(self.is_told_to_abort(name, claim, disk) for name in in_doubt)
+        return claim in disk.committed or not self.would_abort(claim, disk)
+
+    def explain(self, claim: str, disk: Coordinator) -> str:
+        if acknowledgement := self.earlier_cause(claim, disk):
+            return (
+                f"It acknowledged the commit of {claim} before that was on its disk, where the transaction "
+                "is still in doubt. The coordinator has now forgotten it, and would tell "
+                f"{acknowledgement.node} to abort."
+            )
+        in_doubt = named(self.would_abort(claim, disk))
+        return f"Its disk has no commit of {claim}, so it would tell {in_doubt}, still in doubt, to abort."
+
+    def earlier_cause(self, claim: str, disk: Coordinator) -> Said | None:
+        """Blame a participant that has allowed the coordinator to forget a commit, and is still in doubt."""
+        acknowledgements = [
+            self.acknowledgements.get((name, claim)) for name in self.would_abort(claim, disk)
+        ]
+        return acknowledgements[0] if all(acknowledgements) else None
+
+    def would_abort(self, txn: str, disk: Coordinator) -> list[str]:
+        """Return the participants that would lose a write of a transaction if all nodes lost their power."""
+        in_doubt = (name for name in disk.of_role("participant") if self.would_lose_a_write(name, txn))
+        return [name for name in in_doubt if self.is_told_to_abort(name, txn, disk)]
 
     def would_lose_a_write(self, participant: str, txn: str) -> bool:
         disk = self.disk_of(participant)
@@ -109,9 +135,21 @@ class CommittedByAll(Word):
         return None
 
     def is_kept(self, claim: str, disk: Coordinator) -> bool:
+        return not self.unprepared(claim)
+
+    def explain(self, claim: str, disk: Coordinator) -> str:
+        return (
+            f"It had asked {named(self.awaited[claim])}, and had no yes of {named(self.unprepared(claim))}."
+        )
+
+    def unprepared(self, txn: str) -> list[str]:
         # A subclass may vote by another message.
-        silent = [self.disk_of(name) for name in self.awaited[claim] if (claim, name) not in self.voted]
-        return all(claim in each.prepared or each.outcomes.get(claim) == "commit" for each in silent)
+        silent = {name: self.disk_of(name) for name in self.awaited[txn] if (txn, name) not in self.voted}
+        return [
+            name
+            for name, disk in silent.items()
+            if txn not in disk.prepared and disk.outcomes.get(txn) != "commit"
+        ]
 
 
 WORDS = (DurableYes, DurableCommit, CommittedByAll)

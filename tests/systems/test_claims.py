@@ -10,6 +10,7 @@ from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.kv.system import KvSystem
 from splitbrain.systems.multipaxos import MultiPaxos, Server
 from splitbrain.systems.raft import RaftSystem
+from splitbrain.testing import Cluster, ViolationFound
 
 
 def with_node(system, node, **more):
@@ -55,3 +56,39 @@ class Logging(Node):
 def test_a_log_that_cannot_be_compacted_has_no_bound(mine, why):
     assert not mine.bounded_log
     assert why in mine.lost_claims["bounded_log"]
+
+
+class KeepsItsLog(KvNode):
+    def compact_state(self):
+        return None
+
+
+class NeverCompacts(KvNode):
+    def replace_log(self, records):
+        pass
+
+
+def growth_of(system):
+    """Return the failure of a system whose log gets long, or "" if it passes."""
+    try:
+        with Cluster(system, workload="register", settings={"compact_after": 2}) as cluster:
+            for value in range(160):
+                cluster.call("write", "x", value)
+    except ViolationFound as failure:
+        return " ".join(str(failure).split())
+    return ""
+
+
+@pytest.mark.costly
+def test_a_subclass_that_keeps_its_log_has_a_bound_only_if_it_says_so():
+    assert not growth_of(with_node(KvSystem, KeepsItsLog))
+    said = growth_of(with_node(KvSystem, KeepsItsLog, bounded_log=True))
+    assert "grew to 150 entries" in said
+    assert "inherited" not in said
+
+
+@pytest.mark.costly
+def test_a_conviction_by_an_inherited_claim_gives_the_line_that_drops_it():
+    said = growth_of(with_node(KvSystem, NeverCompacts))
+    assert "inherited the claim `bounded_log` from KvSystem" in said
+    assert "`bounded_log = False`" in said

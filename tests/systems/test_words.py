@@ -1,5 +1,7 @@
 """Each word of a reference system is broken by a scenario, which the reference itself passes."""
 
+import re
+from ast import literal_eval
 from pathlib import Path
 
 import pytest
@@ -20,7 +22,7 @@ from splitbrain.systems.raft.node import RaftNode
 from splitbrain.systems.two_phase_commit import TwoPhaseCommit
 from splitbrain.systems.two_phase_commit.coordinator import Coordinator
 from splitbrain.systems.two_phase_commit.participant import Participant
-from splitbrain.testing import Cluster
+from splitbrain.testing import Cluster, ViolationFound
 from tests.systems.lawful import with_node, without_waiting
 
 ADD_TO_TWO = [["append", "a", 1], ["append", "b", 1]]
@@ -38,6 +40,10 @@ def hasty(node, kind):
 
 def write(cluster):
     cluster.call("write", "x", 1, at=cluster.leader())
+
+
+def write_once(cluster):
+    cluster.call("write", "x", 1)
 
 
 def propose(cluster):
@@ -61,7 +67,15 @@ def lose_acknowledgements(cluster):
     cluster.run(0.1)
 
 
+def decide_without_the_first_acceptor(cluster):
+    rule = cluster.drop(dest="acceptor1")
+    cluster.call("propose", "old", "A", at="proposer1")
+    cluster.call("propose", "old", "B", at="proposer2")
+    cluster.end(rule)
+
+
 def lose_promises(cluster):
+    decide_without_the_first_acceptor(cluster)
     cluster.drop("prepare", dest=["acceptor2", "acceptor3"])
     cluster.drop("accept")
     cluster.invoke("propose", "k", "A")
@@ -69,12 +83,22 @@ def lose_promises(cluster):
 
 
 def lose_acceptances(cluster):
+    rule = cluster.drop(dest="acceptor1")
+    cluster.drop("accepted", dest="learner")
+    accepts = cluster.drop("accept")
+    cluster.invoke("propose", "old", "A")
+    cluster.run(0.5)
+    cluster.kill("proposer1", "proposer2")
+    cluster.restart("proposer1", "proposer2")
+    cluster.end(rule)
+    cluster.end(accepts)
     cluster.drop("accept", dest=["acceptor2", "acceptor3"])
     cluster.invoke("propose", "k", "A")
     cluster.run(0.04)
 
 
 def propose_another(cluster):
+    cluster.call("propose", "old", "A", at="proposer1")  # which shows a quorum
     cluster.drop("accepted")
     cluster.invoke("propose", "k", "A", at="proposer1")
     cluster.run(0.04)
@@ -122,7 +146,7 @@ def restart_a_follower(cluster):
 
 class TrustsOnePromise(Proposer):
     def on_promise(self, src, key, ballot, accepted):
-        for acceptor in self.of_role("acceptor"):
+        for acceptor in [src] if key == "old" else self.of_role("acceptor"):
             super().on_promise(acceptor, key, ballot, accepted)
 
 
@@ -200,47 +224,161 @@ OPTIONS = {
     KvSystem: {"workload": "register"},
 }
 SCENARIOS = [
-    ("durable-vote", RaftSystem, "server", hasty(RaftNode, "vote"), write),
-    ("durable-acknowledgement", RaftSystem, "server", hasty(RaftNode, "appended"), write),
-    ("durable-acknowledgement", RaftSystem, "server", ForgetsTheTail, restart_a_follower),
-    ("elected-by-majority", RaftSystem, "server", LeadsAlone, lose_votes),
-    ("committed-by-majority", RaftSystem, "server", CommitsAlone, lose_acknowledgements),
-    ("durable-promise", Paxos, "acceptor", hasty(Acceptor, "promise"), propose),
-    ("durable-promise", Paxos, "acceptor", CompactsPromisesAway, propose),
-    ("durable-acceptance", Paxos, "acceptor", hasty(Acceptor, "accepted"), propose),
-    ("prepared-by-majority", Paxos, "proposer", TrustsOnePromise, lose_promises),
-    ("chosen-by-majority", Paxos, "proposer", TrustsOneAcceptance, lose_acceptances),
-    ("safe-proposal", Paxos, "proposer", ProposesItsOwn, propose_another),
-    ("durable-promise", MultiPaxos, "server", hasty(Server, "promise"), write),
-    ("durable-acceptance", MultiPaxos, "server", hasty(Server, "accepted"), write),
-    ("complete-promise", MultiPaxos, "server", ReportsNothing, fail_over_with_an_open_slot),
-    ("durable-yes", TwoPhaseCommit, "participant", VotesFromMemory, transact),
-    ("durable-commit", TwoPhaseCommit, "coordinator", CommitsFromMemory, transact),
-    ("durable-commit", TwoPhaseCommit, "participant", hasty(Participant, "done"), forget_a_commit),
-    ("committed-by-all", TwoPhaseCommit, "coordinator", TrustsOneYes, lose_a_prepare),
-    ("durable-answer", KvSystem, "server", AnswersAtOnce, lambda cluster: cluster.call("write", "x", 1)),
-    ("durable-answer", KvSystem, "server", ReadsAtOnce, read_an_unsynced_write),
+    (
+        "durable-vote",
+        RaftSystem,
+        "server",
+        hasty(RaftNode, "vote"),
+        write,
+        r"voted for n\d in term 1, with term 0 and no vote on disk",
+    ),
+    (
+        "durable-acknowledgement",
+        RaftSystem,
+        "server",
+        hasty(RaftNode, "appended"),
+        write,
+        "acknowledged index 1, with 0 on disk",
+    ),
+    (
+        "durable-acknowledgement",
+        RaftSystem,
+        "server",
+        ForgetsTheTail,
+        restart_a_follower,
+        r"acknowledged index \d, with \d on disk",
+    ),
+    (
+        "elected-by-majority",
+        RaftSystem,
+        "server",
+        LeadsAlone,
+        lose_votes,
+        "votes of no node, of the members n1, n2 and n3",
+    ),
+    (
+        "committed-by-majority",
+        RaftSystem,
+        "server",
+        CommitsAlone,
+        lose_acknowledgements,
+        r"on the disk of n\d, of the members",
+    ),
+    ("durable-promise", Paxos, "acceptor", hasty(Acceptor, "promise"), propose, "with no ballot on disk"),
+    ("durable-promise", Paxos, "acceptor", CompactsPromisesAway, propose, "with no ballot on disk"),
+    ("durable-acceptance", Paxos, "acceptor", hasty(Acceptor, "accepted"), propose, "has accepted no ballot"),
+    (
+        "quorums-intersect",
+        Paxos,
+        "proposer",
+        TrustsOnePromise,
+        lose_promises,
+        "promise of acceptor1. .* only acceptor2 and acceptor3",
+    ),
+    (
+        "quorums-intersect",
+        Paxos,
+        "proposer",
+        TrustsOneAcceptance,
+        lose_acceptances,
+        "more than acceptor1 accept.* only acceptor2 and acceptor3",
+    ),
+    ("safe-proposal", Paxos, "proposer", ProposesItsOwn, propose_another, 'another value than "A"'),
+    (
+        "durable-promise",
+        MultiPaxos,
+        "server",
+        hasty(Server, "promise"),
+        write,
+        r"promised ballot \[1,.* with ballot \[0,",
+    ),
+    ("durable-acceptance", MultiPaxos, "server", hasty(Server, "accepted"), write, "has accepted no ballot"),
+    (
+        "complete-promise",
+        MultiPaxos,
+        "server",
+        ReportsNothing,
+        fail_over_with_an_open_slot,
+        "reported no ballot there",
+    ),
+    ("durable-yes", TwoPhaseCommit, "participant", VotesFromMemory, transact, "neither the prepared writes"),
+    (
+        "durable-commit",
+        TwoPhaseCommit,
+        "coordinator",
+        CommitsFromMemory,
+        transact,
+        "^coordinator: Its disk has no commit",
+    ),
+    (
+        "durable-commit",
+        TwoPhaseCommit,
+        "participant",
+        hasty(Participant, "done"),
+        forget_a_commit,
+        "^participant2: It acknowledged the commit",
+    ),
+    (
+        "committed-by-all",
+        TwoPhaseCommit,
+        "coordinator",
+        TrustsOneYes,
+        lose_a_prepare,
+        "no yes of participant2",
+    ),
+    (
+        "durable-answer",
+        KvSystem,
+        "server",
+        AnswersAtOnce,
+        write_once,
+        '"x" was 1 in its memory, and null on its disk',
+    ),
+    ("durable-answer", KvSystem, "server", ReadsAtOnce, read_an_unsynced_write, "null on its disk"),
 ]
 
 
 def words_after(scenario, system, **options):
+    """Return the broken words, each with the node that is blamed and the explanation."""
     cluster = Cluster(system, **options).start()
     scenario(cluster)
     words = cluster._run.world.words.records()
     cluster.close()
     assert [word.error for word in words if word.error] == []
-    return [word.name for word in words if word.breach]
+    return {word.name: f"{word.breach.node}: {word.breach.explanation}" for word in words if word.breach}
 
 
-@pytest.mark.parametrize(("word", "system", "role", "node", "scenario"), SCENARIOS)
-def test_a_word_is_broken_at_its_step(word, system, role, node, scenario):
-    assert word in words_after(scenario, with_node(system, role, node), **OPTIONS[system])
-    assert words_after(scenario, system, **OPTIONS[system]) == []
+@pytest.mark.parametrize(("word", "system", "role", "node", "scenario", "explanation"), SCENARIOS)
+def test_a_word_is_broken_at_its_step(word, system, role, node, scenario, explanation):
+    broken = words_after(scenario, with_node(system, role, node), **OPTIONS[system])
+    assert re.search(explanation, broken[word])
+    assert words_after(scenario, system, **OPTIONS[system]) == {}
+
+
+def test_a_subclass_that_tolerates_no_power_cut_is_not_held_to_durability():
+    mine = with_node(KvSystem, "server", AnswersAtOnce)
+    mine.tolerates = ("kill", "pause")
+    assert words_after(write_once, mine, workload="register") == {}
+
+
+@pytest.mark.costly
+def test_a_verdict_gives_the_line_that_drops_an_inherited_word_and_marks_its_step():
+    mine = with_node(KvSystem, "server", AnswersAtOnce)
+    with pytest.raises(ViolationFound) as failure, Cluster(mine, workload="register") as cluster:
+        write_once(cluster)
+    said = " ".join(str(failure.value).split())
+    assert ">> n1 answered a client with `write_ok`, and the rule durable-answer is broken." in said
+    (line,) = set(re.findall(r"WithAnswersAtOnce has inherited this rule\..*?add `(.*?)`", said))
+    name, _, value = line.partition(" = ")
+    setattr(mine, name, literal_eval(value))
+    with Cluster(mine, workload="register") as cluster:
+        write_once(cluster)
 
 
 def test_the_commit_of_figure_8_is_not_final():
     repeated = repeat(read_replay(Path(__file__).parents[1] / "replays/raft-figure-8.json"))
-    assert "commit-is-final" in [word.name for word in repeated.outcome.words if word.breach]
+    breaches = {word.name: word.breach for word in repeated.outcome.words}
+    assert "lacks that entry, and can still win an election" in breaches["commit-is-final"].explanation
     assert repeated.same
 
 

@@ -29,9 +29,10 @@ from .steps import StepFilter, Steps
 from .words import Words
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from splitbrain.systems.contract import BaseNode, Member
+    from splitbrain.systems.word import Word
 
     from .environment import Environment
     from .overrides import CrashPoint, Override
@@ -57,7 +58,7 @@ class SimulatedCluster:
         record: whether the schedule is recorded as overrides.
         census: whether effects are counted by label, as crash points address them.
         steps: the only messages that arrive and timers that fire.
-        checks_words: whether the nodes' `kept_words` are checked.
+        checks_word: says which of the nodes' `kept_words` are checked.
         replaces_machines: whether the system claims to survive that a node gets a new disk.
     """
 
@@ -83,7 +84,7 @@ class SimulatedCluster:
         record: bool = False,
         census: bool = False,
         steps: Steps | None = None,
-        checks_words: bool = True,
+        checks_word: Callable[[type[Word]], bool] = lambda _word: True,
         replaces_machines: bool = False,
     ) -> None:
         self.nodes: Sequence[str] = tuple(each.name for each in members)
@@ -121,8 +122,9 @@ class SimulatedCluster:
             census=self.census,
             omits_repeats=omits_repeats,
         )
-        speakers = members if checks_words else ()
-        self.words = Words(queue, hosts, speakers, classes, replaces_machines=replaces_machines)
+        self.words = Words(
+            queue, hosts, members, classes, is_checked=checks_word, replaces_machines=replaces_machines
+        )
         processes.words = self.words
         self._clients = clients = (
             ServiceClients(queue, tcp, processes, members=members, classes=classes, seed=seed)

@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-import re
 from textwrap import shorten
 from typing import TYPE_CHECKING
 
 from msgspec import Struct
 
 from splitbrain.systems.json_text import encode
+from splitbrain.systems.word import name_of
 
 if TYPE_CHECKING:
     from splitbrain.systems.word import Said, Word
 
 MAX_VALUE_CHARACTERS = 40
+MAX_EXPLANATION_CHARACTERS = 500
 UNTOLD_FIELDS = ("type", "in_reply_to", "digest", "round")
 
 
@@ -21,6 +22,7 @@ class Breach(Struct, frozen=True, forbid_unknown_fields=True):
     """A broken word. The node did `what` at `said_at`, and the disks did not back that at `time`.
 
     `after` is the event that took the word back, such as "a restart", or "" if it was untrue at once.
+    `explanation` is the rule's own sentence on what was true instead.
     """
 
     node: str
@@ -28,9 +30,10 @@ class Breach(Struct, frozen=True, forbid_unknown_fields=True):
     said_at: int
     time: int
     after: str
+    explanation: str = ""
 
     @staticmethod
-    def of(said: Said, *, said_at: int, time: int, after: str) -> Breach:
+    def of(said: Said, *, time: int, after: str, explanation: str) -> Breach:
         """Return the breach of something that was said."""
         verb, _, kind = said.label.partition(" ")
         fields = ", ".join(
@@ -44,7 +47,9 @@ class Breach(Struct, frozen=True, forbid_unknown_fields=True):
             "note": f"noted `{kind}`{details}",
             "answer": f"answered a client with `{said.fields.get('type')}`{details}",
         }
-        return Breach(said.node, what[verb], said_at, time, after)
+        return Breach(
+            said.node, what[verb], said.time, time, after, shorten(explanation, MAX_EXPLANATION_CHARACTERS)
+        )
 
 
 class WordRecord(Struct, frozen=True, forbid_unknown_fields=True):
@@ -59,11 +64,10 @@ class WordRecord(Struct, frozen=True, forbid_unknown_fields=True):
 
     @staticmethod
     def of(word: type[Word], claims: int, breach: Breach | None, error: str) -> WordRecord:
-        """Return the record of a word. The class `DurableVote` has the name `durable-vote`."""
-        name = re.sub(r"\B(?=[A-Z])", "-", word.__name__).lower()
+        """Return the record of a word."""
         first_paragraph = (word.__doc__ or "").strip().partition("\n\n")[0]
         is_built_in = word.__module__.startswith("splitbrain.systems.")
-        return WordRecord(name, shorten(first_paragraph, 300), is_built_in, claims, breach, error)
+        return WordRecord(name_of(word), shorten(first_paragraph, 300), is_built_in, claims, breach, error)
 
 
 def _shortened(text: str) -> str:

@@ -27,7 +27,7 @@ from .json_copy import read_record
 from .word_records import Breach, WordRecord
 
 if TYPE_CHECKING:
-    from collections.abc import Hashable, Mapping, Sequence
+    from collections.abc import Callable, Hashable, Mapping, Sequence
 
     from splitbrain.systems.contract import BaseNode, Member
     from splitbrain.systems.word import Word
@@ -48,7 +48,6 @@ class _NoDiskError(Exception):
 class _Standing(NamedTuple):
     claim: Any
     said: Said
-    time: int
 
 
 class _Rule:
@@ -116,7 +115,10 @@ class _Speaker:
 
 
 class Words:
-    """The words of a cluster's nodes. `replaces_machines` says that a new disk is within the fault model."""
+    """The words of a cluster's nodes, as far as `is_checked` accepts them.
+
+    `replaces_machines` says that a new disk is within the fault model.
+    """
 
     def __init__(
         self,
@@ -125,6 +127,7 @@ class Words:
         members: Sequence[Member],
         classes: Mapping[str, type[BaseNode]],
         *,
+        is_checked: Callable[[type[Word]], bool],
         replaces_machines: bool,
     ) -> None:
         self._queue = queue
@@ -137,7 +140,7 @@ class Words:
         """While a claim is checked on nodes that were really started: those, by name."""
         for member in members:
             node = classes[member.role]
-            if words := getattr(node, "kept_words", ()):
+            if words := list(filter(is_checked, getattr(node, "kept_words", ()))):
                 speaker = self._speakers[member.name] = _Speaker(hosts[member.name], node, member, members)
                 for word in words:
                     self._add(speaker, word, member.group)
@@ -179,9 +182,10 @@ class Words:
                 rules = [*rules, *speaker.rules.get((Reply, ""), ())]
             if type(event) is Received and (event.src, event.body.get("msg_id")) == (dest, effect.msg_id):
                 request = event.body
+        now = self._queue.time
         for label, rule in rules:
             if rule.is_open:
-                self._hear(speaker, rule, tuple.__new__(Said, (label, name, dest, fields, request)))
+                self._hear(speaker, rule, tuple.__new__(Said, (label, name, dest, fields, request, now)))
 
     def synced(self, name: str, *, was_compacted: bool) -> None:
         """Check that the records which a node has just synced don't take its word back."""
@@ -220,7 +224,7 @@ class Words:
             claim = word.claim(said, speaker.host.node)
             if claim is None:
                 return
-            statement = tuple.__new__(_Standing, (claim, said, self._queue.time))
+            statement = tuple.__new__(_Standing, (claim, said))
             if word.lasts:
                 subject = word.subject(claim)
                 standing = speaker.standing[rule]
@@ -253,8 +257,10 @@ class Words:
             except Exception:  # noqa: BLE001, S110  the twin may lack what `started` sets up
                 pass
             self._restarted = {} if recovered is None else {name: recovered}
-            if rule.word.is_kept(statement.claim, self._disk_of(name)):
+            disk = self._disk_of(name)
+            if rule.word.is_kept(statement.claim, disk):
                 return
+            rule.breach = self._breach(rule.word, statement, disk, after)
         except _NoDiskError:
             return
         except Exception as error:  # noqa: BLE001  as in `_hear`
@@ -262,8 +268,25 @@ class Words:
             return
         finally:
             self._restarted = None
-        rule.breach = Breach.of(statement.said, said_at=statement.time, time=self._queue.time, after=after)
         rule.is_open = False  # what follows a breach would only repeat it
+
+    def _breach(self, word: Word, statement: _Standing, disk: Any, after: str) -> Breach:
+        """Return the evidence of a broken claim. The breach stands even if its explanation fails."""
+        cause = None
+        try:
+            cause = word.earlier_cause(statement.claim, disk)
+            explanation = str(word.explain(statement.claim, disk) or "")
+        except _NoDiskError:
+            explanation = ""
+        except Exception as error:  # noqa: BLE001  as in `_hear`
+            explanation = f"The rule's explanation raised {describe_crash(error)}."
+        # `after` is an event on the node that made the claim, and would be taken for one on the blamed node.
+        return Breach.of(
+            cause or statement.said,
+            time=self._queue.time,
+            after="" if cause else after,
+            explanation=explanation,
+        )
 
     def _disk_of(self, name: str) -> Any:
         speaker = self._speakers.get(name)

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
     from ...backends.sim.trace import TraceEntry
+    from ...backends.sim.word_records import WordRecord
     from ...simulation.check_case import Assessment
     from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
@@ -136,8 +137,8 @@ class RunEvents:
     """The system's phrases for its messages and notes."""
     writes: Sequence[NodeEvent] = ()
     """Records that nodes appended ("persist"), and logs that they replaced ("replace")."""
-    breaches: Sequence[int] = ()
-    """When a node broke its word, if that is the leading violation."""
+    broken_rules: Sequence[WordRecord] = ()
+    """The rule that a node broke, if that is the leading violation."""
 
     @property
     def cited_times(self) -> list[int]:
@@ -147,7 +148,9 @@ class RunEvents:
             if each.cited:
                 times += [each.begin, *([] if each.end is None else [each.end])]
         times += [each.time for each in self.node_events if each.kind == "raised"]
-        return sorted([*times, *self.breaches])
+        for rule in self.broken_rules:
+            times += [rule.breach.said_at, rule.breach.time] if rule.breach else []
+        return sorted(times)
 
 
 def read_events(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment) -> RunEvents:
@@ -168,6 +171,7 @@ def read_events(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment
     ]
     operations = _operations(outcome.lines, messages, cited_operations)
     node_events, notes = _node_events_and_notes(entries, cited_notes)
+    leading_rule = [violation.evidence.get("word") for violation in assessment.violations[:1]]
     asking = (each.source for each in messages if each.source not in case.names)
     return RunEvents(
         nodes=case.names,
@@ -178,7 +182,7 @@ def read_events(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment
         notes=notes,
         spans=_spans(outcome.faults),
         words=words_of(outcome.system),
-        breaches=[each.evidence["time"] for each in assessment.violations[:1] if "word" in each.evidence],
+        broken_rules=[word for word in outcome.words if word.breach and word.name in leading_rule],
         writes=[
             NodeEvent(each.time, each.kind, each.node, each.fields, None, order)
             for order, each in enumerate(entries)

@@ -1,4 +1,4 @@
-"""The lines of a story about faults, node crashes and restarts, and notes."""
+"""The lines of a story about faults, node crashes and restarts, notes, and broken rules."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, Any
 
 from ..text import as_json, plural, shorten
 from .messages import CITED, INCIDENT, NOTE, Sentence, seconds
+from .operations import LAST_ORDER
 from .phrases import conjugate, say_note
 
 if TYPE_CHECKING:
@@ -230,3 +231,22 @@ def note_sentences(events: RunEvents) -> list[Sentence]:
         Sentence(note.time, CITED if note.cited else NOTE, text, {"note": 1}, note.order)
         for note, text in told
     ]
+
+
+def rule_sentences(events: RunEvents) -> list[Sentence]:
+    """Mark the step in which a node said what broke a rule, and the later one at which that showed."""
+    sentences = []
+    for rule in events.broken_rules:
+        if (breach := rule.breach) is None:
+            continue
+        said = f"{breach.node} {breach.what}"
+        broken = f"the rule {rule.name} is broken. {breach.explanation}".strip()
+        if breach.time == breach.said_at:
+            steps = [(breach.time, f"{said}, and {broken}")]
+        else:
+            steps = [
+                (breach.said_at, said),
+                (breach.time, f"after {breach.after}, {broken}" if breach.after else broken),
+            ]
+        sentences += [Sentence(time, CITED, text, {}, LAST_ORDER) for time, text in steps]
+    return sentences

@@ -19,7 +19,7 @@ from ..text import DEFAULT_WIDTH, GAP, plural, printable, shorten, wrap
 from ..witness.view import POSITIONS
 from .arrivals import arrival_sentences, mishaps_in_words
 from .events import RunEvents, read_events
-from .faults_and_notes import incident_sentences, note_sentences
+from .faults_and_notes import incident_sentences, note_sentences, rule_sentences
 from .messages import (
     CITED,
     MESSAGE,
@@ -156,6 +156,7 @@ def _sentences(events: RunEvents) -> list[Sentence]:
         *arrival_sentences(events),
         *record_sentences(events),
         *operation_sentences(events),
+        *rule_sentences(events),
     ]
     by_position = {each.position: each for each in events.operations}
     ordered = sorted(sentences, key=lambda sentence: (sentence.time, sentence.order))

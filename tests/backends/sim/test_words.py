@@ -52,6 +52,32 @@ def test_a_broken_word_fails_a_run_in_which_no_client_was_hurt():
         cluster.call("write", "x", 1)
 
 
+def failure_of(mine):
+    with pytest.raises(ViolationFound) as failure, Cluster(mine) as cluster:
+        cluster.call("write", "x", 1)
+    return " ".join(str(failure.value).split())
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(
+    ("explain", "said"),
+    [
+        (lambda self, claim, disk: f"It has {disk.count} of {claim}.", "It has 0 of 1."),
+        (lambda self, claim, disk: disk.cuont, "The rule's explanation raised AttributeError"),
+    ],
+)
+def test_the_verdict_prints_a_words_own_explanation(explain, said):
+    explained = type("Explained", (Logged,), {"explain": explain})
+    assert said in failure_of(system(waits=False, kept_words=(explained,)))
+
+
+@pytest.mark.costly
+def test_a_word_of_ones_own_is_checked_whatever_the_system_tolerates():
+    mine = system(waits=False)
+    mine.tolerates = ("pause",)
+    assert "inherited" not in failure_of(mine)
+
+
 def test_harm_to_a_client_leads_and_keeps_its_finding():
     cluster = Cluster(system(waits=False)).start()
     cluster.begin("slow-disk", "n1", delay=1)

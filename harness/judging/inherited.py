@@ -1,0 +1,32 @@
+"""Says so when a system is convicted by a claim that it has only inherited from a built-in one."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from splitbrain.systems.claims import UNCLAIMED
+
+from ..plugins.source_files import is_ours
+
+if TYPE_CHECKING:
+    from splitbrain.checkers.result import CheckResult
+    from splitbrain.systems.system import System
+
+
+def inherited_from(system: type[System], claim: str) -> type | None:
+    """Return the built-in system that made a claim, if a user's system has it only by inheritance."""
+    claimant = next(base for base in system.__mro__ if claim in vars(base))
+    return claimant if is_ours(claimant) and not is_ours(system) else None
+
+
+def with_way_out(result: CheckResult, system: type[System], claim: str) -> CheckResult:
+    """Return the result of a claim's check, whose violations give the line that drops an inherited claim."""
+    if not result.violations or not (base := inherited_from(system, claim)):
+        return result
+    advice = (
+        f"{system.__name__} has inherited the claim `{claim}` from {base.__name__}. If you don't make it, "
+        f"add `{claim} = {UNCLAIMED[claim]}` to that class."
+    )
+    violations = [replace(found, summary=f"{found.summary} {advice}") for found in result.violations]
+    return replace(result, violations=violations)
