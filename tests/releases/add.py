@@ -136,6 +136,7 @@ def add(revision):
         interface = json.loads(output(programs / "python", HERE / "interface.py", source))
         write(record / "interface.json", interface)
         make_samples(source, splitbrain, work / "samples")
+        subprocess.run([programs / "python", "scenario.py"], cwd=work / "samples", check=True)
         with tarfile.open(record / "samples.tar.xz", "w:xz") as archive:
             archive.add(work / "samples", ".", filter=packed)
         shutil.rmtree(work / "samples")  # a stored path must not find the original

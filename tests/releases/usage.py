@@ -87,6 +87,26 @@ runs = 8
 """,
     "reading.toml": 'version = 1\n\n[fields]\nprocess = "client"\n\n[outcomes.type]\ninfo = "info"\n',
     "guided.toml": 'seed = 1\nguided = true\nruns = 6\n\n[[tests]]\nsystem = "kv"\n',
+    "bounded.toml": """\
+seed = 1
+
+[[tests]]
+system = "kv"
+on = "local"
+faults = "none"
+time-limit = 2
+rate = 50
+runs = 10
+bounds = ["throughput>=50%"]
+""",
+    "scenario.py": """\
+from splitbrain.testing import Cluster
+
+with Cluster("kv", on="local", directory="scenarios") as cluster:
+    cluster.call("put", "x", "a")
+    cluster.restart(cluster.nodes[0])
+    cluster.call("get", "x")
+""",
     "safety.json": json.dumps(
         {
             "version": 2,
@@ -126,6 +146,7 @@ MAKING = (
     f"run {QUEUE} --faults kill --skip-idle 2m --seed 1016 {LOCAL}",
     f"run kv --faults kill --time-limit 4 --workload-option keys=2 --seed 1017 {SIM} --rate 200",
     f"run kv --plan safety.json --workload-option mix=1 --seed 1018 {LOCAL} --rate 50",
+    f"run examples/careful_copies.py:Hasty --faults none --time-limit 2 --seed 1019 {SIM}",
     "explore examples/coupons/coupons.py:Coupons --sweep --faults hold-reply --jobs 1 --store swept",
     f"explore ./{ADAPTERS[1]}:Stored --faults kill --time 15 --seed 1 --jobs 1 --store searched",
     "sql sqlite: --trials 40 --store levels",
@@ -138,12 +159,13 @@ MAKING = (
     "explore examples/volatile.py:Volatile --seeds 50 --seed 0 --jobs 1 --store explored",
     "campaign night.toml --store store --jobs 1",
     "campaign guided.toml --store guided --jobs 1",
+    "campaign bounded.toml --store bounded --jobs 1",
     "findings known {finding} --until 2099-01-01 --why sample --store store",
 )
 
 USING = (
     *(f"{each} --json" for each in ("systems", "workloads", "models", "faults", "promises", "bugs")),
-    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1019))),
+    *(f"check store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, *range(1005, 1020))),
     *(f"explain store/*/*-{seed} --json" for seed in (1001, 1002, 1003, 2004, 1007)),
     f"check {STALE} --model register --json",
     "check histories/zero.jsonl --json",
@@ -161,6 +183,8 @@ USING = (
     ),
     *(f"verify certificates/{name}.json histories/{name}.jsonl --json" for name in PROVED),
     *(f"{verb} running/redis/latest --json" for verb in ("check", "report")),
+    *(f"{verb} scenarios/kv/latest --json" for verb in ("check", "report")),
+    "campaign bounded.toml --store bounded --dry-run --json",
     "verify store/*/*-1002 --json",
     "findings --store explored --json",
     "findings replay --store searched --json",
