@@ -25,7 +25,7 @@ from fnmatch import fnmatch
 from pathlib import Path
 from typing import NamedTuple
 
-from tests.programs.table import Result, Row, digest_of, read_rows, run
+from tests.programs.table import KILLED, Result, Row, digest_of, read_rows, run
 
 TOP = Path(__file__).resolve().parents[2]
 CACHE = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "splitbrain-compare"
@@ -105,8 +105,9 @@ class Release:
         if kept.exists() and not again:
             return Result(*json.loads(kept.read_text()))
         result = _result(row, self.programs)
-        # A busy machine makes a real run UNKNOWN. If that were kept, it would hide each later regression.
-        if not (row.is_real and result.verdict == "UNKNOWN" != row.verdict):
+        # A busy machine makes a real run UNKNOWN, or any run too slow. Keeping that would hide regressions.
+        is_starved = row.is_real and result.verdict == "UNKNOWN" != row.verdict
+        if not is_starved and result.verdict != KILLED:
             draft = kept.with_suffix(f".{os.getpid()}")
             draft.write_text(json.dumps(result))
             draft.replace(kept)
@@ -180,42 +181,45 @@ def summarise(changes, commit):
     return "\n".join(lines)
 
 
-def compare(release, rows, *, jobs, again):
-    """Yield the change of each row. Real runs come last, so that no search starves them."""
+def compare(releases, rows, *, jobs, again):
+    """Yield each row's changes since the releases. Real runs come last, so that no search starves them."""
 
-    def change_of(row):
-        then = release.result_of(row, again=again)
-        return Change(row, then, _result(row, Path(sys.executable).parent))
+    def changes_of(row):
+        earlier = [release.result_of(row, again=again) for release in releases]
+        now = _result(row, Path(sys.executable).parent)
+        return [Change(row, then, now) for then in earlier]
 
     for is_real in (False, True):
         with ThreadPoolExecutor(jobs) as pool:
             try:
-                yield from pool.map(change_of, [row for row in rows if row.is_real == is_real])
+                yield from pool.map(changes_of, [row for row in rows if row.is_real == is_real])
             finally:
                 pool.shutdown(cancel_futures=True)
 
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawTextHelpFormatter)
-    parser.add_argument("revision", metavar="REV", help="the commit to compare with")
+    parser.add_argument("revisions", metavar="REV[,REV]", help="the commits to compare with")
     parser.add_argument("patterns", nargs="*", help="`simulated`, `real`, or parts of names [default: all]")
     parser.add_argument("--jobs", type=int, default=os.cpu_count(), help="commands at a time")
     parser.add_argument("--again", action="store_true", help="run the commit too, whatever results are kept")
     arguments = parser.parse_intermixed_args()
     rows = choose(read_rows(), arguments.patterns)
-    release = Release(arguments.revision)
-    release.install()
-    changes = []
+    changes = {Release(revision): [] for revision in arguments.revisions.split(",")}
+    for release in changes:
+        release.install()
     possible = [row for row in rows if not _lacking(row)]
-    for change in compare(release, possible, jobs=arguments.jobs, again=arguments.again):
-        changes.append(change)
-        if change.kind:
-            print(describe(change, release.commit), flush=True)
-    print(summarise(changes, release.commit))
+    for of_row in compare(changes, possible, jobs=arguments.jobs, again=arguments.again):
+        for release, change in zip(changes, of_row, strict=True):
+            changes[release].append(change)
+            if change.kind:
+                print(describe(change, release.commit), flush=True)
+    for release, since in changes.items():
+        print(summarise(since, release.commit))
     for row in rows:
         if lacking := _lacking(row):
-            print(f"  Not run: {row.name} needs {', '.join(lacking)}.")
-    return int(any(change.is_regression for change in changes))
+            print(f"Not run: {row.name} needs {', '.join(lacking)}.")
+    return int(any(change.is_regression for since in changes.values() for change in since))
 
 
 if __name__ == "__main__":

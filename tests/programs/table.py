@@ -14,7 +14,8 @@ from threading import Timer
 from typing import NamedTuple
 
 HERE = Path(__file__).resolve().parent
-VERDICTS = {0: "VALID", 1: "INVALID", 2: "UNKNOWN", 64: "REFUSED"}
+KILLED = "KILLED"
+VERDICTS = {0: "VALID", 1: "INVALID", 2: "UNKNOWN", 64: "REFUSED", -signal.SIGKILL: KILLED}
 """By exit code. That of pytest is 0 or 1 too."""
 MAX_SECONDS = 900
 """The limit against hangs."""
