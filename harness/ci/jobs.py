@@ -1,4 +1,4 @@
-"""Generates a job for GitHub Actions or GitLab CI, or a container file.
+"""What a job for GitHub Actions or GitLab CI, or a container file, has to do. `render.py` writes its text.
 
 Every job does the same: a run on real processes and, if possible, a search in simulation; or else a campaign.
 It then writes reports whatever the outcome, and fails by the exit codes of the tests.
@@ -10,7 +10,6 @@ findings. It also searches on real processes, if a system can't be simulated.
 
 from __future__ import annotations
 
-import json
 import math
 import re
 import shlex
@@ -19,12 +18,12 @@ from pathlib import Path
 from typing import TYPE_CHECKING, ClassVar, NamedTuple
 from zlib import crc32
 
-from ..errors import UNKNOWN, UsageError
+from ..errors import UNKNOWN
 from ..plugins.allowed_code import allowing
 from ..servers.endpoints import PASSWORD
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Sequence
+    from collections.abc import Iterator, Sequence
 
     from .needs import Needs
 
@@ -55,10 +54,6 @@ WHEEL_TAGS = re.compile(r"-(?P<python>\w+(?:\.\w+)*)-(?P<abi>\w+)-(?P<platform>[
 JOB_PLATFORM = re.compile(r"any|(?:many)?linux\w*_x86_64")
 INDEX = "PIP_INDEX_URL"
 BY_NAME = re.compile(r"splitbrain\s*(\[[^\]]*\])?\s*([<>=!~][^@/]*)?", re.IGNORECASE)
-ALWAYS = "if: ${{ !cancelled() }}"
-AT_NIGHT = "github.event_name == 'schedule'"
-ARCHIVE = "splitbrain-results.tar.gz"
-"""GitHub rejects a whole artifact if one name in it has a colon or the like, as a server's files may."""
 GITHUB_MINUTES = 360
 TIME_LIMITS = {
     "github": (
@@ -74,10 +69,6 @@ TIME_LIMITS = {
 NO_STORE = (
     "This job has no store of an earlier night, so it knows none of their findings and no baseline. "
     "That is as it should be only on the first night."
-)
-LOST_STORE = (
-    "The store of the earlier nights is in the cache, but could not be downloaded. It is kept for the next "
-    "night. If this happens again, delete that entry of the cache."
 )
 
 
@@ -118,6 +109,11 @@ class Job:
         return BY_NAME.fullmatch(self.install.strip()) is not None
 
     @property
+    def from_folder(self) -> bool:
+        """Whether splitbrain is installed from a path, which a container has to copy."""
+        return not self.from_index and not re.search(r"://|^git\+", self.install)
+
+    @property
     def python(self) -> str:
         """The version of Python for the job. A wheel with compiled code installs only on its own."""
         tags = WHEEL_TAGS.search(self.install)
@@ -147,9 +143,9 @@ class Job:
         commands = []
         if self.needs.packages:
             install = "DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends"
-            commands.append(f"apt-get update -qq && {install} {_join(*self.needs.packages)}")
+            commands.append(f"apt-get update -qq && {install} {quote(*self.needs.packages)}")
         index = f' --index-url "${{{INDEX}:?splitbrain is not on PyPI}}"' if self.from_index else ""
-        commands.append(f"pip install --no-cache-dir{index} {_join(self.install, *self.needs.libraries)}")
+        commands.append(f"pip install --no-cache-dir{index} {quote(self.install, *self.needs.libraries)}")
         return [*commands, *self.setup]
 
     def login(self) -> list[str]:
@@ -168,7 +164,7 @@ class Job:
 
     def replays(self) -> str:
         """Return the command that replays the open findings. One that is merely not seen fails no job."""
-        words = _join(
+        words = quote(
             "splitbrain", "findings", "replay", "--store", STORE, *allowing((".", *self.needs.endpoints))
         )
         return f"{IF_STORED} {words} || test $? = {UNKNOWN}"
@@ -182,7 +178,7 @@ class Job:
 
         def command(words: Sequence[str], options: Sequence[str]) -> str:
             # The user's options come last, so that a `--seed` among them counts.
-            test = f"{_join('splitbrain', *words, *store)} {SEED} {_join(*options)}".rstrip()
+            test = f"{quote('splitbrain', *words, *store)} {SEED} {quote(*options)}".rstrip()
             return f"{test} || {EXCUSE}"
 
         tests = {}
@@ -273,7 +269,7 @@ class CampaignJob(Job):
         """Return the command that runs the campaign."""
         return {
             "Run the campaign": JobStep(
-                _join("splitbrain", *self.command(), "--store", STORE, "--junit", JUNIT)
+                quote("splitbrain", *self.command(), "--store", STORE, "--junit", JUNIT)
             )
         }
 
@@ -286,199 +282,6 @@ class CampaignJob(Job):
         yield from super().warnings(service)
         if service == "gitlab":
             yield "The job runs only on a schedule or by hand; add a pipeline schedule to your project."
-
-
-def github(job: Job, _file: str) -> str:
-    """Return a workflow for GitHub Actions."""
-    if job.needs.packages:
-        # On the runner itself apt would start the servers, and have other versions.
-        machine = [
-            "container:",
-            f"  image: {job.image}",
-            *(["  options: --privileged"] * job.needs.privileged),
-        ]
-        steps = []
-    else:
-        machine = []
-        steps = ["- uses: actions/setup-python@v7", "  with:", f'    python-version: "{job.python}"']
-    variables = [f"  {PASSWORD}: ${{{{ secrets.{PASSWORD} }}}}"] * bool(job.needs.endpoints)
-    if job.on_push:
-        night = f"format('{{0}}{SEEDS_A_NIGHT}', github.run_number)"
-        variables.append(f"  SEED: ${{{{ {AT_NIGHT} && {night} || '0' }}}}")
-    machine += ["env:", *variables] if variables else []
-    steps = [*_github_restore(job), *steps, "- name: Install"]
-    if job.from_index:
-        steps += ["  env:", f"    {INDEX}: ${{{{ secrets.{INDEX} }}}}"]
-    # In a container the steps run as root, and Git refuses the checkout, which belongs to the runner's user.
-    trust = ['git config --global --add safe.directory "$GITHUB_WORKSPACE"'] * bool(job.needs.packages)
-    steps += _script(*trust, *job.preparation())
-    if login := job.login():
-        secrets = [f"    {name}: ${{{{ secrets.{name} }}}}" for name in (SSH_KEY, KNOWN_HOSTS)]
-        steps += ["- name: Prepare the login to the hosts", "  env:", *secrets, *_script(*login)]
-    steps += [*_github_check_of_store(job), *_github_tests(job)]
-    # A campaign lists the commits since its last night.
-    history = [] if job.on_push else ["  with:", "    fetch-depth: 0"]
-    when, event = ("on every push", "push") if job.on_push else ("by hand", "workflow_dispatch")
-    return _text(
-        f"# Runs {when} and each night. Written by `splitbrain ci github`; it is yours to change.",
-        f"name: {job.name}",
-        *("on:", f"  {event}:", "  schedule:", '    - cron: "17 3 * * *"'),
-        *("permissions:", "  contents: read"),
-        *("jobs:", "  splitbrain:"),
-        *_indent(4, "runs-on: ubuntu-latest", f"timeout-minutes: {job.minutes}", *machine, "steps:"),
-        *_indent(6, "- uses: actions/checkout@v7", *history, *steps, "- name: Report", f"  {ALWAYS}"),
-        *_indent(6, *_script(*job.reports("github"))),
-        *_indent(6, *_github_save(job)),
-        *_indent(6, "- name: Pack the results", "  if: ${{ always() }}"),
-        *_indent(6, *_script(f"tar -czSf {ARCHIVE} --ignore-failed-read {STORE} {PAGES} {JUNIT}")),
-        *_indent(6, "- uses: actions/upload-artifact@v7", "  if: ${{ always() }}", "  with:"),
-        *_indent(10, "name: splitbrain", f"path: {ARCHIVE}"),
-    )
-
-
-def _github_tests(job: Job) -> list[str]:
-    steps = []
-    if job.on_push:
-        began = f'{IF_STORED} echo "{BEGAN}=$(date -u +%FT%TZ)" >> "$GITHUB_ENV"'
-        steps += ["- name: Replay the open findings", f"  if: {AT_NIGHT}", *_script(began, job.replays())]
-    for name, (command, only_at_night) in job.tests().items():
-        condition = f"if: ${{{{ !cancelled() && {AT_NIGHT} }}}}" if only_at_night else ALWAYS
-        steps += [f"- name: {name}", f"  {condition}", f"  run: {_yaml(command)}"]
-    return steps
-
-
-def _github_restore(job: Job) -> list[str]:
-    """Return the steps that look for the store of the night before, and download it.
-
-    An entry of the cache can't be changed, so each job saves one of its own, and restores the newest whose
-    key begins alike. The action takes a failed download for a missing entry, which a look tells apart.
-    """
-    action = [
-        *[f"  if: {AT_NIGHT}"] * job.on_push,
-        *("  uses: actions/cache/restore@v6", "  with:", f"    path: {STORE}"),
-        f"    key: {_github_key(job)}",
-        *("    restore-keys: |", f"      {job.cache_key}-", f"      first-{job.cache_key}"),
-    ]
-    return [
-        *("- name: Look for the findings of the nights", "  id: cached", *action, "    lookup-only: true"),
-        *("- name: Restore the findings of the nights", *action),
-    ]
-
-
-def _github_check_of_store(job: Job) -> list[str]:
-    """Return the step that objects if there is no store, and otherwise chooses the key to save it under."""
-    return [
-        "- name: Check that the findings were restored",
-        *[f"  if: {AT_NIGHT}"] * job.on_push,
-        "  env:",
-        "    CACHED: ${{ steps.cached.outputs.cache-matched-key }}",
-        f"    KEY: {_github_key(job)}",
-        *_script(
-            f'if test -d {STORE}; then echo "STORE_KEY=$KEY" >> "$GITHUB_ENV"',
-            'elif test -n "$CACHED"',
-            f'then echo "::error title=The findings are missing::{LOST_STORE}"; exit 1',
-            f'else echo "::warning title=No findings of earlier nights::{NO_STORE}"; fi',
-        ),
-    ]
-
-
-def _github_save(job: Job) -> list[str]:
-    """Return the step that saves the store. `actions/cache` itself would not after a failure or a timeout.
-
-    A store that began empty gets a fixed key, which is restored last. So it never takes an older one's place.
-    """
-    return [
-        "- name: Save the findings of the nights",
-        f"  if: ${{{{ always(){f' && {AT_NIGHT}' * job.on_push} }}}}",
-        *("  uses: actions/cache/save@v6", "  with:", f"    path: {STORE}"),
-        f"    key: ${{{{ env.STORE_KEY || 'first-{job.cache_key}' }}}}",
-    ]
-
-
-def _github_key(job: Job) -> str:
-    return f"{job.cache_key}-${{{{ github.run_id }}}}-${{{{ github.run_attempt }}}}"
-
-
-def gitlab(job: Job, _file: str) -> str:
-    """Return a job for GitLab CI."""
-    unless_night = 'test "$CI_PIPELINE_SOURCE" != schedule || '
-    tests = [
-        f"{unless_night * only_at_night}{command} || code=$?"
-        for command, only_at_night in job.tests().values()
-    ]
-    first = f"code=0; {job.replays()} || code=1" if job.on_push else "code=0"
-    check = f"{unless_night * job.on_push}test -d {STORE} || echo {shlex.quote(f'WARNING: {NO_STORE}')}"
-    script = [*job.preparation(), *job.login(), check, first, *tests, *job.reports("gitlab"), "exit $code"]
-    return _text(
-        f"# Runs {'on every push' if job.on_push else 'by hand'}, and on a schedule if the project has one.",
-        *["# The runner must be privileged: the job makes namespaces."] * job.needs.privileged,
-        "# Written by `splitbrain ci gitlab`; it is yours to change.",
-        f"{job.name}:",
-        *_indent(2, *_gitlab_nights(job)),
-        *_indent(2, f"image: {job.image}", f"timeout: {job.minutes} minutes", "script:"),
-        *_indent(4, *(f"- {_yaml(command)}" for command in script)),
-        *_indent(2, "artifacts:", "  when: always", "  paths:", f"    - {STORE}", f"    - {PAGES}"),
-        *_indent(4, "reports:", f"  junit: {JUNIT}"),
-    )
-
-
-def _gitlab_nights(job: Job) -> list[str]:
-    """Return when a job runs, and how it keeps its store."""
-    scheduled = '  - if: $CI_PIPELINE_SOURCE == "schedule"'
-    if not job.on_push:
-        by_hand = '  - if: $CI_PIPELINE_SOURCE == "web"'
-        return [
-            "variables:",
-            '  GIT_DEPTH: "0"',
-            "rules:",
-            scheduled,
-            by_hand,
-            *_gitlab_cache(job.cache_key, "pull-push"),
-        ]
-    return [
-        *("variables:", '  SEED: "0"', f"  {BEGAN}: $CI_JOB_STARTED_AT", "  POLICY: pull"),
-        *("rules:", scheduled, "    variables:"),
-        *_indent(6, f"SEED: ${{CI_PIPELINE_IID}}{SEEDS_A_NIGHT}", "POLICY: pull-push"),
-        '  - if: $CI_PIPELINE_SOURCE != "merge_request_event"',
-        *_gitlab_cache(f"{job.cache_key}-$CI_PIPELINE_SOURCE", "$POLICY"),
-    ]
-
-
-def _gitlab_cache(key: str, policy: str) -> list[str]:
-    """Return the cache, which has the store twice, so that one failed download loses nothing.
-
-    GitLab goes on after such a failure, and no command of a job can keep it from replacing the entry.
-    By default a failed job would save no cache.
-    """
-    entry = [f"policy: {policy}", "paths:", f"  - {STORE}", "when: always"]
-    return ["cache:", f"  - key: spare-{key}", *_indent(4, *entry), f"  - key: {key}", *_indent(4, *entry)]
-
-
-def container(job: Job, file: str) -> str:
-    """Return a container file; `file` is its own name."""
-    argument = f" --build-arg {INDEX}" if job.from_index else ""
-    privileged = " --privileged" if job.needs.privileged else ""
-    is_path = not job.from_index and not re.search(r"://|^git\+", job.install)
-    return _text(
-        "# splitbrain in a container. Build it, then run it in the folder of your system:",
-        f"#   docker build -f {_join(file)}{argument} -t splitbrain .",
-        f'#   docker run --rm{privileged} -v "$PWD:/work" splitbrain {_join(*job.command())}',
-        "# Written by `splitbrain ci container`; it is yours to change.",
-        f"FROM {job.image}",
-        *[f"ARG {INDEX}"] * job.from_index,
-        *["WORKDIR /opt/source", "COPY . ."] * (is_path or bool(job.setup)),
-        *(f"RUN {command}" for command in job.preparation()),
-        "WORKDIR /work",
-        'ENTRYPOINT ["splitbrain"]',
-    )
-
-
-SERVICES: dict[str, tuple[Callable[[Job, str], str], str]] = {
-    "github": (github, ".github/workflows/{}.yml"),
-    "gitlab": (gitlab, ".gitlab-ci.yml"),
-    "container": (container, "Containerfile"),
-}
-"""The function that writes each file, and where its service looks for it; {} is the job's name."""
 
 
 def from_here(name: str) -> str:
@@ -494,30 +297,7 @@ def _step_name(system: str, number: int, systems: Sequence[Tested]) -> str:
     return name if re.fullmatch(r"[\w.-]+", name) and names.count(name) == 1 else f"system {number}"
 
 
-def _join(*words: str) -> str:
+def quote(*words: str) -> str:
     """Return words for a shell, in which no CI service finds an expression such as `${{ }}` or `$[[ ]]`."""
     # Quoting for the shell is not enough, since expressions are replaced before it sees the line.
     return re.sub(r"\$(?=\{\{|\[\[)", "$''", shlex.join(words))
-
-
-def _yaml(command: str) -> str:
-    is_plain = (
-        command[:1].isalpha() and " " in command.replace("=", " ") and not re.search(r": | #|[: ]$", command)
-    )
-    return command if is_plain else json.dumps(command, ensure_ascii=False)
-
-
-def _script(*commands: str) -> list[str]:
-    return ["  run: |", *_indent(4, *(command.strip() for command in commands))]
-
-
-def _indent(blanks: int, *lines: str) -> list[str]:
-    return [" " * blanks + line for line in lines]
-
-
-def _text(*lines: str) -> str:
-    """Join the lines of a file. Raises UsageError if a user's words would break one."""
-    for line in lines:
-        if not line.isprintable():
-            raise UsageError(f"A job can't have a line break or a control character: {line.strip()!r}.")
-    return "\n".join(lines) + "\n"

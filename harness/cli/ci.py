@@ -12,8 +12,9 @@ import click
 
 from ..backends.capabilities import FOREIGN, SSH, can
 from ..ci.campaigns import is_plan, needs_of_plan
-from ..ci.jobs import NIGHT_SECONDS, SERVICES, CampaignJob, Job, Tested, from_here
+from ..ci.jobs import NIGHT_SECONDS, CampaignJob, Job, Tested, from_here
 from ..ci.needs import Needs, installed_from, needs_of, needs_of_all, refusal, search_options
+from ..ci.render import SERVICES
 from ..errors import UsageError
 from ..plugins import registry
 from ..servers.endpoints import refuse_secrets

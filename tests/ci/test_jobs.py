@@ -12,6 +12,7 @@ import pytest
 import yaml
 
 from splitbrain.main import main
+from tests.end_to_end.service import rule_that_applies
 
 URL = "git+https://example.org/me/splitbrain"
 INSTALL = ("--install", URL, "--time-limit", "7")
@@ -239,6 +240,19 @@ def test_a_job_installs_splitbrain_from_where_this_one_came(monkeypatch, capsys,
     )
     assert main(["ci", "gitlab", "kv", "--output", "-"]) == (0 if installed else 64)
     assert (installed or "--install") in "".join(capsys.readouterr())
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("tested", "source"), [("kv", "schedule"), ("night.toml", "schedule"), ("night.toml", "web")]
+)
+def test_on_gitlab_only_the_default_branch_saves_the_store(written, tmp_path, tested, source):
+    (tmp_path / "night.toml").write_text('hours = 1\n[[tests]]\nsystem = "kv"\n')
+    (job,) = yaml.safe_load(written("gitlab", tested)[0]).values()
+    assert {cache["policy"] for cache in job["cache"]} == {"$POLICY"}
+    for branch, policy in (("main", "pull-push"), ("experiment", "pull")):
+        given = {"CI_PIPELINE_SOURCE": source, "CI_COMMIT_BRANCH": branch, "CI_DEFAULT_BRANCH": "main"}
+        assert (job["variables"] | rule_that_applies(job, given).get("variables", {}))["POLICY"] == policy
 
 
 @pytest.mark.slow

@@ -121,7 +121,8 @@ class Service:
         (job,) = jobs.values()
         began = desk.shell("date -u +%FT%TZ").stdout.strip()
         given = {"CI_PIPELINE_SOURCE": event, "CI_PIPELINE_IID": self.jobs, "CI_JOB_STARTED_AT": began}
-        rule = next(rule for rule in job["rules"] if eval(rule["if"].replace("$", ""), dict(given)))
+        given |= {"CI_COMMIT_BRANCH": "main", "CI_DEFAULT_BRANCH": "main"}
+        rule = rule_that_applies(job, given)
         own = job.get("variables", {}) | rule.get("variables", {})
         variables = {name: Template(value).substitute(given) for name, value in own.items()}
 
@@ -148,6 +149,15 @@ class Service:
 
     def _save(self, key, path):
         self.caches[key] = shutil.copytree(path, self.folder / f"cache-{self.jobs}-{key}", symlinks=True)
+
+
+def rule_that_applies(job, variables):
+    """Return the first rule of a GitLab job whose condition holds."""
+
+    def holds(condition):
+        return eval(condition.replace("$", "").replace("&&", "and").replace("||", "or"), dict(variables))
+
+    return next(rule for rule in job["rules"] if holds(rule["if"]))
 
 
 def _copy(source, target):
