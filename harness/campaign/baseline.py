@@ -3,24 +3,33 @@
 The baseline is the store's file `baseline.json`. It holds the measurements of each test, keyed by the command
 that runs it. The first campaign with a relative bound writes those, and `--new-baseline` rewrites them.
 
-Releases up to 0.11.0 kept it beside the plan, as `night.baseline.json` for `night.toml`. Such a file still
-counts for the tests that the store has no measurements of.
+The statistical test may find enough evidence in a few slow runs, however fast the others are. So a bound is
+missed only if the night as a whole misses it too: a relative one by its median, and a limit in more than one
+run of ten. A run that is UNKNOWN because the machine was busy is not measured.
+
+Releases up to 0.12.0 also measured the last phase of a run, after its load. A night is still compared with
+such a baseline, but can't miss it, and replaces it. Up to 0.11.0 it lay beside the plan, as
+`night.baseline.json` for `night.toml`.
 """
 
 from __future__ import annotations
 
 import json
 from collections import defaultdict
+from math import inf
 from pathlib import Path
 from random import Random
 from statistics import median
 from typing import TYPE_CHECKING, Any
 
 from msgspec import Struct
+from msgspec.structs import replace
 
+from ..compat.versions import version_of
 from ..spec.options import run_words
 from ..support.checkouts import checkout_of
-from ..support.typed_json import from_json, load_json, replace_file
+from ..support.typed_json import from_json, load_json, replace_file, to_json
+from ..verdict import Cause
 from .bounds import ALLOWED_MISS_SHARE, Bound, evidence_of_change, evidence_of_misses, misses, read_bound
 from .journal import read_runs
 
@@ -31,6 +40,7 @@ if TYPE_CHECKING:
     from .execute import Campaign
     from .plan import Test
 
+VERSION = 2
 MIN_BASELINE_RUNS = 10
 """Minimum runs for a baseline. Fewer don't show how much measurements vary."""
 
@@ -41,6 +51,10 @@ Baseline = dict[str, dict[str, list[float]]]
 class _File(Struct, frozen=True):
     campaign: str
     tests: Baseline
+    version: int = 1
+    """Since version 2, `tests` were measured until the end of the load."""
+    outdated: Baseline = {}
+    """What `tests` had in version 1."""
 
 
 def judge_bounds(campaign: Campaign, runs: Iterable[RunResult] | None = None) -> list[dict[str, Any]]:
@@ -56,7 +70,11 @@ def judge_bounds(campaign: Campaign, runs: Iterable[RunResult] | None = None) ->
     ]
     if not pairs:
         return []
-    baseline = _baseline_of(campaign)
+    stored = _read_file(campaign.baseline)
+    beside_plan = _read_file(Path(campaign.record.source).with_suffix(".baseline.json")).outdated
+    outdated = _merged(
+        {_key(name, campaign): values for name, values in beside_plan.items()}, stored.outdated
+    )
     measured = _measured(campaign, runs)
     enough = len(pairs) / campaign.plan.false_alarms
     return [
@@ -64,7 +82,7 @@ def judge_bounds(campaign: Campaign, runs: Iterable[RunResult] | None = None) ->
             _key(name_of(campaign.tests[place]), campaign),
             bound,
             measured[place, bound.measurement],
-            baseline,
+            replace(stored, outdated=outdated),
             enough,
         )
         for place, bound in pairs
@@ -72,9 +90,10 @@ def judge_bounds(campaign: Campaign, runs: Iterable[RunResult] | None = None) ->
 
 
 def _judge(
-    test: str, bound: Bound, measured: Sequence[float | None], baseline: Baseline, enough: float
+    test: str, bound: Bound, measured: Sequence[float | None], baseline: _File, enough: float
 ) -> dict[str, Any]:
-    before = baseline.get(test, {}).get(bound.measurement, [])
+    current = baseline.tests.get(test, {}).get(bound.measurement, [])
+    before = current or baseline.outdated.get(test, {}).get(bound.measurement, [])
     known = [value for value in measured if value is not None]
     middle = median(known) if known else None
     if not bound.relative:
@@ -92,8 +111,13 @@ def _judge(
         evidence = evidence_of_change(bound, before, measured, Random(0))
         now = "nothing" if middle is None else f"{middle:,.4g}"
         told = f"the median was {now}, and {median(before):,.4g} in the baseline"
-        seems_kept = not misses(bound._replace(limit=bound.limit * median(before)), [middle])[0]
-    state = "missed" if evidence >= enough else "kept" if seems_kept else "undecided"
+        worst = -inf if bound.at_least else inf
+        of_all = median(worst if value is None else value for value in measured) if measured else None
+        seems_kept = not misses(bound._replace(limit=bound.limit * median(before)), [of_all])[0]
+        if not current:
+            evidence = 0.0
+            told += " of an earlier release, which measured a longer part of each run"
+    state = "kept" if seems_kept else "missed" if evidence >= enough else "undecided"
     return {
         "test": test,
         "bound": bound.text,
@@ -127,22 +151,21 @@ def _measured(
     """Return the measurements in time order, by index of the test and name of the measurement."""
     found: dict[tuple[int, str], list[float | None]] = defaultdict(list)
     for run in read_runs(campaign.folder) if runs is None else runs:
+        if run.verdict == "unknown" and Cause.BUSY_MACHINE in run.causes:
+            continue
         for measurement, value in run.measured.items():
             found[run.number % len(campaign.tests), measurement].append(value)
     return found
 
 
-def read_baseline(path: Path) -> Baseline:
-    """Return a baseline, which is empty if the file does not exist."""
+def _read_file(path: Path) -> _File:
+    """Return a baseline in the present version. It is empty if the file does not exist."""
     if not path.exists():
-        return {}
-    return from_json(_File, load_json(path, "The baseline"), f"The baseline {path}").tests
-
-
-def _baseline_of(campaign: Campaign) -> Baseline:
-    beside_plan = read_baseline(Path(campaign.record.source).with_suffix(".baseline.json"))
-    released = {_key(name, campaign): measured for name, measured in beside_plan.items()}
-    return _merged(released, read_baseline(campaign.baseline))
+        return _File("", {}, VERSION)
+    document = load_json(path, "The baseline")
+    version_of(document, VERSION, path)
+    stored = from_json(_File, document, f"The baseline {path}")
+    return stored if stored.version == VERSION else _File(stored.campaign, {}, VERSION, outdated=stored.tests)
 
 
 def _merged(older: Baseline, newer: Baseline) -> Baseline:
@@ -152,7 +175,8 @@ def _merged(older: Baseline, newer: Baseline) -> Baseline:
 def keep_baseline(campaign: Campaign, runs: Iterable[RunResult] | None = None, *, renew: bool) -> bool:
     """Write baselines for tests that have none, or with `renew` for all. Return whether any were."""
     measured = _measured(campaign, runs)
-    before = {} if renew else _baseline_of(campaign)
+    stored = _read_file(campaign.baseline)
+    before = {} if renew else stored.tests
     new: Baseline = {}
     for place, test in enumerate(campaign.tests):
         for bound in map(read_bound, test.bounds):
@@ -166,7 +190,7 @@ def keep_baseline(campaign: Campaign, runs: Iterable[RunResult] | None = None, *
                 new.setdefault(name, {})[bound.measurement] = values
     if not new:
         return False
-    merged = _merged(read_baseline(campaign.baseline), new)  # other plans may share the store
-    document = {"campaign": campaign.folder.name, "tests": merged}
+    merged = _merged(stored.tests, new)  # other plans may share the store
+    document = to_json(_File(campaign.folder.name, merged, VERSION, stored.outdated))
     replace_file(campaign.baseline, json.dumps(document, indent=1) + "\n", "The baseline")
     return True

@@ -276,7 +276,7 @@ def _start_draft(run: StoredRun, judgement: Judgement, edited: str) -> Draft:
     return Draft(
         results=[_void_violation(result, edited) for result in results] if edited else results,
         gates=[*judgement.gates],
-        measurements=measure(run.history, windows),
+        measurements=measure(run.history, windows, run.outcome.ending.final if run.outcome.ending else None),
         not_promised=not_promised(run.resolved.system, run.spec.faults),
     )
 

@@ -17,6 +17,7 @@ import math
 import operator
 import re
 from bisect import bisect_left, bisect_right
+from collections import Counter
 from dataclasses import dataclass
 from itertools import accumulate, chain, pairwise
 from typing import TYPE_CHECKING, Any, NamedTuple
@@ -61,12 +62,16 @@ UNITS = {("ms", "ms"): 1.0, ("s", "ms"): 1000.0, ("s", "s"): 1.0, ("ms", "s"): 0
 FORM = re.compile(r"^\s*([\w-]+)\s*(>=|<=|>|<)\s*(\d+(?:\.\d+)?)\s*(ms|s)?\s*$")
 
 
-def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict[str, Any]:
+def measure(
+    history: History, windows: Sequence[tuple[int, int | None]], load_end: int | None = None
+) -> dict[str, Any]:
     """Return the measurements of a run, JSON-native; what can't be measured is null.
 
     Args:
         history: the run's history, with times in nanoseconds since the run began.
         windows: begin and end of each fault in nanoseconds; an end of None is one that never came.
+        load_end: when the load ended. Afterwards the clients that were served ask no more, so the run's last
+            operations count only for `operations`, `functions` and the times to recover.
 
     Returns:
         `operations`; `seconds` (length of the run); `throughput` (ok operations a second); `p50`, `p95`,
@@ -78,26 +83,26 @@ def measure(history: History, windows: Sequence[tuple[int, int | None]]) -> dict
     """
     final_reads_begin = _final_reads_begin(history)
     starts, ends = _ok_times(history, final_reads_begin)
-    first, last = _first_and_last_time(history, final_reads_begin)
+    recoveries = _measure_recoveries(starts, ends, windows)
+    measured_until = min(final_reads_begin, load_end or math.inf)
+    if measured_until < final_reads_begin:
+        starts, ends = _ok_times(history, measured_until)
+    first, last = _first_and_last_time(history, measured_until)
     seconds = (last - first) / SECOND
     # Columns, since a list of numbers takes five times as much memory.
     latencies = column(sorted(end - start for start, end in zip(starts, ends, strict=True)))
     completions = column(sorted(ends))
     outcomes = _count_outcomes(history)
-    ok = sum(counts["ok"] for counts in outcomes.values())
-    final_ok = sum(outcomes[f]["ok"] for f in FINAL_READS if f in outcomes)
-    not_aborted = len(history) - _count_aborts(history)
-    recoveries = _measure_recoveries(starts, ends, windows)
     outages = _longest_outage_of_each(completions, first, last, windows)
     return {
         "operations": len(history),
         "seconds": round(seconds, 3),
-        "throughput": round((ok - final_ok) / seconds, 1) if seconds else None,
+        "throughput": round(len(ends) / seconds, 1) if seconds else None,
         "p50": _percentile(latencies, 50),
         "p95": _percentile(latencies, 95),
         "p99": _percentile(latencies, 99),
         "max": _percentile(latencies, 100),
-        "availability": round(ok / not_aborted, 6) if not_aborted else None,
+        "availability": _availability(history, measured_until),
         "served": _share_of_time_served(completions, first, last),
         "longest_outage": _longest_outage(completions, first, last),
         "recovery": _slowest_recovery(recoveries, windows),
@@ -154,11 +159,17 @@ def _count_outcomes(history: History) -> dict[str, dict[str, int]]:
     return {function: counts for function, counts in sorted(outcomes.items()) if any(counts.values())}
 
 
-def _count_aborts(history: History) -> int:
-    """Count the operations that the system aborted. An abort is an answer, not an outage."""
-    return sum(
-        history.status[index] == FAIL and was_decided(error) for index, error in history.errors.items()
+def _availability(history: History, before: float) -> float | None:
+    """Return the share of ok among the operations that began before a time. An abort is no outage."""
+    timely = Counter(
+        status for status, time in zip(history.status, history.time, strict=True) if time < before
     )
+    aborts = sum(
+        history.status[index] == FAIL and history.time[index] < before and was_decided(error)
+        for index, error in history.errors.items()
+    )
+    not_aborted = timely.total() - aborts
+    return round(timely[OK] / not_aborted, 6) if not_aborted else None
 
 
 def _share_of_time_served(completions: Sequence[int], first: int, last: int) -> float | None:

@@ -1,6 +1,7 @@
 """Later campaigns are held to what an earlier one measured."""
 
 import datetime as dt
+import json
 from random import Random
 from types import SimpleNamespace
 
@@ -93,13 +94,43 @@ def test_the_night_that_writes_a_baseline_is_not_compared_with_itself(night, tmp
 
 
 @pytest.mark.costly
-def test_a_baseline_that_a_release_left_beside_the_plan_counts_until_it_is_renewed(night, tmp_path):
+@pytest.mark.parametrize("place", ["night.baseline.json", "store/baseline.json"])
+def test_a_baseline_of_a_release_is_compared_but_never_missed_and_then_replaced(night, tmp_path, place):
     keep_baseline(night(0, 500)[0], renew=False)
-    (tmp_path / "store/baseline.json").rename(tmp_path / "night.baseline.json")
-    slower, summary = night(1, 300)
-    assert (summary["exit_code"], keep_baseline(slower, renew=False)) == (3, False)
-    keep_baseline(slower, renew=True)
-    assert night(2, 300)[1]["exit_code"] == 0
+    stored = json.loads((tmp_path / "store/baseline.json").read_text())
+    (tmp_path / "store/baseline.json").unlink()
+    (tmp_path / place).write_text(json.dumps({"campaign": "old", "tests": stored["tests"]}))
+    assert night(1, 500)[1]["bounds"][0]["state"] == "kept"
+    slower, summary = night(2, 300)
+    assert (summary["exit_code"], "of an earlier release" in summary["bounds"][0]["told"]) == (0, True)
+    assert keep_baseline(slower, renew=False)
+    assert night(3, 200)[1]["exit_code"] == 3
+
+
+def judged(campaign, *runs):
+    fixed = {"number": 0, "system": "kv", "started": NOW.isoformat()}
+    results = [RunResult(**fixed, **{"verdict": "valid", **run}) for run in runs]
+    return [bound["state"] for bound in judge_bounds(campaign, results)]
+
+
+@pytest.mark.costly
+def test_slow_runs_at_the_start_miss_no_bound_that_the_night_keeps(night):
+    keep_baseline(night(0, 500)[0], renew=False)
+    slow = {"measured": {"throughput": 100, "p99": 900}}
+    usual = {"measured": {"throughput": 500, "p99": 20}}
+    campaign, _ = night(1, 500)
+    assert judged(campaign, *[slow] * 6) == ["missed", "missed"]
+    assert judged(campaign, *[slow] * 6, *[usual] * 60) == ["kept", "kept"]
+    unmeasured = {"measured": {"throughput": None, "p99": None}}
+    assert judged(campaign, *[unmeasured] * 6, usual) == ["missed", "missed"]
+
+
+@pytest.mark.costly
+def test_a_run_on_a_busy_machine_is_not_measured(night):
+    keep_baseline(night(0, 500)[0], renew=False)
+    starved = {"verdict": "unknown", "causes": ("busy-machine",), "measured": {"throughput": 9, "p99": 900}}
+    usual = {"measured": {"throughput": 500, "p99": 20}}
+    assert judged(night(1, 500)[0], *[starved] * 20, *[usual] * 5) == ["kept", "kept"]
 
 
 @pytest.mark.costly

@@ -150,3 +150,12 @@ def test_a_requirement_that_is_empty_or_can_not_be_read_is_refused(text):
 
 def test_nothing_is_required_where_nothing_was_said():
     assert parse_requirements(None) == ()
+
+
+def test_what_clients_do_after_the_load_is_no_outage_and_no_failure(history):
+    load = [("add", begin, begin + 10, "ok") for begin in range(0, 1000, 100)]
+    at_a_replica = [("add", begin, begin + 10, "fail") for begin in range(1000, 12000, 1000)]
+    run = history(*load, *at_a_replica, ("final-read", 12000, 12010, "ok"))
+    measured = measure(run, [], load_end=SECOND)
+    assert (measured["longest_outage"], measured["availability"], measured["throughput"]) == (0.1, 1.0, 11.0)
+    assert measured["operations"] == 22

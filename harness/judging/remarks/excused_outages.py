@@ -42,9 +42,9 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
     """Return the `seconds` of the longest outage and a `sentence` on it, if it was longer than `recovery`."""
     if not facts.had_faults:
         return None
-    lapses = lapses_of_system(
-        None, list(facts.attempts.all), Stretch(0, facts.now), longer_than=facts.recovery, with_waits=True
-    )
+    load = Stretch(0, facts.ending.final or facts.now)
+    attempts = facts.attempts.all.invoked_during(load.start, load.end)
+    lapses = lapses_of_system(None, attempts, load, longer_than=facts.recovery, with_waits=True)
     outages = [lapse for lapse in lapses if sum(not each.served for each in lapse.failures) >= MIN_REFUSALS]
     outage = max(outages, key=attrgetter("length"), default=None)
     if outage is None:
