@@ -96,9 +96,7 @@ class DaskCluster:
         self._runs = runs
         self._address = address
         # Each machine may compile its own programs.
-        self._code = msgspec.structs.replace(
-            identity_of(runs.tests, runs.plan, with_splitbrain=True), programs={}
-        )
+        self._code = msgspec.structs.replace(identity_of(runs.tests, with_splitbrain=True), executed=())
         self._wait = wait
         self._tell = tell
         self._client: Client | None = None

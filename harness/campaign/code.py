@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from msgspec.structs import replace
 
+from ..compat.identities import typed_programs
 from ..plugins import registry
 from ..plugins.project_files import SOURCE
-from ..spec.code_identity import CodeIdentity, difference, identify, place_of_program, programs_now
+from ..spec.code_identity import CodeIdentity, add_checkout, identify, programs_now
+from ..support.program_digests import ProgramDigest, changed_programs
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -19,16 +22,16 @@ if TYPE_CHECKING:
 
 
 def identity_of(
-    tests: Collection[Test], plan: Path | None, *, only_loaded: bool = False, with_splitbrain: bool = False
+    tests: Collection[Test], *, only_loaded: bool = False, with_splitbrain: bool = False
 ) -> CodeIdentity:
     """Load the code of a plan's tests, and return its identity. Raises UsageError."""
-    return identify(
-        list(dict.fromkeys(map(_system_of, tests))),
-        [file for test in tests for file in _files_of(test)],
-        without=[plan] if plan else [],
-        only_loaded=only_loaded,
-        with_splitbrain=with_splitbrain,
-    )
+    files = [file for test in tests for file in _files_of(test)]
+    return identify(_systems_of(tests), files, only_loaded=only_loaded, with_splitbrain=with_splitbrain)
+
+
+def identity_with_checkout(tests: Collection[Test], plan: Path) -> CodeIdentity:
+    """Return the identity that must not have changed if a campaign is to resume. Raises UsageError."""
+    return add_checkout(identity_of(tests), _systems_of(tests), without=plan)
 
 
 class ProgramsOfRuns:
@@ -36,25 +39,21 @@ class ProgramsOfRuns:
 
     def __init__(self, tests: Sequence[Test], runs: Iterable[RunResult]) -> None:
         self._tests = tests
-        self._seen: dict[int, dict[str, str]] = {}
+        self._seen: dict[int, list[ProgramDigest]] = defaultdict(list)
         self._replaced = ""
         for run in runs:
-            if run.programs:
+            if executed := _executed_in(run):
                 self._replaced = self._replaced or self.changed_in(run)
-                self._seen.setdefault(run.number % len(tests), {}).update(run.programs)
+                self._seen[run.number % len(tests)] += executed
 
     def changed_in(self, run: RunResult) -> str:
         """Return which program of a later run is not as it was, or ""."""
-        seen = self._seen.get(run.number % len(self._tests), {})
-        return difference(CodeIdentity(programs=seen), CodeIdentity(programs=run.programs))
+        return _first_change(self._seen.get(run.number % len(self._tests), ()), _executed_in(run))
 
     def changed_here(self) -> str:
         """Return which program was replaced between the runs, or is another on this machine now, or ""."""
         changes = (
-            difference(
-                CodeIdentity(programs=seen),
-                CodeIdentity(programs=programs_now(seen, _system_of(self._tests[place]))),
-            )
+            _first_change(seen, programs_now(seen, _system_of(self._tests[place])))
             for place, seen in self._seen.items()
         )
         return self._replaced or next(filter(None, changes), "")
@@ -65,16 +64,24 @@ def from_worker(run: RunResult, test: Test) -> tuple[RunResult, str]:
 
     A worker may have a binary of its own, but a source file must be the same as on this machine.
     """
-    system = _system_of(test)
-    ours = programs_now(run.programs, system)
-    sources = {name: digest for name, digest in ours.items() if digest and SOURCE.fullmatch(name)}
-    stale = difference(CodeIdentity(programs=sources), CodeIdentity(programs=run.programs))
-    shared = {
-        name: digest
-        for name, digest in run.programs.items()
-        if digest == ours.get(name) or (test.hosts and place_of_program(name, system) is None)
-    }
-    return replace(run, programs=shared), stale
+    ours = programs_now(run.executed, _system_of(test))
+    sources = [program for program in ours if program.digest and SOURCE.fullmatch(program.path)]
+    shared = (
+        program for program in run.executed if program in ours or (test.hosts and program.kind != "local")
+    )
+    return replace(run, executed=tuple(shared)), _first_change(sources, run.executed)
+
+
+def _executed_in(run: RunResult) -> tuple[ProgramDigest, ...]:
+    return run.executed or typed_programs(run.programs)
+
+
+def _first_change(earlier: Iterable[ProgramDigest], later: Iterable[ProgramDigest]) -> str:
+    return min(changed_programs(earlier, later), default="")
+
+
+def _systems_of(tests: Collection[Test]) -> list[type]:
+    return list(dict.fromkeys(map(_system_of, tests)))
 
 
 def _system_of(test: Test) -> type:

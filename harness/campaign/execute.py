@@ -28,7 +28,7 @@ from ..support.typed_json import load_text
 from .absent_hosts import HOST_WAIT_SECONDS, Absences, HostLostError
 from .changes import commits_since_campaign, keep_changes
 from .cluster import RECONNECT_SECONDS, ClusterLostError, DaskCluster
-from .code import ProgramsOfRuns, identity_of
+from .code import ProgramsOfRuns, identity_with_checkout
 from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
 from .plan_reader import read_plan
@@ -94,7 +94,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
     plan, tests = read_plan(path)
     systems = {test.system: registry.find("systems", test.system).value for test in tests}
     revisions = {name: revision_of(system) for name, system in systems.items()}
-    tested = identity_of(tests, path)
+    tested = identity_with_checkout(tests, path)
     text = load_text(path, "The campaign file")
     remark = ""
     first = int(f"{now:%Y%m%d}") * SEEDS_A_DAY if plan.seed is None else plan.seed
@@ -182,8 +182,7 @@ def conduct(
         keep_record(campaign)
         rescue(folder, campaign.store, journal)
         marks = marks_for_search(campaign.store, campaign.known_until, before=record.started)
-        plan = Path(record.source).resolve()
-        runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks, record.tested, plan)
+        runs = Runs(campaign.tests, record.first, record.revisions, folder / WORK, marks, record.tested)
         absences = Absences(folder, host_wait, tell)
         with closing(
             DaskCluster(runs, cluster, cluster_wait, tell)
@@ -261,9 +260,9 @@ def _carry_out(
         rarest = min((kept[finding] for finding in done.findings), default=0)
         # A search keeps only a few real runs of each finding by itself.
         often = test.shares_machine and rarest > MAX_RUNS_KEPT_PER_FINDING
-        programs = {(schedule.test_of(done.number), program) for program in done.programs.items()} - journaled
+        programs = {(schedule.test_of(done.number), program) for program in done.executed} - journaled
         journaled.update(programs)
-        done = replace(done, programs=dict(sorted(program for _, program in programs)))
+        done = replace(done, executed=tuple(sorted(program for _, program in programs)))
         run = keep(campaign, done, often=often, record=journal.append)
         schedule.over(run)
         progress(schedule, run)

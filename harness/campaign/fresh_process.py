@@ -155,7 +155,7 @@ def serve(descriptor: int) -> None:
 def _refusal(runs: Runs, code: CodeIdentity) -> str:
     """Return why this machine can't make the runs, or "" if it has the same code."""
     try:
-        part = difference(code, identity_of(runs.tests, runs.plan, with_splitbrain=True))
+        part = difference(code, identity_of(runs.tests, with_splitbrain=True))
     except UsageError as error:
         return f"On the worker {gethostname()}: {error}"
     return OTHER_CODE.format(worker=gethostname(), part=part) if part else ""

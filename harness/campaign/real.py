@@ -141,7 +141,7 @@ class _SliceRecords:
         if verdict.get("run") and not test.canary:
             with suppress(UsageError):  # it was killed
                 tested = stored_record(RunDirectory(Path(verdict["run"]))).tested
-                result = replace(result, programs=tested.programs if tested else {})
+                result = replace(result, executed=tested.executed if tested else ())
         result = replace(
             result,
             number=self._runs.number_of(self._place, result.seed),

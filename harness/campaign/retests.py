@@ -3,10 +3,10 @@
 A search may not hit a rare failure twice, so its silence says nothing about a finding. A replay does. A
 simulated finding is gone by the rule of `replay/regression.py`.
 
-A real run repeats only its faults, so a few passes mean no more than "not seen in N tries". But if the code
-has changed since the finding's last failure, its run is then repeated by the rule of
-`replay/real_failure.py`, and may be gone. If earlier nights needed several tries to see it, that takes more
-passes, which may add up over several nights.
+A real run repeats only its faults, so a few passes mean no more than "not seen in N tries". Its finding is
+gone by the rule of `findings/replay_rate.py`, for which the nights count how often its replays show it. If
+enough passes are within reach, the run is repeated with `splitbrain replay`, which also strikes at the disk
+calls that a fix has added (`replay/real_failure.py`).
 
 A run's copy of the old code is never replayed here, since the result would stand for today's code.
 """
@@ -15,49 +15,54 @@ from __future__ import annotations
 
 import tempfile
 from contextlib import AbstractContextManager, nullcontext
-from dataclasses import dataclass, field
 from datetime import UTC, datetime
+from itertools import count
 from pathlib import Path
-from time import monotonic
 from typing import TYPE_CHECKING, Any, NamedTuple
+from zlib import crc32
 
+from msgspec.json import encode
 from msgspec.structs import replace
 
 from ..errors import HarnessError, HostsAwayError, UndecidedError, UsageError, writing
 from ..findings.catalog import CLOSED, SMALLEST, Finding, failing_change, findings_of_store
-from ..findings.fingerprint import fingerprints
 from ..findings.known import Marks
 from ..findings.nights import Night, read_nights, record_nights
+from ..findings.replay_rate import ReplayRate, rate_of
 from ..plugins import registry
 from ..plugins.allowed_code import allowed_urls, allowing
 from ..plugins.revisions import revision_of
-from ..replay.code_versions import change_between
 from ..replay.file import Expectation, Replay, read_replay
-from ..replay.real_failure import Rate, passes_needed
 from ..replay.regression import retest
 from ..replay.simulated_run import keep_case
-from ..replay.to_findings import has_changed_since_failure
 from ..report.findings import folder_of
 from ..report.simulated_failure import write_failure
 from ..runner.prepare import prepare, prepare_again
 from ..runner.unfinished import scratch_store, with_what_was_recorded
 from ..spec.find_code import is_of_old_copy
-from ..spec.record import read_record, stored_record
+from ..spec.record import read_record
 from ..store.directory import RunDirectory, move_run
 from ..support.subcommand import Subcommand
 from .journal import CAMPAIGNS
 from .leftovers import WORK
+from .real_replays import (
+    FAILURES_FOR_A_RATE,
+    Tried,
+    count_passes,
+    failures_among,
+    findings_in,
+    is_series_of_passes,
+    replays_of_a_night,
+    shows,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping, Sequence
+    from collections.abc import Callable, Mapping, Sequence
 
     from ..spec.run_spec import RunSpec
     from .execute import Campaign
     from .plan import Test
 
-REAL_TRIES = 3
-CONFIRMING_SECONDS = 1200.0
-"""The time that one command spends on showing that real findings are gone. The others have to wait."""
 NO_WORKING_COPY = (
     "Only the copy of the old code in its run was found, as after a file was renamed. It is replayed again "
     "once a run of today's code has shown it."
@@ -66,15 +71,6 @@ CLOSED_CPU_SECONDS = 2.0
 """For a finding that is gone or fixed. Only a failure is news then, and most show in the first run."""
 TARGET_SETTINGS = ("server.at", "server.commands")
 """They say which running system a run contacts, and what it does to that."""
-
-
-@dataclass
-class Tried:
-    """What one command has replayed on real processes."""
-
-    verdicts: dict[str, list[Mapping[str, Any]]] = field(default_factory=dict)
-    """Those of the replays of each run, by its specification. The last may stand for many repetitions."""
-    seconds_left: float = CONFIRMING_SECONDS
 
 
 class Retest(NamedTuple):
@@ -199,9 +195,7 @@ def _nearest(case: RunSpec, tests: Sequence[Test]) -> str:
 
 def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
     finding = due.finding
-    run = folder_of(finding) or finding.replay
-    if is_of_old_copy(read_record(RunDirectory(run)).spec):
-        run = finding.newest or run
+    run = _run_to_replay(store, finding)
     spec = read_record(RunDirectory(run)).spec
     if is_of_old_copy(spec):
         raise UsageError(NO_WORKING_COPY)
@@ -211,38 +205,45 @@ def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
             " backend, hosts and "
             "URLs as the run that failed."
         )
-    night = replace(night, revision=revision_of(prepare_again(spec).resolved.system))
+    plan = f"{spec.seed}-{crc32(encode(spec.plan)):08x}"
+    night = replace(night, revision=revision_of(prepare_again(spec).resolved.system), plan=plan)
+    rate = rate_of(finding.nights, plan, finding.last.at)
     if repr(spec) not in tried.verdicts:
         words = ["replay", str(run), *allowing(spec.endpoints.values() if due.tests else allowed_urls())]
         with _scratch(store, night.campaign) as work:
-            tries = 1 if finding.state in CLOSED else REAL_TRIES
-            verdicts = list(_tries([*words, "--once"], spec, work, tries))
-            if tried.seconds_left > 0 and _may_be_gone(finding, run, verdicts):
-                began = monotonic()
-                limit = ["--time-limit", f"{max(tried.seconds_left, 1):.0f}"]
-                seconds = tried.seconds_left + spec.longest_seconds
-                verdicts.append(_replay([*words, *limit], work / "repeated", seconds))
-                tried.seconds_left -= monotonic() - began
+            folders = (work / str(number) for number in count())
+
+            def replay(seconds: float | None) -> Mapping[str, Any]:
+                limit = ["--once"] if seconds is None else ["--time-limit", f"{max(seconds, 1):.0f}"]
+                return _replay([*words, *limit], next(folders), (seconds or 0) + spec.longest_seconds)
+
+            if finding.state in CLOSED:
+                verdicts = [replay(None)]
+            else:
+                # Others may use a running system, so only its owner can ask for more faults.
+                verdicts = replays_of_a_night(
+                    finding, rate, replay, Tried(seconds_left=0) if spec.endpoints else tried
+                )
             tried.verdicts[repr(spec)] = verdicts
-            if verdicts[-1]["valid"] is False:
-                record_nights(
-                    store, [_after(store, verdicts, finding, night)]
-                )  # before its run leaves `work`
-                made = RunDirectory(Path(verdicts[-1]["run"]))
+            if failures := failures_among(verdicts):
+                # It is recorded before its run leaves `work`.
+                record_nights(store, [outcome_of_replays(store, verdicts, finding, night, rate)])
+                made = RunDirectory(Path(failures[-1]["run"]))
                 move_run(made, store, _kept(made).path.name)
-    return _after(store, tried.verdicts[repr(spec)], finding, night)
+    return outcome_of_replays(store, tried.verdicts[repr(spec)], finding, night, rate)
 
 
-def _may_be_gone(finding: Finding, run: Path, verdicts: Sequence[Mapping[str, Any]]) -> bool:
-    """Return whether an open finding's replays have passed, with other code than its failures had."""
-    passed = [verdict for verdict in verdicts if verdict["valid"] is True]
-    if finding.state in CLOSED or not passed or verdicts[-1]["valid"] is False:
-        return False
-    failed = stored_record(RunDirectory(run))
-    today = stored_record(RunDirectory(Path(passed[-1]["run"])))
-    if failed.spec.endpoints:
-        return False  # others may use that system, so only its owner can ask for more faults
-    return bool(change_between(failed, today)) and has_changed_since_failure(finding, today)
+def _run_to_replay(store: Path, finding: Finding) -> Path:
+    """Return a real finding's smallest run, unless the nights already know the rate of another."""
+    runs = [folder_of(finding) or finding.replay, finding.newest]
+    for night in finding.nights:
+        if night.shown and night.where and rate_of(finding.nights, night.plan).shown >= FAILURES_FOR_A_RATE:
+            runs.insert(0, store / night.where)
+            break
+    existing = [run for run in runs if run and run.is_dir()] or [finding.replay]
+    return next(
+        (run for run in existing if not is_of_old_copy(read_record(RunDirectory(run)).spec)), existing[0]
+    )
 
 
 def _scratch(store: Path, campaign: str) -> AbstractContextManager[Path]:
@@ -253,14 +254,6 @@ def _scratch(store: Path, campaign: str) -> AbstractContextManager[Path]:
     with writing(work):
         work.mkdir(parents=True, exist_ok=True)
         return nullcontext(Path(tempfile.mkdtemp(prefix="replay-", dir=work)))
-
-
-def _tries(words: Sequence[str], spec: RunSpec, work: Path, tries: int) -> Iterator[Mapping[str, Any]]:
-    """Yield the verdicts of some replays, up to the first that fails. Raises HostsAwayError."""
-    for number in range(tries):
-        yield (verdict := _replay(words, work / str(number), spec.longest_seconds))
-        if verdict["valid"] is False:
-            return
 
 
 def _replay(words: Sequence[str], store: Path, seconds: float) -> Mapping[str, Any]:
@@ -274,39 +267,39 @@ def _kept(made: RunDirectory) -> RunDirectory:
     return RunDirectory(made.path.with_name(f"{made.path.name}-replay"))
 
 
-def _after(store: Path, verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night) -> Night:
-    """Return what the replays of a plan say about one of its findings."""
-    last = verdicts[-1]
-    repeated = last.get("regression", {})
-    single = verdicts[:-1] if repeated else verdicts
-    passed = sum(each["valid"] is True for each in single) + repeated.get("runs", 0)
-    if last["valid"] is False:
-        showed = [each.id for each in fingerprints(finding.system, last["violations"])]
-        kinds = [each["kind"] for each in last["violations"]]
-        kept = _kept(RunDirectory(Path(last["run"])))
-        tries = len(single) + repeated.get("runs", 0)
-        return _failed(store, replace(night, tries=tries), finding, kinds=kinds, showed=showed, run=kept)
+def outcome_of_replays(
+    store: Path, verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night, rate: ReplayRate
+) -> Night:
+    """Return what the replays of a plan say about one of its findings, whose earlier replays had this `rate`."""
+    failures = failures_among(verdicts)
+    passed = count_passes(verdicts)
+    shown = sum(shows(finding, verdict) for verdict in failures)
+    night = replace(night, tries=passed + len(failures), shown=shown, passed=passed)
+    if failures:
+        kinds = [violation["kind"] for verdict in failures for violation in verdict["violations"]]
+        kept = _kept(RunDirectory(Path(failures[-1]["run"])))
+        return _failed(
+            store, night, finding, kinds=kinds, showed=findings_in(finding, failures[-1]), run=kept
+        )
     if not passed:
-        return replace(night, reason=f"None of {len(verdicts)} replays had a verdict: {last['reason']}")
-    if repeated.get("result") == "gone" and passed >= _passes_lacking(finding.nights):
-        reason = f"The code has changed, and the run that had failed has passed {passed} times."
-        return replace(night, change="gone", tries=passed, reason=reason)
-    reason = "A real run repeats its faults but not its timing, so the bug may still be there."
-    return replace(night, change="not seen", tries=passed, reason=reason)
-
-
-def _passes_lacking(nights: Sequence[Night]) -> int:
-    """Return how many more passes a finding needs, by how rarely the replays of earlier nights showed it."""
-    failed = runs = 1
-    passes = 0
-    for night in nights:
-        if night.change == "not seen":
-            passes += night.tries
-        elif night.is_failing:
-            failed += bool(night.showed)
-            runs += passes + night.tries
-            passes = 0
-    return passes_needed(Rate(failed, max(failed, runs))) - passes
+        return replace(
+            night, reason=f"None of {len(verdicts)} replays had a verdict: {verdicts[-1]['reason']}"
+        )
+    rate = rate.after(shown=0, passed=passed)
+    lacking = rate.passes_lacking()
+    closing = f"If you have mended it, say so with `splitbrain findings fixed {finding.id} --by COMMIT`."
+    if lacking is None:
+        reason = f"No replay is known to have shown this bug, so passes don't prove it gone. {closing}"
+        return replace(night, change="not seen", reason=reason)
+    counts = (
+        f"It showed in {rate.shown:,} of {rate.replays:,} replays, and the last {rate.passes:,} have passed"
+    )
+    if not lacking and is_series_of_passes(verdicts[-1]):
+        return replace(night, change="gone", reason=f"{counts}, which chance can't explain.")
+    needed = (
+        f"It takes {lacking:,} more to call it gone." if lacking else "The repetitions were not complete."
+    )
+    return replace(night, change="not seen", reason=f"{counts}. {needed} {closing}")
 
 
 def _is_within(spec: RunSpec, test: Test) -> bool:

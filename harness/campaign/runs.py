@@ -41,8 +41,6 @@ class Runs:
     marks: Marks = NO_MARKS
     code: CodeIdentity | None = None
     """The code that the campaign tests, if that is known."""
-    plan: Path | None = None
-    """The campaign's file."""
 
     def prepare(self) -> Callable[[int], RunResult]:
         """Return the function from a number to its run, once that is over. It is called in a new process.
@@ -51,7 +49,7 @@ class Runs:
             HarnessError: the code was edited after the campaign had loaded it.
         """
         keep_one_version()
-        if self.code and (changed := difference(self.code, identity_of(self.tests, None, only_loaded=True))):
+        if self.code and (changed := difference(self.code, identity_of(self.tests, only_loaded=True))):
             raise HarnessError(
                 f"The code under test was edited during the campaign ({changed}); start it again."
             )

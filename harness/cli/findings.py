@@ -322,7 +322,8 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
     0: all are gone, or expected.
     """
     _check_platform("replay")
-    from ..campaign.retests import Retest, Tried, is_worth_replaying, replay_finding
+    from ..campaign.real_replays import Tried
+    from ..campaign.retests import Retest, is_worth_replaying, replay_finding
 
     with open_findings(store) as (_, found):
         chosen = [find(found, each) for each in names] or list(filter(is_worth_replaying, found))

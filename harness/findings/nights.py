@@ -48,6 +48,10 @@ class Night(Struct, frozen=True, kw_only=True):
     runs: int = 0
     """How many of the campaign's own runs showed it, `of` how many. Replays are not among them."""
     of: int = 0
+    plan: str = ""
+    """Identifies the real run that was replayed. So many replays have `shown` the finding, or `passed`."""
+    shown: int = 0
+    passed: int = 0
 
     @property
     def is_failing(self) -> bool:

@@ -1,7 +1,8 @@
-"""Tells whether the code of a real run has changed. Only then can later passes show that a bug is gone.
+"""Tells whether `splitbrain replay` tests other code than a real run that failed. Only then is it a fix.
 
-`change_between` compares the identities of two runs (`spec/code_identity.py`). `is_change_in_sight` compares
-that of one run with the files as they are now, before a new run is made.
+Only what the run loaded or executed counts, and not the rest of its checkout. `may_differ` compares the
+identities of two runs (`spec/code_identity.py`). `is_change_in_sight` compares that of one run with the files
+as they are now, before a new run is made.
 """
 
 from __future__ import annotations
@@ -11,6 +12,7 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ..spec.code_identity import CodeIdentity, difference, identify, programs_now
+from ..support.program_digests import ProgramDigest
 
 if TYPE_CHECKING:
     from ..spec.record import RunRecord
@@ -23,14 +25,11 @@ def may_differ(one: RunRecord, other: RunRecord) -> bool:
 
     What a running system or a compose project consists of is not recorded, so those always may.
     """
-    return _is_unrecorded(one) or bool(change_between(one, other))
-
-
-def change_between(one: RunRecord, other: RunRecord) -> str:
-    """Return which part of the code is known to differ between two runs, or ""."""
+    if _is_unrecorded(one):
+        return True
     if one.tested is None or other.tested is None:
-        return difference(_what_releases_knew(one), _what_releases_knew(other))
-    return difference(one.tested, other.tested)
+        return bool(difference(_what_releases_knew(one), _what_releases_knew(other)))
+    return bool(difference(one.tested, replace(other.tested, checkout={}, project={})))
 
 
 def is_change_in_sight(record: RunRecord, system: type) -> bool:
@@ -39,8 +38,8 @@ def is_change_in_sight(record: RunRecord, system: type) -> bool:
         return True
     loaded = [path for path, file in zip(record.originals, record.code, strict=True) if not file.program]
     now = identify([system], loaded)
-    programs = {**now.programs, **programs_now(record.tested.programs, system)}
-    return bool(difference(record.tested, replace(now, programs=programs)))
+    executed = (*now.executed, *programs_now(record.tested.executed, system))
+    return bool(difference(record.tested, replace(now, executed=executed)))
 
 
 def _is_unrecorded(record: RunRecord) -> bool:
@@ -50,16 +49,17 @@ def _is_unrecorded(record: RunRecord) -> bool:
 
 def _what_releases_knew(record: RunRecord) -> CodeIdentity:
     """Return the little that every record says of its code. Up to 0.11.0, a run had no identity."""
-    programs = {}
-    ran = record.outcome.programs if record.outcome else ()
-    for program in ran:
+    executed = []
+    for program in record.outcome.programs if record.outcome else ():
         facts = {"version": program.version, "image": program.image, "digest": program.digest}
-        for name, value in (facts | program.executed).items():
-            if value:
-                programs[f"{name} of {program.node} {program.stage}".rstrip()] = value
+        node = f"{program.node} {program.stage}"
+        executed += [
+            ProgramDigest("remote", value, name, node)
+            for name, value in (facts | program.executed).items()
+            if value
+        ]
     return CodeIdentity(
-        files={"the code": " ".join(sorted({file.sha256 for file in record.code}))},
+        files={"code": " ".join(sorted({file.sha256 for file in record.code}))},
         libraries=dict.fromkeys(record.libraries, "installed"),
-        project={"commit": record.revision} if record.revision else {},
-        programs=programs,
+        executed=tuple(executed),
     )

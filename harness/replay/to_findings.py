@@ -67,14 +67,14 @@ def record_replay(
     nights = []
     for finding in _findings_of(replayed.resolve(), store):
         is_news = (finding.state in CLOSED) == shown.is_failing and finding.state != "seeded"
-        if is_news and (passed is None or has_changed_since_failure(finding, passed)):
+        if is_news and (passed is None or _has_changed_since_failure(finding, passed)):
             change = failing_change(finding, revision, store) if shown.is_failing else shown.change
             nights.append(replace(shown, finding=finding.id, revision=revision, change=change))
     record_nights(store, nights)
     return nights
 
 
-def has_changed_since_failure(finding: Finding, record: RunRecord) -> bool:
+def _has_changed_since_failure(finding: Finding, record: RunRecord) -> bool:
     """Return whether a run may have other code than the last one that showed a finding."""
     try:
         return finding.newest is None or may_differ(stored_record(RunDirectory(finding.newest)), record)

@@ -5,13 +5,13 @@ resumes, a Dask worker with that of its campaign, and a replay with that of the 
 
     files       the user's files that splitbrain loads, as they were loaded
     libraries   the installed Python packages that those import (`plugins/libraries.py`)
-    project     all files of their Git checkout, committed or not (`plugins/project_files.py`)
     shipped     the source files that an adapter lists in `ship`
-    programs    what the nodes ran, and other files that are compiled on each machine
+    executed    what the nodes ran, and other files that each machine compiles (`support/program_digests.py`)
     splitbrain  its own source, where machines have to agree on that
+    checkout    all files of the Git checkout, committed or not (`plugins/project_files.py`)
 
-Only a run shows which programs its nodes execute, and it is chance whether a short-lived one is seen. So only
-the programs that both sides know of are compared. Likewise a project counts only if both have a checkout.
+Most changes of a checkout are none of the tested code. So only a campaign records it, to decide whether it
+may resume, where beginning anew does no harm. It counts only if both sides have it.
 """
 
 from __future__ import annotations
@@ -23,13 +23,14 @@ from contextlib import suppress
 from functools import partial
 from hashlib import sha256
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, TypeVar
 
 from msgspec import Struct
 from msgspec.json import encode
-from msgspec.structs import replace
+from msgspec.structs import force_setattr, replace
 
 from ..agent.digests import digest_of_file
+from ..compat.identities import project_by_path, typed_programs
 from ..errors import UsageError
 from ..plugins.allowed_code import code_files
 from ..plugins.libraries import digest_of_environment, library_digests
@@ -38,6 +39,7 @@ from ..plugins.local_files import adapter_files
 from ..plugins.project_files import OUTPUT, SOURCE, project_files
 from ..plugins.revisions import checkout_of_class, file_of
 from ..plugins.source_files import is_ours, roots_of
+from ..support.program_digests import Kind, ProgramDigest, changed_programs
 from .run_code import MAX_PROGRAM_BYTES
 
 if TYPE_CHECKING:
@@ -45,6 +47,7 @@ if TYPE_CHECKING:
 
     from ..backends.events import ServerProgram
 
+Name = TypeVar("Name", str, tuple[Kind, str, str])
 DIGEST_CHARS = 16
 MAX_PROJECT_ENTRIES = 100
 """A project has a digest for each file and folder at its top, unless there are more of those."""
@@ -52,15 +55,24 @@ MAX_DIFFERENCES_NAMED = 3
 
 
 class CodeIdentity(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """Digests by name, for each part in the module's heading."""
+    """The digests of each part in the module's heading, by name or by path."""
 
     files: Mapping[str, str] = {}
     libraries: Mapping[str, str] = {}
-    project: Mapping[str, str] = {}
     shipped: str = ""
-    programs: Mapping[str, str] = {}
-    """One on this machine is named by its path, which begins with `./` within the project."""
+    executed: tuple[ProgramDigest, ...] = ()
     splitbrain: str = ""
+    checkout: Mapping[str, str] = {}
+    programs: Mapping[str, str] = {}
+    """`executed`, as 0.12.0 stored it."""
+    project: Mapping[str, str] = {}
+    """`checkout`, as 0.12.0 stored it."""
+
+    def __post_init__(self) -> None:
+        if self.programs and not self.executed:
+            force_setattr(self, "executed", typed_programs(self.programs))
+        if self.project and not self.checkout:
+            force_setattr(self, "checkout", project_by_path(self.project))
 
     @property
     def digest(self) -> str:
@@ -72,7 +84,6 @@ def identify(
     systems: Collection[type],
     files: Iterable[Path] = (),
     *,
-    without: Collection[Path] = (),
     only_loaded: bool = False,
     with_splitbrain: bool = False,
 ) -> CodeIdentity:
@@ -81,7 +92,6 @@ def identify(
     Args:
         systems: their classes.
         files: further files of the user's that a test loads, such as its workload.
-        without: files of the project that are no code, such as a campaign's plan.
         only_loaded: leaves out the parts that may change while a process keeps its version of the code.
         with_splitbrain: adds the source of this package.
     """
@@ -91,28 +101,32 @@ def identify(
     loaded = {
         file: root for root in {root for file in given for root in roots_of(file)} for file in _code(root)
     }
-    named = [
+    named = _by_name(
         (file.relative_to(root.parent).as_posix(), _digest_as_loaded(file)) for file, root in loaded.items()
+    )
+    compiled = [
+        ProgramDigest("extension", named.pop(name), name) for name in [*named] if name.endswith(".so")
     ]
-    identity = CodeIdentity(
-        files=_by_name(pair for pair in named if not pair[0].endswith(".so")),
+    shipped = {} if only_loaded else once_per_version(("ship", *systems), partial(_shipped, systems))
+    sources = [digest for file, digest in shipped.items() if SOURCE.fullmatch(file.name)]
+    return CodeIdentity(
+        files=named,
         libraries=once_per_version(("libraries", frozenset(loaded)), partial(library_digests, loaded)),
-        programs=_by_name(pair for pair in named if pair[0].endswith(".so")),
+        shipped=_combined(sources) if sources else "",
+        executed=_by_place([*compiled, *(ProgramDigest("shipped", digest) for digest in shipped.values())]),
         splitbrain=_own_source() if with_splitbrain else "",
     )
-    if only_loaded:
-        return identity
+
+
+def add_checkout(
+    identity: CodeIdentity, systems: Collection[type], without: Path | None = None
+) -> CodeIdentity:
+    """Return an identity with the checkouts of its systems, `without` a file such as a campaign's plan."""
     # A built-in canary beside the user's systems doesn't make our own checkout a part of their project.
     of_user = [system for system in systems if not _is_built_in(system)]
     checkouts = {top for system in of_user or systems if (top := checkout_of_class(system))}
-    shipped = once_per_version(("ship", *systems), partial(_shipped, systems))
-    sources = [digest for file, digest in shipped.items() if SOURCE.fullmatch(file.name)]
-    others = [("the files in `ship`", digest) for digest in shipped.values()]
     return replace(
-        identity,
-        project=_by_name(entry for top in checkouts for entry in _entries(top, without)),
-        shipped=_combined(sources) if sources else "",
-        programs={**identity.programs, **_by_name(others)},
+        identity, checkout=_by_name(entry for top in checkouts for entry in _entries(top, without))
     )
 
 
@@ -131,10 +145,10 @@ def add_programs(
     for program in programs:
         node = f"{program.node} {program.stage}".rstrip()
         if build := program.image or program.digest or program.version:
-            elsewhere.append((f"the server of {node}", _combined([build])))
+            elsewhere.append(ProgramDigest("server", _combined([build]), node=node))
         for path, digest in program.executed.items():
             if on_hosts and path not in program.uploaded:
-                elsewhere.append((f"{path} on {node}", digest))
+                elsewhere.append(ProgramDigest("remote", digest, path, node))
             else:
                 here.append((Path(path), digest))
         if program.executed and not on_hosts:
@@ -142,46 +156,41 @@ def add_programs(
     # A link may lead to another build tomorrow, and pip may install one.
     here += [(path, _digest_now(path)) for path in started.difference(path for path, _ in here)]
     home = _home_of(system)
-    named = [
-        (f"./{path.relative_to(home)}" if path.is_relative_to(home) else str(path), digest)
+    local = [
+        ProgramDigest(
+            "local", digest, f"./{path.relative_to(home)}" if path.is_relative_to(home) else str(path)
+        )
         for path, digest in here
         if digest and path.is_absolute()
     ]
-    return replace(identity, programs={**identity.programs, **_by_name([*named, *elsewhere])})
+    return replace(identity, executed=_by_place([*identity.executed, *local, *elsewhere]))
 
 
-def place_of_program(name: str, system: type) -> Path | None:
-    """Return where a program of an identity lies on this machine, or None if it lay elsewhere."""
-    return _home_of(system) / name if name.startswith(("/", "./")) and " on " not in name else None
-
-
-def programs_now(names: Iterable[str], system: type) -> dict[str, str]:
-    """Return today's digests of those programs of an earlier identity that lie on this machine.
+def programs_now(programs: Iterable[ProgramDigest], system: type) -> tuple[ProgramDigest, ...]:
+    """Return those programs of an earlier identity that lie on this machine, with today's digests.
 
     One that is missing from the project may be waiting to be built, so it is left out.
     """
-    places = {name: place for name in names if (place := place_of_program(name, system))}
-    digests = {name: _digest_now(place)[:DIGEST_CHARS] for name, place in places.items()}
-    return {name: digest for name, digest in digests.items() if digest or name.startswith("/")}
+    home = _home_of(system)
+    local = (program for program in programs if program.kind == "local")
+    now = (replace(program, digest=_digest_now(home / program.path)[:DIGEST_CHARS]) for program in local)
+    return tuple(program for program in now if program.digest or Path(program.path).is_absolute())
 
 
 def difference(one: CodeIdentity, other: CodeIdentity) -> str:
     """Return what differs, such as "the library redis", or "" if the two are of the same code."""
-    shared = one.programs.keys() & other.programs.keys()
-    parts = {
-        "{}": _differing(one.files, other.files),
-        "the library {}": _differing(one.libraries, other.libraries),
-        "the program {}": sorted(name for name in shared if one.programs[name] != other.programs[name]),
-        "the project's {}": _differing(one.project, other.project) if one.project and other.project else [],
-        "a source file in `ship`": [""] * _are_known_to_differ(one.shipped, other.shipped),
-        "splitbrain itself": [""] * _are_known_to_differ(one.splitbrain, other.splitbrain),
-    }
-    for words, names in parts.items():
-        if names:
-            more = len(names) - MAX_DIFFERENCES_NAMED
-            listed = ", ".join(names[:MAX_DIFFERENCES_NAMED]) + (f" and {more:,} more" if more > 0 else "")
-            return listed if listed.startswith("the ") else words.format(listed)
-    return ""
+    in_checkout = _differing(one.checkout, other.checkout) if one.checkout and other.checkout else []
+    parts = (
+        _differing(one.files, other.files),
+        [f"the library {name}" for name in _differing(one.libraries, other.libraries)],
+        changed_programs(one.executed, other.executed),
+        [f"the project's {path}" for path in in_checkout],
+        ["a source file in `ship`"] * _are_known_to_differ(one.shipped, other.shipped),
+        ["splitbrain itself"] * _are_known_to_differ(one.splitbrain, other.splitbrain),
+    )
+    names = next(filter(None, parts), [])
+    more = len(names) - MAX_DIFFERENCES_NAMED
+    return ", ".join(names[:MAX_DIFFERENCES_NAMED]) + (f" and {more:,} more" if more > 0 else "")
 
 
 def _differing(one: Mapping[str, str], other: Mapping[str, str]) -> list[str]:
@@ -211,18 +220,16 @@ def _own_source() -> str:
     return _combined(digest_of_file(file) for file in code_files(package) if file.suffix == ".py")
 
 
-def _entries(top: Path, without: Collection[Path]) -> Iterable[tuple[str, str]]:
-    """Return a digest of each file and folder at the top of a checkout."""
-    left_out = {os.path.relpath(file.resolve(), top) for file in without}
+def _entries(top: Path, without: Path | None) -> Iterable[tuple[str, str]]:
+    """Return a digest of each file and folder at the top of a checkout. A folder's path ends in a slash."""
+    left_out = without and os.path.relpath(without.resolve(), top)
     entries = defaultdict(list)
     for name, digest in once_per_version(top, partial(project_files, top)).items():
-        if name not in left_out:
+        if name != left_out:
             first, slash, _ = name.partition("/")
-            entries[f"folder {first}" if slash else f"file {first}"].append(f"{name} {digest}")
+            entries[first + slash].append(f"{name} {digest}")
     digests = {name: _combined(lines) for name, lines in entries.items()}
-    return (
-        digests.items() if len(digests) <= MAX_PROJECT_ENTRIES else [("files", _combined(digests.values()))]
-    )
+    return digests.items() if len(digests) <= MAX_PROJECT_ENTRIES else [("./", _combined(digests.values()))]
 
 
 def _shipped(systems: Iterable[type]) -> dict[Path, str]:
@@ -266,7 +273,13 @@ def _digest_now(path: Path) -> str:
     return ""
 
 
-def _by_name(digests: Iterable[tuple[str, str]]) -> dict[str, str]:
+def _by_place(programs: Iterable[ProgramDigest]) -> tuple[ProgramDigest, ...]:
+    """Return one program for each place, with a short digest."""
+    digests = _by_name((program.place, program.digest) for program in programs)
+    return tuple(ProgramDigest(kind, digest, path, node) for (kind, path, node), digest in digests.items())
+
+
+def _by_name(digests: Iterable[tuple[Name, str]]) -> dict[Name, str]:
     """Return short digests by name. Several files may have one name."""
     found = defaultdict(set)
     for name, digest in digests:

@@ -26,6 +26,7 @@ from msgspec.structs import replace
 
 from ..compat.findings import current_id
 from ..errors import writing
+from ..support.program_digests import ProgramDigest
 from .ignoring import ignore_in_git
 
 if TYPE_CHECKING:
@@ -116,8 +117,10 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     """Digests of the states that a simulated run reached. A line omits those of runs with lower numbers."""
     measured: Mapping[str, float | None] = {}
     """The measurements of a real run."""
-    programs: Mapping[str, str] = {}
+    executed: tuple[ProgramDigest, ...] = ()
     """The digests of what a campaign's real run executed. A line omits what its test has had before."""
+    programs: Mapping[str, str] = {}
+    """`executed`, as 0.12.0 stored it."""
     command: tuple[str, ...] = ()
     """The arguments of the `splitbrain` command that repeats a real run of a search, given its `plan`."""
     plan: Any = None

@@ -87,6 +87,7 @@ def test_only_what_was_named_for_an_own_run_may_be_edited(tmp_path, monkeypatch)
 
 @pytest.mark.cluster
 @pytest.mark.slow
+@pytest.mark.needs("git")
 @pytest.mark.timeout(600)
 def test_a_failure_is_gone_only_after_an_edit_and_enough_passes(tmp_path):
     def made(*words, code):
@@ -104,6 +105,7 @@ def test_a_failure_is_gone_only_after_an_edit_and_enough_passes(tmp_path):
     (tmp_path / "db.toml").write_text(
         ADAPTER.replace("PYTHON", shutil.which("python3", path="/usr/bin") or sys.executable)
     )
+    subprocess.run("git init -q && git add .", shell=True, cwd=tmp_path, check=True)
     _, failed = made("run", "./db.toml", "--plan", plan(tmp_path, duration=1.0), code=1)
     assert (failed.nodes / "n1/node.log").read_text().startswith("started as 0 []\n")
     assert (failed.nodes / "n1/node.times").stat().st_size
@@ -111,6 +113,8 @@ def test_a_failure_is_gone_only_after_an_edit_and_enough_passes(tmp_path):
     assert "still there: it showed in 1 of 1 runs" in made("replay", failed.path, code=1)[0].reason
 
     (tmp_path / "luck").touch()
+    (tmp_path / "README.md").write_text("A change of the checkout is none of the code.")
+    subprocess.run(["git", "add", "README.md"], cwd=tmp_path, check=True)
     lucky = made("replay", failed.path, "--once", code=0)
     assert not (lucky[1].nodes / "n1/data").exists()
     assert answer(lucky) == ("unchanged", 2, (0, 11), (2, 3))

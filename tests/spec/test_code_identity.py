@@ -9,12 +9,15 @@ import pytest
 from msgspec.structs import replace
 
 from splitbrain.backends.events import ServerProgram
+from splitbrain.campaign import code
 from splitbrain.campaign.code import ProgramsOfRuns, from_worker
 from splitbrain.campaign.execute import keep_record, open_campaign
 from splitbrain.campaign.journal import CampaignJournal
 from splitbrain.plugins import registry
-from splitbrain.spec.code_identity import CodeIdentity, add_programs, difference, identify
+from splitbrain.spec.code_identity import CodeIdentity, add_checkout, add_programs, difference, identify
 from splitbrain.store.run_journals import RunResult
+from splitbrain.support.program_digests import ProgramDigest
+from splitbrain.support.typed_json import from_json
 
 pytestmark = pytest.mark.needs("git")
 NOW = dt.datetime(2027, 1, 1, tzinfo=dt.UTC)
@@ -39,6 +42,10 @@ FILES = {
     "site-packages/base-1.dist-info/METADATA": "Name: base\nVersion: 1\n",
     "installed/bin/db": "the first build",
 }
+
+
+def identity_of(system):
+    return add_checkout(identify([system]), [system])
 
 
 def write(folder, files):
@@ -69,8 +76,8 @@ def system(tmp_path, monkeypatch):
 @pytest.mark.parametrize(
     ("file", "part"),
     [
-        ("project/server/main.c", "the project's folder server"),
-        ("project/new.go", "the project's file new.go"),
+        ("project/server/main.c", "the project's server/"),
+        ("project/new.go", "the project's new.go"),
         ("site-packages/outer_library.py", "the library outer_library"),
         ("site-packages/inner/more.py", "the library inner"),
         ("site-packages/base-1.dist-info/RECORD", "the library base"),
@@ -86,35 +93,55 @@ def system(tmp_path, monkeypatch):
 )
 def test_a_change_is_named_by_its_part_and_an_output_is_no_change(system, tmp_path, file, part):
     write(tmp_path, {"project/old store/mine/1/run.json": "{}"})
-    before = identify([system])
+    before = identity_of(system)
     write(tmp_path, {file: 'import inner; """\nbase.py,sha256=other"""'})
-    assert difference(before, identify([system])) == part
+    assert difference(before, identity_of(system)) == part
 
 
 @pytest.mark.costly
 def test_committing_an_edit_changes_nothing_and_deleting_a_file_does(system):
     write(Path(), {"server/main.c": "edited", "server/new.c": ""})
-    edited = identify([system])
+    edited = identity_of(system)
     git("add", ".")
     git("commit", "--message", "second")
-    assert identify([system]) == edited
+    assert identity_of(system) == edited
     Path("server/new.c").unlink()
-    assert difference(edited, identify([system])) == "the project's folder server"
+    assert difference(edited, identity_of(system)) == "the project's server/"
 
 
 @pytest.mark.costly
-def test_a_worker_needs_no_checkout(system):
-    here = identify([system])
-    Path(".git").rename("no git")
-    assert difference(here, identify([system])) == ""
+def test_a_worker_needs_the_code_that_it_loads_and_not_the_rest_of_the_checkout(system):
+    tests = open_campaign(Path("night.toml"), Path("store"), NOW).tests
+    here = code.identity_of(tests)
+    write(Path(), {"README.md": "edited", "start_night.sh": "", "server/main.c": "edited"})
+    git("add", ".")
+    assert difference(here, code.identity_of(tests)) == ""
+    write(Path(".."), {"site-packages/outer_library.py": "import inner  # edited"})
+    assert difference(here, code.identity_of(tests)) == "the library outer_library"
+
+
+def test_an_identity_that_named_its_parts_by_phrases_is_compared_as_before():
+    programs = {"./db": "1", "/bin/db on n1 old": "2", "the server of n2": "3", "the files in `ship`": "4"}
+    project = {"folder src": "5", "file main.c": "6"}
+    stored = from_json(CodeIdentity, {"programs": programs | {"mine/fast.so": "7"}, "project": project}, "")
+    assert stored.checkout == {"src/": "5", "main.c": "6"}
+    assert {program.place for program in stored.executed} == {
+        ("local", "./db", ""),
+        ("remote", "/bin/db", "n1 old"),
+        ("server", "", "n2"),
+        ("shipped", "", ""),
+        ("extension", "mine/fast.so", ""),
+    }
+    today = CodeIdentity(executed=(ProgramDigest("server", "other", node="n2"),))
+    assert difference(stored, today) == "the server of n2"
 
 
 def run_of(system, program, *, on_hosts=False):
     """Return the line of a campaign's run whose node executed a program."""
     digest = subprocess.run(["sha256sum", program], check=True, capture_output=True, text=True).stdout[:64]
     ran = ServerProgram("n1", str(program), executed={str(program.resolve()): digest})
-    programs = add_programs(CodeIdentity(), system, [ran], {}, on_hosts=on_hosts).programs
-    return RunResult(number=0, system="mine", started="", programs=programs)
+    programs = add_programs(CodeIdentity(), system, [ran], {}, on_hosts=on_hosts).executed
+    return RunResult(number=0, system="mine", started="", executed=programs)
 
 
 @pytest.mark.slow
@@ -172,4 +199,4 @@ def test_a_worker_may_have_compiled_its_own_server_but_not_have_other_source(
     there = run_of(system, tmp_path / name)
     (tmp_path / name).write_text("ours")
     run, stale = from_worker(there, test)
-    assert (run.programs, bool(stale)) == ({}, is_stale)
+    assert (run.executed, bool(stale)) == ((), is_stale)

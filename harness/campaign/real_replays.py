@@ -1,0 +1,103 @@
+"""How often a night replays a real finding, and how the verdicts of those replays are counted."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, field
+from time import monotonic
+from typing import TYPE_CHECKING, Any
+
+from ..findings.fingerprint import fingerprints
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from ..findings.catalog import Finding
+    from ..findings.replay_rate import ReplayRate
+
+REAL_TRIES = 3
+"""A real finding is replayed until it shows, or has passed so often."""
+FAILURES_FOR_A_RATE = 5
+"""Its replays go on after a failure until they have shown it so often in all, which gives it a rate."""
+MAX_PASSES_A_NIGHT = 100
+"""A finding that lacks more passes than these gets only its usual tries."""
+CONFIRMING_SECONDS = 1200.0
+"""The time that one command spends on further replays of real findings. The others have to wait."""
+
+
+@dataclass
+class Tried:
+    """What one command has replayed on real processes."""
+
+    verdicts: dict[str, list[Mapping[str, Any]]] = field(default_factory=dict)
+    """Those of the replays of each run, by its specification. One may stand for many repetitions."""
+    seconds_left: float = CONFIRMING_SECONDS
+
+
+def replays_of_a_night(
+    finding: Finding, rate: ReplayRate, replay: Callable[[float | None], Mapping[str, Any]], tried: Tried
+) -> list[Mapping[str, Any]]:
+    """Replay an open finding as often as is of use, and return the verdicts.
+
+    `replay(None)` makes one run. With a number of seconds, it repeats the run until that fails, or has passed
+    about ten times. Whatever goes beyond `REAL_TRIES` takes its time from `tried`.
+    """
+    verdicts: list[Mapping[str, Any]] = []
+
+    def add_further(seconds: float | None) -> None:
+        began = monotonic()
+        verdicts.append(replay(seconds))
+        tried.seconds_left -= monotonic() - began
+
+    while len(verdicts) < REAL_TRIES and not failures_among(verdicts):
+        verdicts.append(replay(None))
+    while tried.seconds_left > 0 and _wants_more_failures(finding, rate, verdicts):
+        add_further(None)
+    while tried.seconds_left > 0 and _wants_more_passes(rate, verdicts):
+        add_further(tried.seconds_left)
+    return verdicts
+
+
+def _wants_more_failures(finding: Finding, rate: ReplayRate, verdicts: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether the finding has shown tonight, but too seldom for its rate to be known."""
+    failures = failures_among(verdicts)
+    shows_only_this = bool(failures) and all(shows(finding, verdict) for verdict in failures)
+    is_unsure = rate.shown + len(failures) < FAILURES_FOR_A_RATE
+    has_same_findings = len({frozenset(findings_in(finding, verdict)) for verdict in failures}) == 1
+    return shows_only_this and has_same_findings and is_unsure and len(verdicts) - len(failures) < REAL_TRIES
+
+
+def _wants_more_passes(rate: ReplayRate, verdicts: Sequence[Mapping[str, Any]]) -> bool:
+    """Return whether tonight's replays have passed, and a few more could show that the bug is gone."""
+    passed = count_passes(verdicts)
+    lacking = rate.after(shown=0, passed=passed).passes_lacking()
+    if failures_among(verdicts) or not passed or lacking is None or lacking > MAX_PASSES_A_NIGHT:
+        return False
+    return len(verdicts) == REAL_TRIES or (lacking > 0 and is_series_of_passes(verdicts[-1]))
+
+
+def failures_among(verdicts: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
+    return [verdict for verdict in verdicts if verdict["valid"] is False]
+
+
+def count_passes(verdicts: Sequence[Mapping[str, Any]]) -> int:
+    """Count the runs that passed. A `regression` stands for many, of which only the last may have failed."""
+    return sum(
+        verdict["regression"]["runs"] - (verdict["valid"] is False)
+        if "regression" in verdict
+        else verdict["valid"] is True
+        for verdict in verdicts
+    )
+
+
+def is_series_of_passes(verdict: Mapping[str, Any]) -> bool:
+    """Return whether a run was repeated to the end, also at any new disk calls, without a failure."""
+    return verdict.get("regression", {}).get("result") in ("gone", "unchanged")
+
+
+def findings_in(finding: Finding, verdict: Mapping[str, Any]) -> list[str]:
+    return [found.id for found in fingerprints(finding.system, verdict["violations"])]
+
+
+def shows(finding: Finding, verdict: Mapping[str, Any]) -> bool:
+    kinds = (violation["kind"] for violation in verdict["violations"])
+    return finding.kind in kinds or finding.id in findings_in(finding, verdict)

@@ -1,0 +1,72 @@
+"""Decides from a real finding's replays whether so many have passed that its bug is gone.
+
+A real run repeats its faults but not its timing, so a bug shows only in some of its replays. That the code
+has changed says nothing, since in an active repository it always has. The only evidence is a series of passes
+that is too long for the rate at which earlier replays showed the bug. If none has shown it, there is no rate,
+and no number of passes is enough.
+
+If nothing has changed, the failures are equally likely to be any of the replays. So after `k` failures in `n`
+replays, the chance that the next `r` all pass is C(n, k) / C(n + r, k), whatever the true rate is. The bug is
+gone when that is at most `CHANCE_OF_ERROR / (k * (k + 1))`. These shares add up to `CHANCE_OF_ERROR`, which
+therefore holds for any number of nights. For example, it takes 10 passes after 5 failures in 5 replays, and
+over 1,000 after one failure in 20.
+
+This assumes that the nights are alike. If a faster machine makes a race rarer, that looks like a fix.
+"""
+
+from __future__ import annotations
+
+from itertools import count
+from typing import TYPE_CHECKING, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from .nights import Night
+
+CHANCE_OF_ERROR = 0.01
+"""The chance that a bug which is never mended is ever called gone."""
+
+
+class ReplayRate(NamedTuple):
+    """A bug has `shown` so often in so many `replays`. After its last failure there were more `passes`."""
+
+    shown: int = 0
+    replays: int = 0
+    passes: int = 0
+
+    def after(self, *, shown: int, passed: int, has_failed: bool = False) -> ReplayRate:
+        """Return the rate after more replays. A series also ends if the bug `has_failed` in another run."""
+        if shown or has_failed:
+            return ReplayRate(self.shown + shown, self.replays + self.passes + shown + passed)
+        return self._replace(passes=self.passes + passed)
+
+    def passes_lacking(self) -> int | None:
+        """Return how many more passes in a row show that the bug is gone, or None if no number does."""
+        if not self.shown:
+            return None
+        allowed = CHANCE_OF_ERROR / (self.shown * (self.shown + 1))
+        chance = 1.0
+        for replays in count(self.replays + 1):
+            chance *= (replays - self.shown) / replays
+            if chance <= allowed:
+                break
+        return max(0, replays - self.replays - self.passes)
+
+
+def rate_of(nights: Iterable[Night], plan: str, last_failure: str = "") -> ReplayRate:
+    """Return the rate of a finding's replays of one run, which `plan` identifies, since it was last gone.
+
+    Passes from before `last_failure`, a time, don't count as a series. Earlier releases recorded no `plan`,
+    so their nights say nothing about the rate.
+    """
+    rate = ReplayRate()
+    for night in nights:
+        if night.change == "gone":
+            rate = ReplayRate()
+        elif night.plan == plan:
+            has_failed = night.is_failing or night.started < last_failure
+            rate = rate.after(shown=night.shown, passed=night.passed, has_failed=has_failed)
+        elif night.is_failing:
+            rate = rate.after(shown=0, passed=0, has_failed=True)
+    return rate
