@@ -165,12 +165,34 @@ def test_no_text_gets_out_of_its_quotes(text):
         ('SELECT a FROM public."Stock" JOIN prices ON ? FOR UPDATE NOWAIT', {"stock", "prices"}),
         ("INSERT INTO a VALUES (?) ON CONFLICT (k) DO UPDATE SET n = ?", {"a"}),
         ("SELECT restock(?)", {ANYTHING}),
-        ("SELECT ? FROM a x, b", {"a", ANYTHING}),
+        ("SELECT ? FROM a x, b", {"a", "b"}),
         ("COMMIT", set()),
     ],
 )
 def test_a_statement_whose_tables_are_not_plain_may_touch_any(statement, tables):
     assert tables_of(statement) == tables
+
+
+@pytest.mark.parametrize(
+    ("statement", "tables"),
+    [
+        ("DELETE FROM a USING b, c WHERE a.id = b.id", "a b c"),
+        ("SELECT * FROM a JOIN b ON a.id = b.id, c WHERE c.id = 7", "a b c"),
+        ("SELECT * FROM (SELECT id FROM a LIMIT 3) s, b", "a b"),
+        ("TRUNCATE a, b", "a b"),
+        ("SELECT EXTRACT(YEAR FROM at) FROM a WHERE at > now() - INTERVAL '1 day'", "a"),
+        ("INSERT INTO events_2024 (k, v) VALUES ($1, $2) ON CONFLICT (k) DO NOTHING", "events_?"),
+        ("WITH next AS (SELECT id FROM jobs) DELETE FROM runs USING next", "jobs runs"),
+        ("WITH a AS (SELECT id FROM a) SELECT * FROM a", "a"),
+        ("WITH a AS (SELECT 1) UPDATE a SET n = 0", "a"),
+        ("BEGIN; UPDATE a SET n = 1; COMMIT", "a"),
+        ("UPDATE a SET n = 1; CALL archive()", f"a {ANYTHING}"),
+        ("LOCK TABLE a, b IN EXCLUSIVE MODE", ANYTHING),
+        ("SELECT FROM WHERE (", ANYTHING),
+    ],
+)
+def test_no_table_of_a_hard_statement_is_missed(statement, tables):
+    assert tables_of(label_of(statement)) == set(tables.split())
 
 
 @pytest.mark.parametrize(

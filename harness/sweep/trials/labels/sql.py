@@ -10,7 +10,8 @@ import re
 from itertools import takewhile
 from typing import TYPE_CHECKING, NamedTuple
 
-from .base import ANYTHING, NAMES_WITH_DIGITS
+from .base import NAMES_WITH_DIGITS
+from .sql_tables import tables_in
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -62,7 +63,6 @@ _WRITTEN_TABLE = re.compile(
 )
 _READ_TABLE = re.compile(r'\b(FROM) (?:ONLY )?([\w".?]+)', re.IGNORECASE)
 _TELLING_CLAUSE = re.compile(r"\b(?:FOR (?:NO KEY )?UPDATE|FOR SHARE|ON CONFLICT)\b", re.IGNORECASE)
-_MORE_THAN_A_TABLE = re.compile(r'\bFROM [\w".?]+(?:\(|(?: AS)?(?: [\w"]+)? ?,)', re.IGNORECASE)
 _CONTROL = re.compile(
     r"(BEGIN|START|COMMIT(?! PREPARED)|END|ROLLBACK|ABORT|SAVEPOINT|RELEASE|SET|RESET|SHOW|DISCARD|DEALLOCATE"
     r"|CLOSE|LISTEN|UNLISTEN)\b[^;]*",
@@ -152,13 +152,9 @@ def verb_and_table(label: str) -> str | None:
 
 
 def tables_of(label: str) -> frozenset[str]:
-    """Return the tables that a statement names. A function, or a form that is not known here, may use any."""
-    if _CONTROL.fullmatch(label):
-        return frozenset()
-    tables = {name.replace('"', "").rpartition(".")[2].lower() for name in _TABLE.findall(label)}
-    if not tables or _MORE_THAN_A_TABLE.search(label):
-        tables.add(ANYTHING)
-    return frozenset(tables)
+    """Return the tables that statements name. One that names none, or can't be parsed, may use any."""
+    statements = (statement for statement in label.split("; ") if not _CONTROL.fullmatch(statement))
+    return frozenset().union(*map(tables_in, statements))
 
 
 def may_write(label: str) -> bool:
