@@ -27,7 +27,35 @@ ORDERING_GAP_NANOSECONDS = 1_000
 """The least time between two instants, which keeps their order."""
 MAX_DURATION_FACTOR = 3
 """A neighbour lasts at most this many times as long as the recorded case, plus a second."""
-RESEED_PROBABILITY, DROP_FAULT_PROBABILITY, MAX_CHANGES = 0.25, 0.05, 6
+RESEED_PROBABILITY = 0.25
+"""The share of neighbours whose nodes draw other random numbers, such as their election timeouts."""
+DROP_FAULT_PROBABILITY = 0.05
+"""The chance that a neighbour lacks a fault. A shrunk case needs each of them, so it is small."""
+MAX_CHANGES = 6
+"""A neighbour has between one and so many of the changes below."""
+
+# `varied` draws a number from 0 to 1, and makes the first change whose limit is above it. The shares are not
+# derived from anything. Moving instants has the largest, since a change of the code mostly shifts the timing.
+NEW_SEEDS_BELOW = 0.15
+NEW_PACE_BELOW = 0.25
+MOVED_INSTANTS_BELOW = 0.7
+NEW_LENGTHS_BELOW = 0.82
+"""The remaining draws let a triggered fault wait for another occurrence of its message or effect."""
+
+PACE_SPREAD = 0.25
+"""The standard deviation of the pace, in doublings. Two of three draws lie between 0.84 and 1.19 times."""
+LENGTH_SPREAD = 0.4
+"""The standard deviation of a fault's length, in doublings: mostly between 0.76 and 1.32 times."""
+MOVE_EXPONENTS = (6, 8.7)
+"""Instants move by 10 to such a power of nanoseconds: from 1 ms, for a race, to 0.5 s, for a timeout."""
+MOVE_DIRECTIONS = (-1, 1, 1)
+"""Instants move later twice as often as earlier, where the instant before them soon stops them."""
+MOVES_ONE_INSTANT = 0.25
+"""The chance that a single instant moves. Otherwise all later ones move with it."""
+CHANGES_ALL_FAULTS = 0.3
+"""The chance that all triggered faults get another length or occurrence, and not only one."""
+OCCURRENCE_STEPS = (-2, -1, -1, 1, 1, 2)
+"""By how many occurrences a trigger moves. The nearest are the most likely to meet the same situation."""
 
 
 def near(case: RunSpec, number: int) -> RunSpec:
@@ -163,30 +191,29 @@ class Neighbourhood:
         return variation._replace(seeds=tuple(seeds))
 
     def varied(self, variation: Variation, random: Random) -> Variation:
-        """Change anything else at random."""
+        """Make one random change: of the other seeds, the pace, some instants, or the triggered faults."""
         times = variation.times
         way = random.random()
-        if way < 0.15:
+        if way < NEW_SEEDS_BELOW:
             return variation._replace(seed_offset=random.getrandbits(31))
-        if way < 0.25:
-            pace = 2 ** random.gauss(0, 0.25)
+        if way < NEW_PACE_BELOW:
+            pace = 2 ** random.gauss(0, PACE_SPREAD)
             lengths = tuple(each * pace for each in variation.lengths)
             return self._at(variation._replace(lengths=lengths), (round(each * pace) for each in times))
-        if way < 0.7 or not variation.shifts:
-            # From a millisecond, which decides a race, to the length of a timeout.
+        if way < MOVED_INSTANTS_BELOW or not variation.shifts:
             cut = random.randrange(len(times))
-            by = round(random.choice((-1, 1, 1)) * 10 ** random.uniform(6, 8.7))
-            last = cut if random.random() < 0.25 else len(times)
+            by = round(random.choice(MOVE_DIRECTIONS) * 10 ** random.uniform(*MOVE_EXPONENTS))
+            last = cut if random.random() < MOVES_ONE_INSTANT else len(times)
             return self._at(variation, (each + by * (cut <= at <= last) for at, each in enumerate(times)))
         one = random.randrange(len(variation.shifts))
-        together = random.random() < 0.3
-        if way < 0.82:
-            factor = 2 ** random.gauss(0, 0.4)
+        together = random.random() < CHANGES_ALL_FAULTS
+        if way < NEW_LENGTHS_BELOW:
+            factor = 2 ** random.gauss(0, LENGTH_SPREAD)
             lengths = tuple(
                 each * factor if together or at == one else each for at, each in enumerate(variation.lengths)
             )
             return variation._replace(lengths=lengths)
-        by = random.choice((-2, -1, -1, 1, 1, 2))
+        by = random.choice(OCCURRENCE_STEPS)
         shifts = tuple(each + by * (together or at == one) for at, each in enumerate(variation.shifts))
         return variation._replace(shifts=shifts)
 
