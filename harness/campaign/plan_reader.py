@@ -9,6 +9,7 @@ import os
 import re
 from typing import TYPE_CHECKING, Any
 
+from msgspec import structs
 from msgspec.structs import fields, replace
 
 from ..backends.capabilities import BACKENDS, LOCAL, NETNS, SIM, SSH, STEPS, can, is_simulated
@@ -43,6 +44,13 @@ COMBINED = ("system", "on", "bug", "workload", "faults")
 
 REAL_ONLY = ("plan", "bounds", "hosts", "jobs", *(flag_of(name).removeprefix("--") for name in NUMBERS))
 """The keys of an entry that apply only to real runs."""
+
+SHARED = (
+    *("nodes", "at", "commands", "load", "check", "recovery", "accept", "image", "program"),
+    *("upgrade-to", "disk", "spare", "without"),
+    *(flag_of(name).removeprefix("--") for name in NUMBERS),
+)
+"""The keys that all tests of an entry share, and that a system may refuse."""
 
 USUAL_CANARY = ("kv", "ack-before-sync")
 """The canary for each backend on which the plan names none."""
@@ -117,16 +125,30 @@ class _Reader:
         try:
             yield
         except UsageError as error:
-            # If the message names another option of `run` that the entry has as a key, point there.
-            entry = self._document[str(path[0])][path[1]]
-            sentence = str(error)
-            named = [each for each in OPTION.findall(sentence) if each in entry and each not in path]
-            sentence = OPTION.sub(
-                lambda option: f"`{option[1]}`" if option[1] in WORDS else option[0], sentence
-            )
-            name = registry.find("systems", system).value.name if system else ""
-            sentence = sentence if sentence.startswith(name) else f"{name}: {sentence}"
-            raise self.mistake(sentence, (*path[:2], named[0]) if named else path) from error
+            raise self.mistake(_for_a_plan(error, system), path) from error
+
+    def _check(self, test: Test, entry: Entry, number: int, *path: str | int) -> None:
+        """Check a test that has just got the key at `path` of its entry. Raises UsageError with a position.
+
+        The keys that all tests of an entry share can be checked only once there is a system. So if the test
+        would do without one of those, the error points there.
+        """
+        try:
+            test.check()
+        except UsageError as error:
+            shared = (key for key in self._document["tests"][number] if key in SHARED)
+            key = next((key for key in shared if self._passes_without(key, test, entry, number)), None)
+            at = ("tests", number, *((key,) if key else path))
+            raise self.mistake(_for_a_plan(error, test.system), at) from error
+
+    def _passes_without(self, key: str, test: Test, entry: Entry, number: int) -> bool:
+        field = next(field for field in fields(Entry) if field.encode_name == key)
+        try:
+            common = self._common(structs.replace(entry, **{field.name: field.default}), number)
+            replace(test, nodes=common.nodes, numbers=common.numbers, settings=common.settings).check()
+        except UsageError:
+            return False
+        return True
 
     def _check_whole(self, plan: CampaignPlan) -> None:
         """Check what needs no system to be loaded."""
@@ -196,7 +218,7 @@ class _Reader:
                 for before in found:
                     with self._at("tests", number, name, *at, system=before.system or value):
                         grown.append(_with(before, name, value))
-                        grown[-1].check()
+                    self._check(grown[-1], entry, number, name, *at)
             found = grown
         if entry.skip_idle is not None:
             found = [*self._with_settings(found, SKIP_IDLE, entry.skip_idle, number, "skip-idle")]
@@ -305,6 +327,13 @@ class _Reader:
             return os.path.abspath(self._path.parent / name)  # noqa: PTH100  a link keeps its name
         is_file = colon and is_path(place)
         return f"{(self._path.parent / place).resolve()}:{attribute}" if is_file else name
+
+
+def _for_a_plan(error: UsageError, system: str) -> str:
+    """Return an error's message with keys in place of the options of `run`, and with the system's name."""
+    sentence = OPTION.sub(lambda option: f"`{option[1]}`" if option[1] in WORDS else option[0], str(error))
+    name = registry.find("systems", system).value.name if system else ""
+    return sentence if sentence.startswith(name) else f"{name}: {sentence}"
 
 
 def _with(test: Test, name: str, value: Any) -> Test:

@@ -270,7 +270,7 @@ def _kept(made: RunDirectory) -> RunDirectory:
 def outcome_of_replays(
     store: Path, verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night, rate: ReplayRate
 ) -> Night:
-    """Return what the replays of a plan say about one of its findings, whose earlier replays had this `rate`."""
+    """Return what the replays of a plan say about one of its findings. `rate` is that of earlier replays."""
     failures = failures_among(verdicts)
     passed = count_passes(verdicts)
     shown = sum(shows(finding, verdict) for verdict in failures)
