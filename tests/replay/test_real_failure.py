@@ -21,7 +21,7 @@ from splitbrain.plugins import allowed_code, registry
 from splitbrain.replay.moved_calls import Aims
 from splitbrain.replay.real_failure import Rate, passes_needed, repeat_failure
 from splitbrain.replay.simulated_run import keep_case
-from splitbrain.spec.code_identity import identify
+from splitbrain.spec.code_identity import CodeIdentity, identify
 from splitbrain.spec.record import stored_record, write_record
 from splitbrain.store.directory import RunDirectory
 from splitbrain.verdict import Gate, Verdict
@@ -222,12 +222,13 @@ def test_a_bug_is_not_gone_before_each_new_call_was_struck(stored, tmp_path, bug
     violated, failed = stored
     kill = PlannedFault("crash", "kill", 0.1, when=Trigger("write state"))
     record = stored_record(failed)
-    record = replace(record, revision="broken", spec=replace(record.spec, plan=Plan(1, 2.0, faults=(kill,))))
+    spec = replace(record.spec, plan=Plan(1, 2.0, faults=(kill,)))
+    record = replace(record, tested=CodeIdentity(files={"db.py": "broken"}), spec=spec)
     write_record(failed, record)
     # The fix has put more calls in the place of the recorded one than it takes passes.
     fixed = RunDirectory(shutil.copytree(failed.path, tmp_path / "fixed"))
     outcome = replace(record.outcome, crash_points=tuple(calls(*(f"write {n}" for n in range(10)))))
-    write_record(fixed, replace(record, revision="fixed", outcome=outcome))
+    write_record(fixed, replace(record, tested=CodeIdentity(files={"db.py": "fixed"}), outcome=outcome))
     passed = dataclasses.replace(violated, valid=True, checks=(), gates=())
     missed = dataclasses.replace(passed, gates=[Gate("triggers-fired", held=False)])
 
