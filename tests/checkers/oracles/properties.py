@@ -164,7 +164,30 @@ def allows_locks(history, _notes):
         others = inside - {(call.key, call.process)}
         return [others] * all(key != call.key for key, _ in others)
 
-    return some_order(sections, frozenset(), step)
+    return some_order(sections, frozenset(), step) and not any(
+        _spoils(*one, *other) for one, other in permutations(_writes_of_holders(history), 2)
+    )
+
+
+def _writes_of_holders(history):
+    """Yield each acknowledged write of a lock's holder, with its acquire and with its read, if it has one."""
+    for process in set(history.process):
+        acquire = read = None
+        for call in (call for call in history if call.process == process):
+            if call.f in ("acquire", "release"):
+                has_lock = call.f == "acquire" and call.status == "ok" and call.result is not False
+                acquire, read = call if has_lock else None, None
+            elif acquire and call.status == "ok" and call.f == "read":
+                read = read or call
+            elif acquire and call.status == "ok":
+                yield acquire, read, call
+                read = None
+
+
+def _spoils(acquire, read, write, other_acquire, _other_read, other_write):
+    """Another's write comes between a holder's read and write, or a later holder's before a blind write."""
+    began_later = other_write.invoke > read.complete if read else other_acquire.invoke > acquire.complete
+    return write.key == other_write.key and began_later and other_write.complete < write.invoke
 
 
 def draw_queue(random):

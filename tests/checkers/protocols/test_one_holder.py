@@ -48,6 +48,9 @@ def checked(script):
         pytest.param("1a 1r 2a 2r 1w 2w", id="a lock that excludes nobody"),
         pytest.param("1a 1r 2a 2r 2w 1r 1w", id="a later read excuses nothing"),
         pytest.param("1a 1r 2a 2r 2w( 1w 2w)", id="either write falls into the other section"),
+        pytest.param("1a 1r 2a 2w 1w", id="the new holder did not read"),
+        pytest.param("1a 2a 2w 1w", id="neither read"),
+        pytest.param("1a 1r 1w 2a 2w 1w", id="the former holder writes a second time"),
     ],
 )
 def test_a_write_inside_another_critical_section_is_a_violation(script):
@@ -64,6 +67,8 @@ def test_a_write_inside_another_critical_section_is_a_violation(script):
         pytest.param("1a 1r 2a 2r 2w 2x 1w- 1x", id="the former holder is fenced off"),
         pytest.param("1a 1r 2a 1w 2r 2w", id="the former holder wrote before the new one read"),
         pytest.param("1a 1r 2a 2r( 1w 2r) 2w", id="it may have written before"),
+        pytest.param("1a 2a 1w 2w", id="without reads, the former holder wrote first"),
+        pytest.param("1a 1r 2a 2w( 1w 2w)", id="a write without a read may have come last"),
     ],
 )
 def test_what_proves_no_overwrite_is_valid(script):
