@@ -133,7 +133,7 @@ class NodeDevices:
         if power_cut is None:
             materialise(self._folder)
             return {}
-        result = cut(self._folder, power_cut["seed"], power_cut["tear"])
+        result = cut(self._folder, power_cut["seed"], power_cut["tear"], loses_all=power_cut.get("keep") == 0)
         outcome = {"unsynced": result.unsynced, "kept": result.kept, "torn": result.torn}
         if self.disk is not None:
             volatile = self._cut_power(power_cut)
@@ -144,7 +144,8 @@ class NodeDevices:
 
     def _cut_power(self, power_cut: Mapping[str, Any]) -> dict[str, Any]:
         drawn = {key: power_cut[key] for key in ("seed", "tear", "names")}
-        return self._faulty_disk().order("cut_power", **drawn, **self.disk_model)
+        loses_all = power_cut.get("keep") == 0
+        return self._faulty_disk().order("cut_power", **drawn, loses_all=loses_all, **self.disk_model)
 
     def set_disk(self, **settings: Any) -> dict[str, Any]:
         """Let the disk ignore syncs, be slow or be full from now on, and return its settings."""

@@ -67,8 +67,8 @@ class PowerCut:
 
     `tear` asks that the kept prefix end inside a record where there is one to tear. Outcome:
     {"pid": old, "unsynced": bytes, "kept": bytes, "torn": bool}. With `names`, unsynced creations, renames
-    and deletions can be lost too, and "names_lost" lists those that were. In the simulator, `keep` can say
-    how many unsynced writes survive, in place of the seed.
+    and deletions can be lost too, and "names_lost" lists those that were. `keep` can say how many
+    unsynced writes survive, in place of the seed. On real processes it can only be 0.
     """
 
     node: str

@@ -83,7 +83,10 @@ def _stopping(nodes: tuple[str, ...], actions: list[base.Action]) -> Injection:
 
 @dataclass(frozen=True)
 class ExactPowerCut(Intervention):
-    """Nodes lose power, and `keep` so many of their unsynced writes."""
+    """Nodes lose power, and `keep` so many of their unsynced writes.
+
+    Replay files up to 0.12.0 have it. Since then, `power-cut` has that parameter itself.
+    """
 
     name = "exact-power-cut"
     summary = "kill nodes, and lose all but the first few of their unsynced writes"

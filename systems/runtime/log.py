@@ -299,13 +299,13 @@ def materialise(directory: Path) -> int:
     return _settle(directory, len).kept
 
 
-def cut(directory: Path, seed: int, tear: bool | None = None) -> PowerCutOutcome:
+def cut(directory: Path, seed: int, tear: bool | None = None, *, loses_all: bool = False) -> PowerCutOutcome:
     """Write a seeded prefix of the unsynced bytes of a dead node to its log, as a power cut would.
 
     With `tear` the prefix ends inside a record's JSON, if any record is pending. `tear=False` keeps only
-    complete records. None lets the seed decide.
+    complete records. None lets the seed decide. With `loses_all` the prefix is empty.
     """
-    return _settle(directory, lambda data: _prefix(data, random.Random(seed), tear))
+    return _settle(directory, lambda data: 0 if loses_all else _prefix(data, random.Random(seed), tear))
 
 
 def _settle(directory: Path, choose: Callable[[bytes], int]) -> PowerCutOutcome:

@@ -72,9 +72,18 @@ class FileSystem:
         self._names.sync_all()
 
     def cut_power(
-        self, seed: int, *, tear: bool | None, names: bool, ext4: bool = False, spare: Sequence[str] = ()
+        self,
+        seed: int,
+        *,
+        tear: bool | None,
+        names: bool,
+        loses_all: bool = False,
+        ext4: bool = False,
+        spare: Sequence[str] = (),
     ) -> dict[str, Any]:
         """Lose part of what is not durable, and return the evidence. With `names` that includes names.
+
+        With `loses_all`, nothing of it survives by chance.
 
         With `ext4`, whatever that file system would have written is durable. So are the files whose path or
         name matches a pattern of `spare`. A pattern that begins with `!` is an exception to those before it.
@@ -96,7 +105,7 @@ class FileSystem:
                 inode.contents.sync()
             elif ext4:
                 inode.contents.write_back()
-            cuts.append(cut := inode.contents.cut_power(random, tear))
+            cuts.append(cut := inode.contents.cut_power(random, tear, loses_all=loses_all))
             if (cut.kept < cut.unsynced or inode.contents.size != size) and inode.stat().st_nlink:
                 lost = {"file": path, "bytes": cut.unsynced - cut.kept, "left": inode.contents.size}
                 damaged.append(lost | {"age": round(cut.age, 3)} | ({"ext4": cut.ext4} if cut.ext4 else {}))
@@ -105,7 +114,7 @@ class FileSystem:
             "kept": sum(c.kept for c in cuts),
         }
         if names:
-            undone = self._names.cut_power(Random(f"{seed}/names"), is_spared)
+            undone = self._names.cut_power(Random(f"{seed}/names"), is_spared, loses_all=loses_all)
             now = time.monotonic()
             evidence["names_lost"] = [change.text for change in undone]
             damaged += [

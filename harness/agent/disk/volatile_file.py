@@ -215,11 +215,11 @@ class VolatileFile:
             os.pwrite(self._descriptor(), old, number * PAGE_BYTES)
         self._unwritten.clear()
 
-    def cut_power(self, random: Random, tear: bool | None = None) -> Cut:  # noqa: FBT001  the fault's parameter
+    def cut_power(self, random: Random, tear: bool | None = None, *, loses_all: bool = False) -> Cut:  # noqa: FBT001  the fault's parameter
         """Lose a drawn part of the unsynced changes. With `tear` false, writes survive whole and in order."""
         self.evict()
         unsynced = sum(change.length for change in self._log if isinstance(change, Write))
-        drawn = self._draw_prefix(random)
+        drawn = None if loses_all else self._draw_prefix(random)
         if tear is None:
             tear = drawn is not None and random.random() < TEAR_PROBABILITY
         prefix = drawn or 0

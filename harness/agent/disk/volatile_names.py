@@ -106,13 +106,15 @@ class VolatileNames:
         """Commit every change."""
         self._journal.clear()
 
-    def cut_power(self, random: Random, is_spared: Callable[[str], bool] = lambda _: False) -> list[Change]:
+    def cut_power(
+        self, random: Random, is_spared: Callable[[str], bool] = lambda _: False, *, loses_all: bool = False
+    ) -> list[Change]:
         """Undo a drawn suffix of the changes, and return them, the latest first.
 
         A change of a spared path is committed, and as in a journal, all before it too.
         """
         self._expire()
-        kept = 0 if random.random() < 0.5 else random.randint(0, len(self._journal))
+        kept = 0 if loses_all or random.random() < 0.5 else random.randint(0, len(self._journal))
         spared = [count for count, change in enumerate(self._journal, 1) if any(map(is_spared, change.paths))]
         kept = max([kept, *spared])
         lost = list(self._journal)[kept:][::-1]

@@ -30,6 +30,7 @@ from msgspec.structs import replace
 
 from ...backends import base
 from ...errors import UsageError
+from ...support.typed_json import Count  # noqa: TC001  the type of a parameter, read when a plan is
 from ..base import Draw, Fault, Injection, Room
 from ..evidence import Evidence, Judge, processes_died, processes_run, processes_stopped
 from ..targets import Cluster, ClusterView, UnresolvedTargetError, minority, read_aim, resolve
@@ -209,7 +210,8 @@ class PowerCut(ProcessFault):
     """Nodes are killed, and lose a random part of what they had written without a sync.
 
     `tear` says whether a write may survive in part, and is drawn at random if you leave it out. With `names`,
-    a file's creation, rename or deletion can be lost too, unless its folder was synced.
+    a file's creation, rename or deletion can be lost too, unless its folder was synced. `keep` says how many
+    unsynced writes survive, in place of chance. On real processes it can only be 0.
     """
 
     name = "power-cut"
@@ -224,16 +226,19 @@ class PowerCut(ProcessFault):
     cuts_power = True
     tear: bool | None = None
     names: bool = False
+    keep: Count | None = None
 
     def capabilities(self) -> tuple[str, ...]:
-        """Ask for the faulty disk if names can be lost."""
-        return ("full-disk",) if self.names else self.asks
+        """Ask for the faulty disk if names can be lost, and for the simulator if writes are counted."""
+        of_disk = ("full-disk",) if self.names else self.asks
+        return (*of_disk, "single-steps") if self.keep else of_disk
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
         """Cut the power of the target, a random node by default; each node has a seed of its own."""
         nodes = resolve(entry, view, random, default=1)
+        tear = self.tear if self.keep is None else False
         cuts = tuple(
-            base.PowerCut(node, random.getrandbits(32), self.tear, self.names or None) for node in nodes
+            base.PowerCut(node, random.getrandbits(32), tear, self.names or None, self.keep) for node in nodes
         )
         return self._injection(nodes, cuts, base.Restart, processes_died)
 
