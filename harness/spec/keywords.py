@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import os
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
@@ -54,10 +55,17 @@ def _checked(name: str, value: Any) -> Any:
     return value
 
 
+def _is_file_name(hosts: object) -> bool:
+    """Return whether `hosts` names a file. No host's name begins with a dot or a slash."""
+    if isinstance(hosts, str):
+        return hosts.startswith((".", "/")) or os.path.isfile(hosts)  # noqa: PTH113  it takes any text
+    return isinstance(hosts, Path)
+
+
 def _converted(name: str, value: Any) -> Any:
     """Return a value as the command line would give it."""
-    if name == "hosts" and isinstance(value, Path):
-        return tuple(read_hosts(value))
+    if name == "hosts" and _is_file_name(value):
+        return tuple(read_hosts(Path(value)))
     if name in LISTS_OF_NAMES:
         names = [each.strip() for each in value.split(",")] if isinstance(value, str) else value
         return tuple(map(read_host, names) if name == "hosts" else (each for each in names if each != "none"))
