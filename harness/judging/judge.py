@@ -47,7 +47,6 @@ from ..support.slow_steps import SlowStep, slow_step
 from ..support.typed_json import to_json
 from ..verdict import Cause, Requirement, Verdict, conclude
 from .checks import RecordedRun, as_run
-from .closing import remarks_on_closing
 from .context import context_of
 from .draft import Draft, StoredRun, amendments
 from .gather import history_of_workload
@@ -297,8 +296,6 @@ def _context(
         mishaps=outcome.mishaps,
         size=other_size(run.spec, run.resolved.system),
     )
-    if run.spec.scenario and (idle := remarks_on_closing(judgement.facts)):
-        context["idle"] = idle
     context |= outage_context(judgement, interrupted=outcome.interrupted)
     return context | ({"strike": strike} if strike else {})
 

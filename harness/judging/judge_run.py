@@ -14,7 +14,7 @@ from msgspec import UNSET
 
 from ..spec.run_spec import is_quick, settled_at
 from .checks import RecordedRun, check_clients, check_nodes
-from .closing import check_closing, remarks_on_closing
+from .closing import check_closing
 from .gather import facts_of
 from .real_scenarios import as_real_scenario
 from .remarks.final_reads import unless_one_node_was_read
@@ -47,7 +47,6 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
         checks = [unless_one_node_was_read(judgement.facts, check) for check in checks]
     if run.spec.closing and not any(check.valid is False for check in checks):
         checks = [*checks, *check_closing(facts)]
-        judgement = replace(judgement, remarks=[*judgement.remarks, *remarks_on_closing(facts)])
     judgement = replace(
         judgement, checks=[*checks, *check_words(run.resolved.system, run.outcome.words, checks)]
     )
