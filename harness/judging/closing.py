@@ -1,14 +1,15 @@
 """Judges whether a system served in the *closing* of a scenario (`runner/scenario_driver.py`).
 
 During the test's steps the system need not serve, since a test may ask only nodes that have to refuse. In the
-closing it must, by the rules of any other run. Those rules compare with what was served before the faults,
-of which a scenario may show little. So two more cases are objected to here:
+closing it must, by the rules of any other run, and what makes a run unknown makes a scenario unknown too.
 
-    nothing at all is served any more          a violation, once the system has had all its time
-    no node answers the read of a used key     a doubt
+Those rules compare with what was served before the faults, of which a scenario may show little. So two
+things are decided from the closing itself:
 
-A single node that refuses, and was never seen to serve beside the others, may be a standby. That is only
-remarked.
+- A kind of operation that no node serves is objected to even if the test has never sent one.
+- Nodes that refuse while others serve are taken for standbys, if only one node serves, or if one of those
+  that refuse has never served and was hit by no fault. So if faults break all nodes but one, that shows only
+  in a scenario in which several nodes have served before them.
 """
 
 from __future__ import annotations
@@ -19,6 +20,7 @@ from typing import TYPE_CHECKING
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.values import name_of_key
 
+from ..backends.capabilities import is_adapter
 from ..faults.occurrence import FaultRecord
 from ..verdict import Cause
 from .rules.attempts import FOREVER, commonest_errors
@@ -26,14 +28,16 @@ from .rules.excuses import excuse_for_errors, starvation
 from .rules.keys import FINAL_READS, judge_keys
 from .rules.lapses import has_lasted
 from .rules.objections import Doubt, Objection, seconds, unless
-from .rules.service import judge_service
+from .rules.roles import serving_at_once
+from .rules.service import objection_to, outages
 from .rules.timeline import must_serve
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterable, Iterator, Sequence
 
     from .rules.attempts import Attempt
     from .rules.facts import Facts
+    from .rules.service import Outage
 
 CLOSING = "closing"
 """The name of the check."""
@@ -49,40 +53,116 @@ def as_closing(facts: Facts) -> Facts:
 
 def check_closing(facts: Facts) -> list[CheckResult]:
     """Return the check of the closing, unless it has passed."""
-    if facts.ending.final is None or not must_serve(facts := as_closing(facts)):
+    began = facts.ending.final
+    if began is None or not must_serve(closing := as_closing(facts)):
         return []
-    objections = [*_by_usual_rules(facts, Violation), *_judge_silence(facts, facts.ending.final or 0)]
+    objections = [*_judge_outages(closing), *judge_keys(closing), *_judge_silence(closing, began)]
+    if mistake := adapters_mistake(facts):
+        objections.insert(0, Doubt(Cause.SET_UP, mistake))
     if facts.ending.cut:
         objections.append(Doubt(Cause.DID_NOT_SERVE, f"The scenario did not end: {facts.ending.cut}."))
     if not objections:
         return []
-    first = objections[0]
+    first = min(objections, key=lambda objection: isinstance(objection, Doubt))
     if isinstance(first, Violation):
         return [CheckResult(CLOSING, False, "operations", first.summary, [first])]
     return [CheckResult(CLOSING, "unknown", "operations", first.sentence, cause=first.cause)]
 
 
-def remarks_on_closing(facts: Facts) -> list[str]:
-    """Return a sentence if some nodes refused in the closing, which may be their role."""
-    if facts.ending.final is None:
+def adapters_mistake(facts: Facts) -> str:
+    """Return the error with which the adapter's own code fails each operation of some kind, or "".
+
+    A server that is still recovering may give an answer that the adapter can't read, so it gets its time.
+    """
+    duration = facts.recovery if facts.had_faults else 0
+    for tries in _by_kind(facts.attempts.all.invoked_during(facts.ending.final or 0, FOREVER)):
+        mistakes = [attempt for attempt in tries if attempt.is_adapters_mistake]
+        if has_lasted(mistakes, duration) and not any(attempt.served for attempt in tries):
+            return str(mistakes[-1].error)
+    return ""
+
+
+# What the driver asks while the closing goes on.
+
+
+def awaits_nodes(facts: Facts, kind: str, since: int) -> bool:
+    """Return whether to go on asking the nodes that have refused a kind of operation since some time."""
+    attempts = facts.attempts.all.invoked_during(since, FOREVER)
+    first_success = next((attempt for attempt in attempts if attempt.status == "ok"), None)
+    closing = as_closing(facts)
+    found = [
+        outage
+        for view in closing.with_and_without_aborts
+        for outage in _outages(view, since, allows_hiccups=False)
+        if outage.kind == kind
+    ]
+    if first_success is None:
+        return not any(outage.is_proved for outage in found)
+    is_recovering = facts.had_faults and facts.now < (facts.ending.healed or 0) + facts.recovery
+    later = [attempt for attempt in attempts if attempt.invoked > first_success.ended]
+    if is_recovering and not any(_shows_a_standby(facts, attempt) for attempt in later):
+        return True
+    return any(
+        not has_lasted(lapse.failures, facts.patience_with(node))
+        for outage in found
+        for node, lapse in outage.lapses.items()
+        if not outage.is_proved
+    )
+
+
+def _shows_a_standby(facts: Facts, attempt: Attempt) -> bool:
+    """Return whether a node has turned an operation down although it has nothing left to recover from."""
+    serves_others = facts.attempts.by_node[attempt.node].first_served(facts.ending.final or 0) is not None
+    return attempt.status == "fail" and (serves_others or attempt.node not in _hit(facts))
+
+
+# The usual rule about outages.
+
+
+def _judge_outages(facts: Facts) -> Iterator[Objection]:
+    """Yield the objection to the outages at the end. The driver insists for longer than a recovery takes."""
+    for view in facts.with_and_without_aborts:
+        lasting = [
+            outage
+            for outage in _outages(view, facts.ending.healed or 0)
+            if any(has_lasted(lapse.failures, facts.recovery) for lapse in outage.lapses.values())
+        ]
+        if lasting and view.after_faults is not None:
+            yield objection_to(view, view.after_faults, lasting)
+
+
+def _outages(facts: Facts, since: int, *, allows_hiccups: bool = True) -> list[Outage]:
+    if facts.after_faults is None:
         return []
-    doubts = _by_usual_rules(as_closing(facts), Doubt)
-    return [doubt.sentence for doubt in doubts if isinstance(doubt, Doubt)][:1]
+    found = outages(facts, facts.after_faults, since, allows_hiccups=allows_hiccups)
+    return [outage for outage in found if not _is_of_standbys(facts, outage, since)]
 
 
-def _by_usual_rules(facts: Facts, kind: type) -> list[Objection]:
-    return [each for each in (*judge_service(facts), *judge_keys(facts)) if isinstance(each, kind)]
+def _is_of_standbys(facts: Facts, outage: Outage, since: int) -> bool:
+    tracks = facts.tracks[outage.kind]
+    serving = {node for node, track in tracks.items() if track.first_served(since)}.difference(outage.lapses)
+    if outage.is_total or outage.is_proved or len(serving) < serving_at_once(facts, outage.kind):
+        return False
+    left_alone = outage.lapses.keys() - _hit(facts)
+    return len(serving) == 1 or any(tracks[node].last_served() is None for node in left_alone)
+
+
+def _hit(facts: Facts) -> set[str]:
+    return {node for fault in facts.faults for node in fault.nodes}
+
+
+# What that rule can't see, for lack of a success before the faults.
 
 
 def _judge_silence(facts: Facts, began: int) -> Iterator[Objection]:
-    """Object if nothing was served since the closing `began`, or some read of it by no node."""
+    """Object if nothing was served since the closing `began`, or if no node served some kind or read."""
     attempts = facts.attempts.all.invoked_during(began, FOREVER)
     earlier = [
         attempt for attempt in facts.attempts.all if attempt.invoked < began and attempt.status == "ok"
     ]
-    if not (attempts and earlier):
+    if not (earlier or is_adapter(facts.system)):
         return  # a node may not take operations yet. The test is warned that none has succeeded
-    if not any(attempt.served for attempt in attempts) and has_lasted(attempts, facts.patience):
+    if earlier and not any(attempt.served for attempt in attempts) and has_lasted(attempts, facts.patience):
         summary = (
             f"The system did not recover: no operation succeeded after {seconds(earlier[-1].ended)}. "
             f"{_describe(attempts)}"
@@ -98,6 +178,18 @@ def _judge_silence(facts: Facts, began: int) -> Iterator[Objection]:
             yield Doubt(
                 Cause.DID_NOT_SERVE, f"{what} could not be read after the scenario. {_describe(tries)}"
             )
+    for tries in _by_kind(attempts):
+        if not any(attempt.served for attempt in tries) and has_lasted(tries, facts.recovery):
+            yield Doubt(
+                Cause.DID_NOT_SERVE, f"No {tries[0].kind} succeeded after the scenario. {_describe(tries)}"
+            )
+
+
+def _by_kind(attempts: Iterable[Attempt]) -> list[list[Attempt]]:
+    groups: dict[str, list[Attempt]] = {}
+    for attempt in attempts:
+        groups.setdefault(attempt.kind, []).append(attempt)
+    return list(groups.values())
 
 
 def _reads(facts: Facts, attempts: Sequence[Attempt]) -> list[list[Attempt]]:

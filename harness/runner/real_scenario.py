@@ -35,7 +35,7 @@ class RealScenarioDriver(ScenarioDriver):
         run.machine.forget()
         if run.phases.nemesis.status.settled:
             run.record(healed=run.now())
-        if run.spec.closing:
+        if self._director.recorded(run.spec).closing:  # the steps may have ruled it out
             self._let_replicas_catch_up()
             self.close()
         self.wait_for_nodes_to_stay_up()

@@ -5,7 +5,8 @@ which one usual client for each node sends:
 
 1. the workload's final operations, such as the drain of a queue or the wait for its jobs;
 2. a read of each key that the scenario has used (`scenario_reads.py`);
-3. after a fault, the write of a new key, which leaves the scenario's own keys as they are;
+3. after a fault, the write of a new key, which leaves the scenario's own keys as they are. If the workload
+   has final operations, a write comes before them, since they give up too soon to prove an outage;
 4. the workload's usual operations, if it had none of the above.
 
 The workload's usual operations don't come first, as in other runs, since they could overwrite a lost write or
@@ -15,19 +16,20 @@ repeat one of the test's values. `judging/closing.py` judges the service. Times 
 from __future__ import annotations
 
 from dataclasses import dataclass
+from functools import partial
+from itertools import count
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 from .. import generators as gen
 from ..generators.base import Wrapper
-from ..judging.closing import as_closing
-from ..judging.rules import waiting
+from ..judging.closing import adapters_mistake, awaits_nodes
 from ..judging.rules.thresholds import MIN_REFUSALS, SETTLE, WAIT_FACTOR
 from ..plugins.source_files import is_ours
 from ..workloads.final import FIRST_PROBE, RETRY_SECONDS
 from .job_drain import JobDrain
 from .read_back import Round, visit_keys
-from .scenario_reads import completions, final_operations, new_key, reads_of_keys
+from .scenario_reads import completions, final_operations, first_write, new_key, new_write, reads_of_keys
 from .script_driver import ScriptDriver
 
 if TYPE_CHECKING:
@@ -92,6 +94,7 @@ class ScenarioDriver(ScriptDriver):
 
         began = run.now()
         run.record(final=began, insisted=True)
+        self._write_first(done)
         self._send_final_operations(done)
         if reads := reads_of_keys(workload, self._options, done):
             run.record(read_back=run.now(), keys=len(reads))
@@ -99,6 +102,22 @@ class ScenarioDriver(ScriptDriver):
             self._write_anew(keys)
         if not run.recorder.attempts.all.invoked_during(began, run.now()):
             self._send_usual_operations(keys)
+
+    def _write_first(self, done: Sequence[gen.Completion]) -> None:
+        """Write through each node before the final operations, and tell them which nodes refuse."""
+        run = self.run
+        workload = run.workload
+        write = partial(first_write, workload, self._options, done, had_faults=run.facts().had_faults)
+        numbers = count(FIRST_PROBE + FIRST_PROBE // 2)  # the final operations have numbers of their own
+        if not is_ours(type(workload)) or (example := write(0)) is None:
+            return
+        began = run.now()
+        may_be_refused = example["f"] == "transfer"  # for lack of money
+        self._visit([example["key"]], lambda _key: write(next(numbers)), needs_ok=not may_be_refused)
+        attempts = run.recorder.attempts.all.invoked_during(began, run.now())
+        serving = {attempt.process % len(self._threads) for attempt in attempts if attempt.served}
+        workload.expects_refusals = not serving
+        workload.standbys = set(range(len(self._threads))) - serving if serving else ()
 
     def _send_final_operations(self, done: Sequence[gen.Completion]) -> None:
         run = self.run
@@ -120,27 +139,23 @@ class ScenarioDriver(ScriptDriver):
         if not (keys and self.run.facts().had_faults and is_ours(type(workload))):
             return
         key = new_key(keys[-1], keys)
-        numbers = iter(range(FIRST_PROBE, 2 * FIRST_PROBE))
-        if workload.write_back(key, self._options, 0) is not None:
-            self._visit([key], lambda key: workload.write_back(key, self._options, next(numbers)))
+        numbers = count(FIRST_PROBE)
+        if new_write(workload, self._options, key, 0) is not None:
+            self._visit([key], lambda key: new_write(workload, self._options, key, next(numbers)))
 
-    def _visit(self, keys: list[Any], operation: Callable[[Any], Any]) -> None:
+    def _visit(self, keys: list[Any], operation: Callable[[Any], Any], *, needs_ok: bool = True) -> None:
         """Perform an operation on each key through each node, until it is served or has had its time."""
         run = self.run
         began = run.now()
         patience = run.facts().patience
-        attempts = run.recorder.attempts.all
-        recovered_by = (run.ending.healed or 0) + run.facts().recovery
 
         def must_go_on() -> bool:
             if run.now() >= began + self._longest_wait:
                 return False
-            so_far = attempts.invoked_during(began, run.now())
-            if run.now() < recovered_by or not any(attempt.status == "ok" for attempt in so_far):
-                return True
-            return waiting.must_serve_kind(as_closing(run.facts()), so_far[0].kind, began)
+            so_far = run.recorder.attempts.all.invoked_during(began, run.now())
+            return not so_far or awaits_nodes(run.facts(), so_far[0].kind, began)
 
-        visits = Round(operation, keys[-1], patience, must_go_on, is_divided=False, needs_ok=True)
+        visits = Round(operation, keys[-1], patience, must_go_on, is_divided=False, needs_ok=needs_ok)
         self._send(visit_keys(keys, visits, concurrency=len(self._threads), nodes=len(self._nodes)))
 
     def _send_usual_operations(self, keys: Sequence[Any]) -> None:
@@ -162,7 +177,7 @@ class ScenarioDriver(ScriptDriver):
     def _send(self, operations: gen.Liftable, until: Callable[[], object] = lambda: False) -> None:
         """Run operations to their end, unless a node crashes or they bring nothing new any more."""
         run = self.run
-        if run.stopped:
+        if run.stopped or self._is_adapter_broken():
             return
         began = run.now()
         silence = SILENT_PATIENCES * self._longest_wait // WAIT_FACTOR
@@ -174,7 +189,7 @@ class ScenarioDriver(ScriptDriver):
         def is_over() -> object:
             if run.now() > began + SETTLE:
                 run.measure_machine(run.now())
-            return interpreter.done or until() or is_silent()
+            return interpreter.done or until() or is_silent() or self._is_adapter_broken()
 
         run.recorder.watch_for_news()
         interpreter.go_on(self._confined(operations))
@@ -182,6 +197,10 @@ class ScenarioDriver(ScriptDriver):
         if is_silent():
             run.record(cut="the final operations brought no new result any more")
         run.phases.drain()
+
+    def _is_adapter_broken(self) -> bool:
+        last = next(reversed(self.run.recorder.attempts.all), None)
+        return last is not None and last.is_adapters_mistake and bool(adapters_mistake(self.run.facts()))
 
 
 @dataclass(frozen=True, slots=True)

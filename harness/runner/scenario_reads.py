@@ -1,4 +1,4 @@
-"""The operations that read back what a scenario has written (`scenario_driver.py`).
+"""The operations that read back what a scenario has written, and write anew (`scenario_driver.py`).
 
 A workload knows how to read the keys that it has chosen itself. A test chooses other keys, cells and
 accounts, so the workload's reads are fitted to the scenario's completed operations, which are called `done`.
@@ -11,6 +11,7 @@ from itertools import count
 from typing import TYPE_CHECKING, Any
 
 from .. import generators as gen
+from ..workloads import leases, queues, sets
 from ..workloads.queues import FifoQueue, QueueWorkload
 from ..workloads.sets import SetWorkload
 from .interpreter import NEMESIS
@@ -86,6 +87,50 @@ def _read(
         named = [transfer[end] for transfer in transfers for end in ("from", "to") if end in transfer]
         return {**read, "value": _distinct(named) or read["value"]}
     return read
+
+
+def first_write(
+    workload: Workload,
+    options: Mapping[str, Any],
+    done: Sequence[gen.Completion],
+    number: int,
+    *,
+    had_faults: bool,
+) -> Mapping[str, Any] | None:
+    """Return the write that goes before the final operations of a built-in workload, if there is one."""
+    keys = [completion.invocation.key for completion in done]
+    if isinstance(workload, SetWorkload):
+        return {"f": "add", "key": keys[-1] if keys else sets.KEY, "value": number}
+    if isinstance(workload, QueueWorkload | FifoQueue):
+        return {"f": "enqueue", "key": keys[-1] if keys else queues.KEY, "value": number}
+    return _write_after_faults(workload, options, done, number) if had_faults else None
+
+
+def _write_after_faults(
+    workload: Workload, options: Mapping[str, Any], done: Sequence[gen.Completion], number: int
+) -> Mapping[str, Any] | None:
+    if workload.name == "lease":
+        return {"f": "grant", "key": f"{leases.PREFIX}{number}", "value": options["ttl"]}
+    if workload.name == "sessions":
+        keys = [completion.invocation.key for completion in done]
+        return {"f": "put", "key": new_key("new", keys), "value": number}
+    transfers = [one.invocation for one in done if one.invocation.f == "transfer" and one.type == "ok"]
+    if workload.name == "plain-bank" and transfers:
+        last = transfers[-1]
+        back = {"from": last.value["to"], "to": last.value["from"], "amount": 1}
+        return {"f": "transfer", "key": last.key, "value": back}
+    return None
+
+
+def new_write(
+    workload: Workload, options: Mapping[str, Any], key: Any, number: int
+) -> Mapping[str, Any] | None:
+    """Return the write of a new key with which a built-in workload follows its reads, if there is one."""
+    if workload.model == "consensus":
+        return {"f": "propose", "key": key, "value": f"p{number}"}
+    if workload.model == "overdraft-bank":
+        return {"f": "transfer", "key": key, "value": {"from": "a0", "to": "a1", "amount": number % 1000 + 1}}
+    return workload.write_back(key, options, number)
 
 
 def new_key(key: Any, used: Sequence[Any]) -> Any:

@@ -110,6 +110,8 @@ class Workload(ABC):
     """Those of the `optional_functions` that the system has. A run sets it."""
     expects_refusals: bool = False
     """Whether some nodes will refuse the final operations, as followers may. The run sets it."""
+    standbys: Collection[int] = ()
+    """The threads whose nodes refuse writes while others take them. A scenario sets it before its end."""
     catch_up_seconds: float = 0.0
     """How long `final_generator` may wait for replicas. A run sets it to the system's `recovery`."""
 

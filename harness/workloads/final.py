@@ -26,6 +26,8 @@ from ..generators.base import EXHAUSTED, Wrapper
 from .numbered import numbered
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from ..generators import Answer, Context, Event, Generator, Liftable
 
 RETRY_SECONDS = 0.25
@@ -40,15 +42,30 @@ ROUNDS = 8
 
 
 def after_recovery(
-    write: str, key: str, final: Liftable, seconds: float = RECOVERY_TIMEOUT_SECONDS
+    write: str,
+    key: str,
+    final: Liftable,
+    seconds: float = RECOVERY_TIMEOUT_SECONDS,
+    standbys: Collection[int] = (),
 ) -> Liftable:
     """Return `final`, once every client has had a write acknowledged and the replicas had time to catch up.
 
     `write` names the operation. Its values are greater than any of the run before. It is tried for some
-    `seconds`.
+    `seconds`, but not on the threads of `standbys`.
     """
-    probe = numbered(gen.each_thread(until_ok({"f": write, "key": key})), write, first=FIRST_PROBE)
+    writes = on_each_thread(until_ok({"f": write, "key": key}), standbys, None)
+    probe = numbered(writes, write, first=FIRST_PROBE)
     return gen.phases(gen.time_limit(seconds, probe), gen.sleep(QUIET_SECONDS), final)
+
+
+def on_each_thread(usual: Liftable, standbys: Collection[int], of_standbys: Liftable) -> Generator:
+    """Return the `usual` operations on each thread, and others on the threads of `standbys`."""
+    if not standbys:
+        return gen.each_thread(usual)
+    return gen.any_of(
+        gen.on_threads(lambda thread: thread not in standbys, gen.each_thread(usual)),
+        gen.on_threads(standbys, gen.each_thread(of_standbys)),
+    )
 
 
 def until_ok(operation: dict[str, str]) -> Liftable:

@@ -46,7 +46,8 @@ class QueueWorkload(Workload):
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return dequeues by all clients until the queue stays empty."""
-        return after_recovery("enqueue", KEY, Drain(round(options["redelivery"] * SECOND)))
+        drain = Drain(round(options["redelivery"] * SECOND))
+        return after_recovery("enqueue", KEY, drain, standbys=self.standbys)
 
 
 class FifoQueue(Workload):
@@ -66,7 +67,8 @@ class FifoQueue(Workload):
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return dequeues by all clients until the queue stays empty."""
-        return after_recovery("enqueue", KEY, Drain(round(options["redelivery"] * SECOND), f="dequeue"))
+        drain = Drain(round(options["redelivery"] * SECOND), f="dequeue")
+        return after_recovery("enqueue", KEY, drain, standbys=self.standbys)
 
 
 @dataclass(frozen=True, slots=True)

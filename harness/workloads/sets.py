@@ -7,7 +7,7 @@ from typing import Any, ClassVar
 from .. import generators as gen
 from ..generators import Liftable
 from .base import Workload
-from .final import after_recovery, until_converged, until_ok
+from .final import after_recovery, on_each_thread, until_converged, until_ok
 from .numbered import numbered
 from .unusual import other_values, sent_again, with_unusual
 
@@ -41,13 +41,14 @@ class SetWorkload(Workload):
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
         """Return one successful read by each client, and more until the replicas have caught up."""
-        each = gen.each_thread(until_ok({"f": "final-read", "key": KEY}))
+        read = {"f": "final-read", "key": KEY}
+        everywhere = on_each_thread(until_ok(read), self.standbys, read)
         if self.expects_refusals:
-            reads = gen.time_limit(REFUSED_SECONDS, each)
+            reads = gen.time_limit(REFUSED_SECONDS, everywhere)
             once = after_recovery("add", KEY, reads, REFUSED_SECONDS)
         else:
-            reads = gen.time_limit(FINAL_READ_TIMEOUT_SECONDS, each)
-            once = after_recovery("add", KEY, reads)
+            reads = gen.time_limit(FINAL_READ_TIMEOUT_SECONDS, everywhere)
+            once = after_recovery("add", KEY, reads, standbys=self.standbys)
         return until_converged(once, reads, self.catch_up_seconds) if self.catch_up_seconds else once
 
 
