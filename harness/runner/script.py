@@ -10,7 +10,7 @@ from functools import cache
 from operator import attrgetter
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.contract import SECOND, Client, Complete, Invoke, SetTimer, TimerFired
+from splitbrain.systems.contract import SECOND, Client, Complete, Invoke, Send, SetTimer, TimerFired
 
 from ..backends.capabilities import is_adapter
 from ..generators import Answer, Context, Generator, Invocation, Pending
@@ -70,6 +70,22 @@ class _MadeOnFirstUse(Client):
         return self._make().step(event, now)
 
 
+class _Addressing(Client):
+    """Tells the session of an adapter whether its operations have to go to its own node."""
+
+    def __init__(self, client: Client, *, is_direct: bool) -> None:
+        self._client = client
+        self._is_direct = is_direct
+
+    def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
+        return [
+            effect._replace(body={**effect.body, "direct": self._is_direct})
+            if isinstance(effect, Send)
+            else effect
+            for effect in self._client.step(event, now)
+        ]
+
+
 class _Insisting(Client):
     """Repeats an operation that an adapter's server has refused, as the clients of our own nodes do.
 
@@ -106,13 +122,14 @@ def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
         # A client is named after its process, as in "c7". A thread's processes differ by the concurrency.
         thread = int(name.removeprefix("c")) % case.concurrency
         if thread >= tied_threads:
-            return system.client(name, nodes, preferred, settings)
+            usual = system.client(name, nodes, preferred, settings)
+            return _Addressing(usual, is_direct=False) if is_adapter(system) else usual
 
         def make() -> Client:
             chosen = case.known_nodes.get(str(thread), ()) if case.known_nodes else ()
             known = [node for node in nodes if node == preferred or node in chosen]
             made = system.client(name, known, preferred, settings)
-            return _Insisting(made) if is_adapter(system) else made
+            return _Insisting(_Addressing(made, is_direct=True)) if is_adapter(system) else made
 
         return _MadeOnFirstUse(make)
 

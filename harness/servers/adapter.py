@@ -242,6 +242,13 @@ class Servers(System):
         """Return what one session passes to its operations as `db`: a client, or any object of your own."""
         raise NotImplementedError
 
+    def connect_directly(self, node: ServerNode, timeout: float) -> Any:
+        """Return a `db` whose operations go to this node only. Define it if `connect` finds the leader.
+
+        The steps of a scenario use it, so that `at=` reaches the node that it names.
+        """
+        raise NotImplementedError
+
     def close(self, db: Any) -> Any:
         """End a session; by default with `db.close()`, if there is such a method."""
         return db.close() if hasattr(db, "close") else None
@@ -328,6 +335,11 @@ class Servers(System):
         of_roles = [name for role in roles_of(cls).values() for name in role.tolerates or ()]
         gentler = ["stop"] if "kill" in of_roles else []  # it may end in a kill, and is no worse
         return tuple(dict.fromkeys((*of_roles, *gentler, *upkeep)))
+
+    @classmethod
+    def finds_the_leader(cls) -> bool:
+        """Return whether the operations of a usual session may go to another node than its own."""
+        return cls.connect_directly is not Servers.connect_directly
 
     @classmethod
     def obstacle(cls, fault: str, abilities: Collection[str], on: str) -> str:

@@ -148,6 +148,7 @@ class SessionPool:
                 operation = json.loads(line)
                 began = time.monotonic()
                 session.allow(TIMEOUT_SHARE * operation.get("seconds", 0.0))
+                session.is_direct = operation.get("direct")
                 if route(preferred) == session.node:
                     result = self._perform(session, operation)
                 else:  # a process keeps its connection until an unknown outcome ends it

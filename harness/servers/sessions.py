@@ -6,12 +6,15 @@ import inspect
 import json
 import time
 from contextlib import nullcontext, suppress
+from dis import opname
 from threading import Thread
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import Complete
 from splitbrain.systems.errors import ABORT, refusal
 
+from ..errors import UsageError
+from ..plugins.source_files import source_of
 from ..support.server_records import ADAPTERS_MISTAKE
 from .adapter import Aborted, Failed
 from .banks import BALANCE, PLAIN_BANK, READS
@@ -30,6 +33,9 @@ if TYPE_CHECKING:
 
 PROGRAMMING_ERRORS = (NameError, AttributeError, TypeError, ImportError, NotImplementedError)
 """Exceptions that usually indicate a mistake in the adapter, not a server error."""
+
+ERRORS_OF_VALUES = (ValueError, KeyError, IndexError, ZeroDivisionError)
+"""Exceptions that indicate such a mistake if they arise in the adapter's own code, as from `int("bar")`."""
 
 WRITES = frozenset({"write", "put", "append", "delete", "add", "enqueue", "release"})
 """Operations that often have no result. Client libraries return all sorts of things for them."""
@@ -105,6 +111,8 @@ class Session:
         self.node = node
         self.connecting: Callable[[float], AbstractContextManager[Any]] = nullcontext
         """Surrounds each attempt to connect, given its timeout, and may refuse it with `Failed`."""
+        self.is_direct: bool | None = None
+        """Whether a scenario needs its operations to reach this very node. None in any other run."""
         self._model = model or adapter.workload
         self._adapter = adapter
         self._call = call
@@ -121,6 +129,8 @@ class Session:
                 "connect" if self.node.port or self.node.role == clients_role(type(self._adapter)) else None
             )
             method = method_of(type(self._adapter), "connect", self.node.role) or usual
+            if self.is_direct and self._adapter.finds_the_leader():
+                method = "connect_directly"
             connect = getattr(self._adapter, method) if method else lambda node, _timeout: node
             self._connections.adopt_thread()
             with self.connecting(self._timeout):
@@ -159,6 +169,12 @@ class Session:
 
     def perform(self, f: str, key: Any, value: Any) -> Complete:
         """Carry an operation out, once, and return its outcome."""
+        outcome = self._perform(f, key, value)
+        if self.is_direct is False and self._adapter.finds_the_leader():  # so nobody knows who was asked
+            return outcome._replace(fields={**outcome.fields, "node": ""})
+        return outcome
+
+    def _perform(self, f: str, key: Any, value: Any) -> Complete:
         adapter = self._adapter
         began = time.monotonic()
         name = "connect"
@@ -216,12 +232,26 @@ class Session:
             outcome = "fail"
             # Only an unknown outcome brings a new session, and the library may be left in mid-request.
             self.disconnect()
-        if isinstance(error, PROGRAMMING_ERRORS):
+        if isinstance(error, UsageError):
+            return Complete("fail", error=str(error), fields={ADAPTERS_MISTAKE: True})
+        if isinstance(error, PROGRAMMING_ERRORS) or _is_slip(type(self._adapter), error):
             mistake = blame(type(self._adapter), method, error)
             return Complete(outcome, error=mistake, fields={ADAPTERS_MISTAKE: True})
         return Complete(
             outcome, error=error_text(error, self.node.endpoint.scrub if self.node.endpoint else str)
         )
+
+
+def _is_slip(adapter: type[Servers], error: BaseException) -> bool:
+    """Return whether one of the `ERRORS_OF_VALUES` arose in an adapter's file, and not by a `raise`."""
+    innermost = error.__traceback__
+    if type(error) not in ERRORS_OF_VALUES or innermost is None:
+        return False
+    while innermost.tb_next is not None:
+        innermost = innermost.tb_next
+    code = innermost.tb_frame.f_code
+    is_deliberate = opname[code.co_code[innermost.tb_lasti]] == "RAISE_VARARGS"
+    return not is_deliberate and code.co_filename in map(source_of, adapter.__mro__)
 
 
 def is_refusal(error: BaseException | None) -> bool:

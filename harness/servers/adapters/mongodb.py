@@ -62,9 +62,16 @@ class MongoDB(Servers):
             serverSelectionTimeoutMS=timeout * 500, socketTimeoutMS=timeout * 1000, connect=False,
         )  # fmt: skip
         own: MongoClient[Any] = MongoClient(
-            node.address, node.port, directConnection=True, timeoutMS=timeout * 1000, connect=False
-        )
+            node.address, node.port, directConnection=True, timeoutMS=timeout * 1000, connect=False,
+            retryWrites=False, retryReads=False,
+        )  # fmt: skip
         return Db(routed.test.cells, own, hosts)
+
+    def connect_directly(self, node: ServerNode, timeout: float) -> Db:
+        db = self.connect(node, timeout)
+        db.cells.database.client.close()
+        concerns = {"write_concern": db.cells.write_concern, "read_concern": db.cells.read_concern}
+        return db._replace(cells=db.own.test.cells.with_options(**concerns))
 
     def close(self, db: Db) -> None:
         db.cells.database.client.close()

@@ -26,6 +26,7 @@ from nats.aio.client import Client
 from nats.js.api import AckPolicy, ConsumerConfig, DeliverPolicy
 from nats.js.errors import NotFoundError
 
+from splitbrain.errors import UsageError
 from splitbrain.servers import Failed, ServerNode, Servers, maintenance
 
 
@@ -87,11 +88,13 @@ class Nats(Servers):
         return node.name not in await _replicas(db)
 
     async def add(self, db: Client, key: str, value: int) -> None:
+        _require_subject(key)
         await db.jetstream().publish(key, b"%d" % value, timeout=self.timeout)
 
     enqueue = add
 
     async def final_read(self, db: Client, key: str) -> list[int]:
+        _require_subject(key)
         streams = db.jetstream(timeout=self.timeout)
         try:
             last = (await streams.stream_info("test")).state.last_seq
@@ -144,6 +147,11 @@ class Nats(Servers):
                     yield [message.metadata.sequence.stream, *json.loads(message.data)]
         finally:
             await messages.unsubscribe()
+
+
+def _require_subject(key: str) -> None:
+    if key not in ("set", "queue"):
+        raise UsageError(f'The stream has no subject {key!r}; use the key "set", or "queue" for a queue.')
 
 
 async def _replicas(db: Any) -> dict[str, bool]:

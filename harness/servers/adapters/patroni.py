@@ -14,6 +14,7 @@ Patroni 3.2.2 and later wait at least 20 s before they fail over, so give them a
 # mypy: disable-error-code="assignment, dict-item"
 
 import json
+from dataclasses import replace
 from typing import Any
 from urllib.request import Request, urlopen
 
@@ -104,6 +105,9 @@ class Patroni(PostgreSQL):
         )  # fmt: skip
         db.node = node
         return db
+
+    def connect_directly(self, node: ServerNode, timeout: float) -> Any:
+        return self.connect(replace(node, cluster=(node,)), timeout)
 
     def ready(self, db: Any) -> bool:
         replicas = [each for (each,) in db.execute("SELECT sync_state FROM pg_stat_replication")]

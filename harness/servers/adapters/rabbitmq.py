@@ -11,6 +11,7 @@ from typing import Any
 
 import pika
 
+from splitbrain.errors import UsageError
 from splitbrain.servers import Failed, ServerNode, Servers
 
 QUEUE = "queue"
@@ -92,10 +93,12 @@ class RabbitMQ(Servers):
         db.queue_declare(QUEUE, passive=True)
 
     def enqueue(self, db: Any, key: str, value: int) -> None:
+        _require_queue(key)
         _require_open(db)
         db.basic_publish("", key, b"%d" % value, pika.BasicProperties(delivery_mode=2), mandatory=True)
 
     def dequeue(self, db: Any, key: str) -> int | None:
+        _require_queue(key)
         _require_open(db)
         try:
             delivery, _, body = db.basic_get(key)
@@ -107,6 +110,11 @@ class RabbitMQ(Servers):
         return int(body)
 
     final_dequeue = dequeue
+
+
+def _require_queue(key: str) -> None:
+    if key != QUEUE:
+        raise UsageError(f'There is no queue {key!r}; use the key "{QUEUE}".')
 
 
 def _require_open(channel: Any) -> None:

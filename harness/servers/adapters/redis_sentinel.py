@@ -81,6 +81,10 @@ class RedisSentinel(Servers):
             sentinel.master_for("test"), redis.Redis(node.address, node.port, **options), sentinel.sentinels
         )
 
+    def connect_directly(self, node: ServerNode, timeout: float) -> Db:
+        db = self.connect(node, timeout)
+        return db._replace(primary=db.own)
+
     def close(self, db: Db) -> None:
         for each in (db.primary, db.own, *db.sentinels):
             each.close()
@@ -98,6 +102,8 @@ class RedisSentinel(Servers):
             db.primary.sadd(key, value)
         except MasterNotFoundError as error:
             raise Failed("no primary") from error
+        except redis.ReadOnlyError as error:
+            raise Failed("a replica takes no writes") from error
 
     def final_read(self, db: Db, key: str) -> list[int]:
         db.primary.connection_pool.disconnect()  # ask the sentinels again: a former primary may still answer
