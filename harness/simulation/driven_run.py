@@ -36,11 +36,13 @@ from ..runner.script import script
 from ..spec.run_spec import ScriptedOperation
 from .programs import refusals_as_usage_errors, simulated_classes
 from .simulate import Session, cluster_of, simulate
+from .snapshots import NodeView, Snapshot
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from ..backends.sim.chosen_messages import Message
+    from ..backends.sim.trace import TraceEntry
     from ..faults.base import Fault
     from ..faults.occurrence import Occurrence
     from ..faults.plan import Target, Trigger
@@ -96,7 +98,9 @@ def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]
 
 
 class DrivenRun:
-    """A run that began with an `empty_case`. Times are nanoseconds since then.
+    """A run that began with an `empty_case`. It is a `ScenarioRun` of `splitbrain.testing`.
+
+    Times are nanoseconds since then.
 
     `world` is the simulated cluster with its clock. `nemesis` injects the faults. `_phases` is the event
     loop, and its `interpreter` runs the clients.
@@ -120,6 +124,8 @@ class DrivenRun:
         self._fault_counts: Counter[str] = Counter()
         self._duration: float | None = None
         self._own_lines: list[Mapping[str, Any]] | None = None
+        self._snapshot: Snapshot | None = None
+        """What the steps have left, once the closing has begun."""
         with_known_nodes = replace(case, known_nodes=self._known_nodes)
         prepare_nodes(classes.values())
         try:
@@ -135,15 +141,36 @@ class DrivenRun:
         self._clients = ScenarioClients(case, served, self._phases.interpreter, self._known_nodes)
 
     def now(self) -> int:
-        return self.world.now()
+        return self._snapshot.now if self._snapshot else self.world.now()
 
     def up(self) -> tuple[str, ...]:
         """Return the nodes that are not down."""
+        if self._snapshot:
+            return self._snapshot.up
         return tuple(name for name, host in self.world.processes.hosts.items() if host.node is not None)
 
     def leading(self) -> Mapping[str, tuple[str, ...]]:
         """Return the nodes that claim to lead, by kind."""
-        return self.nemesis.leading()
+        return self._snapshot.leading if self._snapshot else self.nemesis.leading()
+
+    def found_leader(self, kind: str, among: Sequence[str], found: str) -> None:
+        """Do nothing: a simulation repeats exactly, so its replay finds the same leader."""
+
+    def look_at(self, node: str) -> NodeView:
+        """Return a node as it is, or after the steps as they have left it."""
+        if self._snapshot:
+            return self._snapshot.nodes[node]
+        host = self.world.processes.hosts[node]
+        return NodeView(host.node, self.world.notes[node], host.timers, host.disk.records)
+
+    def entries(self) -> Sequence[TraceEntry]:
+        """Return the entries of the trace, up to the closing."""
+        assert self.world.trace is not None
+        return self.world.trace.entries[: self._snapshot.entries if self._snapshot else None]
+
+    def sent(self) -> list[Message]:
+        """Return the messages that nodes have sent, up to the closing."""
+        return self.messages.sent()[: self._snapshot.sent if self._snapshot else None]
 
     def abandon(self) -> None:
         """End the run wherever it is."""
@@ -270,6 +297,10 @@ class DrivenRun:
         if not self._case.closing:
             return None
         self._own_lines = list(self.lines)
+        nodes = {name: self.look_at(name).copied() for name in self._case.names}
+        self._snapshot = Snapshot(
+            self.now(), self.up(), dict(self.leading()), nodes, len(self.entries()), len(self.sent())
+        )
         with refusals_as_usage_errors(), watching_steps():
             self._session.close_scenario()
         return self._outcome(self.case())

@@ -30,6 +30,7 @@ from .simulating import Subject, named, require_findable, subject_of
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
+    from os import PathLike
     from pathlib import Path
 
     from splitbrain.systems.contract import BaseNode, Client
@@ -48,8 +49,9 @@ class Cluster(Clients):
     messages, timers and state are out of its reach.
 
     When the block ends, open operations run to their end. Then all faults end, the system must serve again,
-    and what was written is read back. A violation raises `ViolationFound`. Any exception in the block also
-    leaves the run and its page. A step that did nothing gives the warning `IdleStep`.
+    and what was written is read back, unless the test has used a fault that the system doesn't tolerate. A
+    violation raises `ViolationFound`, and what would make a run unknown raises `Inconclusive`. An exception
+    in the block also leaves the run and its page. A step that did nothing gives the warning `IdleStep`.
 
     Within the block the system need not serve, since a scenario may ask only nodes that have to refuse. Use
     `call` or `run_until` for what must succeed.
@@ -58,7 +60,9 @@ class Cluster(Clients):
         tested: a system, a node class or a name, as for `simulate`. With `on`, also an adapter.
         on: "sim", or as for `splitbrain run` "local", "netns" or "ssh". It is "ssh" if there are `hosts`.
             Servers can't be simulated, so they run where `splitbrain run` has them by default.
-        hosts: the names of SSH hosts, or the file that lists them.
+        hosts: the names of SSH hosts, or the name of the file that lists them.
+        program: an adapter's executable, or the folder that holds it, in place of that on the PATH.
+        image: an OCI image in which an adapter's servers run.
         faults: those for which real hosts are prepared, besides partitions and tolerated power cuts. A fault
             that needs this says so. Parameters can be given as `{"partition": {"hold": True}}`.
         nodes: how many, or how many of each role: `{"acceptor": 5}`. By default the system's usual size.
@@ -85,6 +89,8 @@ class Cluster(Clients):
         *,
         on: str | None = None,
         hosts: Sequence[str] | Path | None = None,
+        program: str | PathLike[str] | None = None,
+        image: str | None = None,
         faults: NamedFaults = (),
         nodes: int | str | Mapping[str, int] | None = None,
         workload: str | type[Workload] | None = None,
@@ -111,6 +117,8 @@ class Cluster(Clients):
         asked: dict[str, Any] = {
             "on": on,
             "hosts": hosts,
+            "program": program,
+            "image": image,
             "faults": [],
             "nodes": nodes,
             "workload": next(iter(workloads), None),

@@ -20,7 +20,7 @@ from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from ..judging.closing import CLOSING, remarks_on_closing
+from ..judging.closing import CLOSING
 from ..replay.simulated_run import keep_case
 from ..report.run_page import write_report
 from ..simulation.check_case import assess
@@ -40,7 +40,10 @@ if TYPE_CHECKING:
 NOTHING_TO_CHECK = (Cause.TESTED_TOO_LITTLE, Cause.NOT_CHECKED, Cause.DID_NOT_SERVE)
 """A scenario is about one thing, and need not give every check something to decide."""
 
-IF_MEANT = "If the test means to leave the cluster broken, give it `recovers=False`."
+IF_MEANT = (
+    "This showed only after the test's last step, when all faults had ended and splitbrain sent operations "
+    "of its own. If the test means to leave the cluster broken, give it `recovers=False`."
+)
 OTHER_HASH_SEED = (
     "If the program depends on the order of a set, a replay may differ from this run. To rule that out, run "
     f"the test with {VARIABLE}=0."
@@ -51,45 +54,40 @@ NO_REPLAY = (
 )
 
 
-def _finish(run: DrivenRun) -> tuple[SimulatedOutcome, Assessment]:
+def _finish(run: DrivenRun, *, closes: bool) -> tuple[SimulatedOutcome, Assessment]:
     """End a run and judge it. If its steps show a violation, a closing would only lengthen the story."""
     outcome = run.finish()
     assessment = assess(run.resolved, outcome)
-    if assessment.kinds or (closed := run.close()) is None:
+    if assessment.kinds or not closes or (closed := run.close()) is None:
         return outcome, assessment
     return closed, assess(run.resolved, closed)
 
 
-def judge_driven_run(run: DrivenRun, directory: Path | str | None) -> list[str]:
-    """Finish a run, and fail unless it passes. Return the remarks on its closing.
+def judge_driven_run(run: DrivenRun, directory: Path | str | None, *, closes: bool = True) -> None:
+    """Finish a run, and fail unless it passes.
 
     Raises:
         ViolationFound: a property was violated.
         Inconclusive: a check was not decided.
     """
     __tracebackhide__ = True
-    outcome, assessment = _finish(run)
+    outcome, assessment = _finish(run, closes=closes)
     if assessment.kinds:
         raise _violation(run, outcome, assessment, directory)
     _require_decision(run, outcome, assessment)
-    return _remarks(assessment)
 
 
-def kinds_of_violations(run: DrivenRun) -> tuple[tuple[str, ...], list[str]]:
-    """Finish a run, and return the kinds of its violations, the leading one first, and those remarks.
+def kinds_of_violations(run: DrivenRun, *, closes: bool = True) -> tuple[str, ...]:
+    """Finish a run, and return the kinds of its violations, the leading one first.
 
     Raises:
         Inconclusive: it has none, but a check was not decided.
     """
     __tracebackhide__ = True
-    outcome, assessment = _finish(run)
+    outcome, assessment = _finish(run, closes=closes)
     if not assessment.kinds:
         _require_decision(run, outcome, assessment)
-    return assessment.kinds, _remarks(assessment)
-
-
-def _remarks(assessment: Assessment) -> list[str]:
-    return remarks_on_closing(assessment.judgement.facts) if assessment.judgement else []
+    return assessment.kinds
 
 
 def _require_decision(run: DrivenRun, outcome: SimulatedOutcome, assessment: Assessment) -> None:
@@ -107,14 +105,16 @@ def _require_decision(run: DrivenRun, outcome: SimulatedOutcome, assessment: Ass
             raise Inconclusive(sentence)
 
 
-def keep_for_reading(run: DrivenRun, error: BaseException, directory: Path | str | None) -> None:
+def keep_for_reading(
+    run: DrivenRun, error: BaseException, directory: Path | str | None, *, closes: bool = True
+) -> None:
     """Finish the run of a test that has failed by itself, keep it, and name it in a note on the error.
 
     Raises:
         ViolationFound: a property was violated too.
     """
     __tracebackhide__ = True
-    outcome, assessment = _finish(run)
+    outcome, assessment = _finish(run, closes=closes)
     if assessment.kinds:
         raise _violation(run, outcome, assessment, directory) from error
     if is_tried_by_hypothesis() or not _repeats(run, outcome):
@@ -131,12 +131,14 @@ def _violation(
 ) -> ViolationFound:
     """Return the error for a violation. It names no files if the case doesn't repeat without the test."""
     kinds = assessment.kinds
+    ending = f"\n\n{IF_MEANT}" if outcome.case.closing else ""  # a run closes only if its steps have passed
     if is_tried_by_hypothesis() or _repeats(run, outcome):
         found = violation_of(outcome.case, kinds, directory)
+        found.args = (f"{found.args[0]}{ending}",)
         if has_python_programs(run.resolved.system) and not is_pinned(hash_seed_of(outcome.case.settings)):
             found.add_note(OTHER_HASH_SEED)
         return found
-    text = f"{', '.join(kinds)}: {assessment.violations[0].summary}\n\n{NO_REPLAY}"
+    text = f"{', '.join(kinds)}: {assessment.violations[0].summary}\n\n{NO_REPLAY}{ending}"
     return ViolationFound(text, kinds=kinds, seed=outcome.case.seed, narrative="", path=Path())
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from ..errors import UsageError
 from ..picklable import PicklableError
 from ..support.terminal import plain
 
@@ -42,6 +43,10 @@ class ViolationFound(SimulationFailure):
 
 class NeverHappened(SimulationFailure):
     """What a test waited for in a `Cluster` did not come. The message says what may have been in the way."""
+
+
+class CallMisusedError(UsageError, NeverHappened):
+    """A `call` failed by a mistake of the test or its adapter. Older tests expect `NeverHappened` for it."""
 
 
 class NotConsistent(PicklableError, AssertionError):  # noqa: N818  as above

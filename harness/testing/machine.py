@@ -22,6 +22,7 @@ if TYPE_CHECKING:
     from .operations import Operation
 
 USUAL_FAULTS = ("partition", "power-cut", "kill", "pause")
+POWER_CUTS = ("power-cut", "strict-power-cut", "blackout")
 WAITS = st.sampled_from([0.1, 0.001, 0.01, 0, 1.0])
 """Seconds after a step. After 1 ms a request has just arrived, and its writes are not synced yet."""
 TRIGGERS = st.sampled_from([None, "answer", "send", "persist"])
@@ -89,7 +90,8 @@ class ClusterMachine(RuleBasedStateMachine):
     )
     def inject(self, fault: str, node: str, when: str | None, lasts: float, wait: float) -> None:
         """Let a fault hit a node for some seconds, now or after its next such effect. Let some time pass."""
-        self.cluster.begin(fault, node, when=when, seconds=lasts)
+        by_chance = {"keep": None} if fault in POWER_CUTS else {}  # a machine explores what may survive
+        self.cluster.begin(fault, node, when=when, seconds=lasts, **by_chance)
         self.cluster.run(wait)
 
     def teardown(self) -> None:

@@ -36,17 +36,27 @@ class Operation:
     @property
     def outcome(self) -> Literal["ok", "fail", "info"] | None:
         """How it ended: "ok", "fail" if it had no effect, or "info" if nobody knows."""
-        return self._ending().get("type")
+        return self.completion.get("type")
 
     @property
     def value(self) -> Any:
-        """Its result if it is "ok", and otherwise None."""
-        return self._ending()["value"] if self.outcome == "ok" else None
+        """Its result if it is "ok", and otherwise None.
+
+        A cas gives its pair of values if it swapped, and False if not. An acquire gives True if it has got
+        the lock and has no other result, such as a token.
+        """
+        ending = self.completion
+        if ending.get("type") != "ok":
+            return None
+        f = self._invocation["f"]
+        if f in ("cas", "acquire") and ending.get("applied") is False:
+            return False
+        return True if f == "acquire" and ending["value"] is None else ending["value"]
 
     @property
     def error(self) -> Any:
         """Why it is not "ok", as its client recorded that."""
-        return self._ending().get("error")
+        return self.completion.get("error")
 
     def __repr__(self) -> str:
         state = {None: "open", "ok": f"ok {self.value!r}"}.get(self.outcome, f"{self.outcome}: {self.error}")
@@ -56,10 +66,11 @@ class Operation:
         operands = (self._invocation.get("key"), self._invocation["value"])
         return " ".join([self._invocation["f"], *(repr(part) for part in operands if part is not None)])
 
-    def _ending(self) -> Mapping[str, Any]:
-        """Return the line of its completion, or {} while it is open.
+    @property
+    def completion(self) -> Mapping[str, Any]:
+        """The line of the history with which it has ended, or {} while it is open.
 
-        A process has one operation open at a time, so that is the next line of the same process.
+        For maintainers: a process has one operation open at a time, so that is its next line.
         """
         history = () if self._completion else self._history()
         while not self._completion and self._next_line < len(history):

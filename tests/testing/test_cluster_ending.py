@@ -8,7 +8,10 @@ from splitbrain.errors import UsageError
 from splitbrain.replay.file import read_replay
 from splitbrain.replay.replay import repeat
 from splitbrain.systems import Node
+from splitbrain.systems.system import System
+from splitbrain.systems.topology import Role
 from splitbrain.testing import Cluster, IdleStep, Inconclusive, ViolationFound
+from tests.testing.stores import Store
 
 pytestmark = pytest.mark.filterwarnings("error::splitbrain.testing.IdleStep")
 
@@ -174,3 +177,94 @@ def test_an_interrupt_is_not_held_up(tmp_path):
     with pytest.raises(KeyboardInterrupt), Cluster("kv", directory=tmp_path):
         raise KeyboardInterrupt
     assert not list(tmp_path.iterdir())
+
+
+class Durable(Store):
+    """Counts what it is asked, and after a restart refuses the types in its setting `refuses`."""
+
+    def setup(self):
+        super().setup()
+        self.asked = 0
+        self.refuses = ()
+
+    def started(self):
+        if self.newest is not None or self.machine.snapshot():
+            self.refuses = self.settings["refuses"].split()
+
+    def serve_any(self, request, operation):
+        self.asked += 1
+        if operation["type"] in self.refuses:
+            self.refuse(request, 11, "full")
+        else:
+            super().serve_any(request, operation)
+
+
+class OneDurable(System):
+    name = "one-durable"
+    summary = "one node, which may refuse after a restart"
+    roles = {"node": Role(Durable, 1)}
+    workloads = ("kv",)
+    tolerates = ("kill",)
+    settings = {"refuses": "nothing"}
+
+
+@pytest.mark.costly
+def test_a_write_that_no_node_takes_fails_although_the_test_has_sent_none_of_its_kind():
+    cluster = Cluster(OneDurable, settings={"refuses": "write"}).start()
+    cluster.call("append", "x", "a")
+    cluster.restart("n1")
+    with pytest.raises(Inconclusive, match=r"No put succeeded.*recovers=False"):
+        cluster.check()
+
+
+def test_after_the_block_a_test_sees_what_its_steps_have_left():
+    with Cluster(OneDurable) as cluster:
+        cluster.call("put", "x", "a")
+        cluster.restart("n1")
+        cluster.call("put", "x", "b")
+        sent = len(cluster.sent(dest="clients"))
+    assert len(cluster._seen.lines) > len(cluster.history)
+    assert (cluster["n1"].asked, len(cluster.records("n1")), len(cluster.written("n1"))) == (1, 2, 2)
+    assert len(cluster.sent(dest="clients")) == sent
+
+
+def test_nothing_is_demanded_after_a_fault_that_is_not_tolerated():
+    cluster = Cluster(OneDurable, settings={"refuses": "read write"}).start()
+    cluster.call("put", "x", "a")
+    cluster.power_cut("n1")
+    with pytest.warns(IdleStep, match="doesn't claim to survive power-cut.*recovers=False"):
+        cluster.check()
+
+
+def test_a_lost_answer_is_within_any_fault_model():
+    with Cluster(OneDurable) as cluster:
+        cluster.call("put", "x", "a")
+        cluster.drop(dest="clients")
+        cluster.invoke("get", "x")
+    assert len(cluster._seen.lines) > len(cluster.history)
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize("reads", [True, False])
+def test_a_failure_says_whether_only_the_ending_has_shown_it(reads, tmp_path):
+    cluster = Cluster(Forgetful, nodes=1, directory=tmp_path).start()
+    cluster.call("write", "x", 1)
+    cluster.restart("n1")
+    if reads:
+        cluster.call("read", "x")
+    with pytest.raises(ViolationFound) as failure:
+        cluster.check()
+    assert ("recovers=False" in str(failure.value)) is not reads
+
+
+@pytest.mark.costly
+@pytest.mark.parametrize(
+    "cut", [lambda cluster: cluster.power_cut("n1"), lambda cluster: cluster.begin("power-cut", "n1")]
+)
+def test_a_power_cut_loses_all_that_was_not_synced(cut):
+    for seed in range(6):
+        cluster = Cluster("kv", workload="register", bugs=["ack-before-sync"], seed=seed).start()
+        cluster.begin("slow-disk", "n1", delay=1)
+        cluster.call("write", "x", 1)
+        cut(cluster)
+        assert "LIN" in cluster.violations()

@@ -13,24 +13,29 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from msgspec import UNSET
-from msgspec.structs import replace
-
-from ...backends.capabilities import SIM, check_simulable, is_adapter
-from ...errors import UsageError, meant
+from ...backends.capabilities import is_adapter
+from ...errors import UsageError
 from ...faults.interventions import Removal
+from ...judging.rules.attempts import READS, was_served
 from ...plugins import registry
+from ...plugins.source_files import is_ours
+from ...servers.adapter import Servers
 from ...simulation.administration import Administration
-from ...simulation.driven_run import sample_operations
 from ...support.durations import as_seconds
-from ...workloads.background_jobs import BackgroundJobs
+from ...support.server_records import ADAPTERS_MISTAKE
+from ..arguments import OddValue, check_operation, odd_value_behind, written_values
+from ..failures import CallMisusedError
+from ..idle_steps import Place
 from ..operations import Load, Names, Operation, as_json, listed
+from ..samples import sample_operations
 from .faults import Faults
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
 BUSY_CLIENTS = 4
+REPEAT_SECONDS = 0.1
+"""The pause before `call` sends a read again."""
 
 
 class Clients(Faults):
@@ -49,44 +54,98 @@ class Clients(Faults):
 
     def _invoke(self, f: str, key: Any, value: Any, at: Names | None, *, must_succeed: bool) -> Operation:
         __tracebackhide__ = True
-        workload = self._resolved.workload
-        known = (*workload.functions, *workload.other_functions, *workload.optional_functions)
-        if f not in known:
-            raise UsageError(
-                f"The workload {workload.name} has no operation {f!r}{meant(str(f), known)}; it has "
-                f"{', '.join(known)}. The cluster's `workload` can be {', '.join(self.system.workloads)}."
-            )
-        if issubclass(workload, BackgroundJobs) and not (key is None and isinstance(value, str)):
-            raise UsageError(f'A job has a name and no key, as in call("{f}", value="job-1").')
+        key = as_json(key, "key")
+        value = as_json(value, "value")
+        if odd := check_operation(self._case, self._resolved, f, key, value):
+            self._odd_values.append(OddValue(Place.of_caller(), odd, key, written_values(f, value)))
         nodes = () if at is None else (self._node(at),) if isinstance(at, str) else self._members(at)
         if at is not None and not nodes:
             raise UsageError("`at` names no node; leave it out for a client that knows them all.")
         for node in nodes:
             if node not in self.served:
                 raise UsageError(f"{node} takes no operations; clients ask {', '.join(self.served)}.")
+        if at is None and self._adapter_finds_the_leader:
+            nodes = self._leader_to_ask(must_succeed=must_succeed)
         run = self._run
-        line = run.invoke(f, as_json(key, "key"), as_json(value, "value"), nodes, must_succeed=must_succeed)
-        return Operation(line, run.history)
+        operation = Operation(run.invoke(f, key, value, nodes, must_succeed=must_succeed), run.history)
+        if is_adapter(self.system):
+            self._steps.watch(lambda: _why_not_tested(operation))
+            if at is not None and set(nodes).isdisjoint(self.up):
+                self._sent_to_dead_nodes[operation] = nodes, len(self._faults)
+        return operation
+
+    @property
+    def _adapter_finds_the_leader(self) -> bool:
+        return issubclass(self.system, Servers) and self.system.finds_the_leader()
+
+    def _leader_to_ask(self, *, must_succeed: bool) -> tuple[str, ...]:
+        """Find the leader as the adapter's usual client would. In a scenario it stays with one node."""
+        __tracebackhide__ = True
+        if self.system.leaders and (must_succeed or set(self.leaders()) & set(self.served)):
+            return (self.leader(self.served),)
+        return ()
 
     def wait(self, operation: Operation) -> Operation:
         """Let time pass until an operation has ended in any way, and return it."""
         __tracebackhide__ = True
         within = self._case.operation_timeout + 1
         self.run_until(lambda: operation.outcome, within=within, what=f"the end of {operation}")
+        if operation.outcome == "ok" and operation in self._sent_to_dead_nodes:
+            self._refuse_if_never_up(operation)
         return operation
+
+    def _refuse_if_never_up(self, operation: Operation) -> None:
+        """Raise `UsageError` if the nodes of a successful operation were down all the while."""
+        __tracebackhide__ = True
+        nodes, faults_before = self._sent_to_dead_nodes[operation]
+        if set(nodes).isdisjoint(self.up) and len(self._faults) == faults_before:
+            raise UsageError(
+                f"{operation} succeeded although {' and '.join(nodes)} was down, so the adapter's client has "
+                "asked another node. For `at`, give the adapter a method `connect_directly(node, timeout)`."
+            )
 
     def call(self, f: str, key: Any = None, value: Any = None, *, at: Names | None = None) -> Any:
         """Send an operation as `invoke` does, wait for its answer, and return the result.
 
+        A cas that did not swap returns False. An adapter's read that ends with an error does no harm, so it
+        is sent again until the operation's time is up.
+
         Raises:
             NeverHappened: it did not succeed.
+            UsageError: the test or the adapter has a mistake.
         """
         __tracebackhide__ = True
-        operation = self.wait(self._invoke(f, key, value, at, must_succeed=True))
-        if operation.outcome != "ok":
-            place = f" at {' or '.join(listed(at))}" if at else ""
-            raise self._failure(f"{operation}{place} ended as {operation.outcome}: {operation.error}.")
-        return operation.value
+        repeats_until = self.now + self._case.operation_timeout if self._may_repeat(f, value) else 0
+        operation = self._call_once(f, key, value, at)
+        while operation.outcome == "info" and self.now < repeats_until and not _why_not_tested(operation):
+            self.run(REPEAT_SECONDS)
+            operation = self._call_once(f, key, value, at)
+        if odd := odd_value_behind([operation.completion], self._odd_values):
+            raise CallMisusedError(str(odd))
+        if operation.outcome == "ok":
+            return operation.value
+        if ADAPTERS_MISTAKE in operation.completion:
+            raise CallMisusedError(operation.error)
+        if f == "cas" and is_adapter(self.system) and was_served("fail", operation.error):
+            return False  # the server has decided against it
+        place = f" at {' or '.join(listed(at))}" if at else ""
+        failure = self._failure(f"{operation}{place} ended as {operation.outcome}: {operation.error}.")
+        if self._odd_values and self._odd_values[-1].place == Place.of_caller():
+            raise CallMisusedError(f"{self._odd_values[-1].sentence}\n{failure}")
+        raise failure
+
+    def _call_once(self, f: str, key: Any, value: Any, at: Names | None) -> Operation:
+        __tracebackhide__ = True
+        return self.wait(self._invoke(f, key, value, at, must_succeed=True))
+
+    def _may_repeat(self, f: str, value: Any) -> bool:
+        """Return whether an operation only reads. The holder of a lock loses it with its connection."""
+        workload = self._resolved.workload
+        if not (is_adapter(self.system) and is_ours(workload)) or workload.name == "lock":
+            return False
+        if f == "txn" and isinstance(value, list | tuple):
+            return all(isinstance(step, list | tuple) and list(step[:1]) == ["r"] for step in value)
+        return f in READS or f == "final-read"
 
     def keep_busy(self, operations: Iterable[Mapping[str, Any]], *, clients: int = BUSY_CLIENTS) -> Load:
         """Let some clients send operations whenever time passes, each client one after another.
@@ -138,7 +197,13 @@ class Clients(Faults):
             self._end_spans([server])
 
     def sample_operations(self) -> list[dict[str, Any]]:
-        """Return operations of the workload on one key, each as the arguments of `invoke`."""
-        check_simulable(self.system, "`splitbrain run` writes the workload's operations to history.jsonl.")
+        """Return operations of the workload on one key, each as the arguments of `invoke` or `call`."""
         with registry.lending(self._lent):
-            return sample_operations(replace(self._case, on=SIM, hosts=(), scenario=UNSET), self._resolved)
+            return sample_operations(self._case, self._resolved)
+
+
+def _why_not_tested(operation: Operation) -> str:
+    """Return a sentence if an operation has failed in the adapter's own code."""
+    if ADAPTERS_MISTAKE not in operation.completion:
+        return ""
+    return f"The outcome of {operation} says nothing about the server: {operation.error}"

@@ -17,8 +17,10 @@ from splitbrain.systems.system import node_classes
 
 from ...backends.sim.chosen_messages import Rule
 from ...errors import UsageError
-from ...faults.interventions import EarlyTimeout, ExactPowerCut, Forgery, NewDisk
+from ...faults.interventions import EarlyTimeout, Forgery, NewDisk
 from ...faults.kinds.partition import Partition
+from ...faults.kinds.process import PowerCut
+from ...faults.lookup import find_fault
 from ...faults.occurrence import Phase
 from ...faults.plan import Trigger
 from ...plugins import registry
@@ -58,7 +60,8 @@ class Faults(Messages):
             seconds: how long it lasts; by default until `end` or `heal`.
             when: an effect right after which it begins, such as "send vote", or a trigger as in a plan. By
                 default the target is watched for that effect, and the node that performs it is hit.
-            **parameters: those of the fault, such as `shape="bridge"` for a partition.
+            **parameters: those of the fault, such as `shape="bridge"` for a partition. A power cut loses
+                all that was not synced, unless it is given `keep` or `tear`.
 
         Raises:
             UsageError: there is no such fault, or it does not fit the cluster.
@@ -98,6 +101,8 @@ class Faults(Messages):
             self._check_type(trigger.effect.removeprefix("send "))
         lasts = None if seconds is None else as_seconds(seconds, "`seconds`")
         with registry.lending(self._lent):
+            if isinstance(find_fault(self.system, name).make(), PowerCut) and not parameters.get("tear"):
+                parameters = {"keep": 0, **parameters}
             begun = self._run.begin_fault(
                 name, planned_target, as_json(parameters, "parameters"), seconds=lasts, when=trigger
             )
@@ -173,16 +178,16 @@ class Faults(Messages):
         __tracebackhide__ = True
         return self._stop("kill", nodes)
 
-    def power_cut(self, *nodes: str, keep: int | None = None) -> Occurrence:
-        """Cut the power of nodes, which stay down. Each loses its unsynced writes but for the first few.
+    def power_cut(self, *nodes: str, keep: int | None = 0) -> Occurrence:
+        """Cut the power of nodes, which stay down. Each loses all that it has not synced.
 
-        `keep` says how many survive. By default that is random, and the next one may be torn.
+        In simulation, `keep` lets so many of the first unsynced writes survive. With `keep=None` a random
+        part survives, and a write may be torn.
         """
         __tracebackhide__ = True
-        if keep is None:
-            return self._stop("power-cut", nodes)
-        self._simulation("Choosing the writes to `keep`")
-        return self._stop(ExactPowerCut.name, nodes, keep=keep)
+        if keep:
+            self._simulation("Choosing the writes to `keep`")
+        return self._stop("power-cut", nodes, keep=keep)
 
     def replace_disk(self, *nodes: str) -> None:
         """Restart nodes with empty disks, as new machines that have the old names.

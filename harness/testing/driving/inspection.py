@@ -2,8 +2,7 @@
 
 A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
 of it. `Lifecycle` supplies `_case`, the description of the run, and `_seen`, the run itself, which can be
-looked at even after its end. In the simulation's `world`, each node has a *host* with its timers and its
-disk. A host's `node` is None while it is down.
+looked at even after its end. It then shows what the test's own steps have left.
 
 A *note* is an event that a node reports about itself, and a *record* is a value that it writes to its disk.
 """
@@ -19,8 +18,8 @@ from splitbrain.systems.contract import SECOND
 from ...backends.sim.host import ROTTEN
 from ...errors import UsageError
 from ...faults.occurrence import Phase
-from ...simulation.driven_run import DrivenRun
 from ..operations import Names, members_named
+from ..real.real_run import RealRun
 from .lifecycle import Lifecycle
 
 if TYPE_CHECKING:
@@ -72,7 +71,7 @@ class Inspection(Lifecycle):
 
     def __getitem__(self, name: str) -> Any:
         """Return a node's own object. A restart makes a new one. If you change it, the run won't replay."""
-        node = self._simulation("Looking into a node").world.processes.hosts[self._node(name)].node
+        node = self._simulation("Looking into a node").look_at(self._node(name)).node
         if node is None:
             raise UsageError(f"{name} is down, so it has no state to look at; `up` lists the other nodes.")
         return node
@@ -85,7 +84,7 @@ class Inspection(Lifecycle):
         nodes have for each other are private, so don't let your client follow them.
         """
         run = self._run
-        if isinstance(run, DrivenRun):
+        if not isinstance(run, RealRun):
             raise UsageError("A simulated node has no address; give the cluster `on`, or use `call`.")
         return run.address(self._node(node))
 
@@ -100,31 +99,27 @@ class Inspection(Lifecycle):
         Each has a `kind`, a `node`, `fields` and a `time` in nanoseconds. Nodes don't declare their kinds, so
         a misspelt one gives an empty list: look at `notes()` to learn them.
         """
-        notes = self._simulation("`notes`").world.notes
+        run = self._simulation("`notes`")
         names = self.nodes if node is None else self._members(node)
-        found = [note for name in names for note in notes[name] if kind in (None, note.kind)]
+        found = [note for name in names for note in run.look_at(name).notes if kind in (None, note.kind)]
         return sorted(found, key=lambda note: note.time)
 
     def timers(self, node: str) -> dict[str, float]:
         """Return a node's timers, each with the seconds until it runs out, the next one first."""
-        world = self._simulation("`timers`").world
-        timers = world.processes.hosts[self._node(node)].timers
-        return {
-            name: (timers[name] - world.now()) / SECOND for name in sorted(timers, key=timers.__getitem__)
-        }
+        run = self._simulation("`timers`")
+        timers = run.look_at(self._node(node)).timers
+        return {name: (timers[name] - run.now()) / SECOND for name in sorted(timers, key=timers.__getitem__)}
 
     def records(self, node: str) -> list[Any]:
         """Return the records that a node's disk has synced, without those that have rotted."""
-        disk = self._simulation("`records`").world.processes.hosts[self._node(node)].disk
-        return [json.loads(record) for record in disk.records if record is not ROTTEN]
+        records = self._simulation("`records`").look_at(self._node(node)).records
+        return [json.loads(record) for record in records if record is not ROTTEN]
 
     def written(self, node: str) -> list[Any]:
         """Return all records that a node has written so far, even unsynced, lost or replaced ones."""
         name = self._node(node)
-        trace = self._simulation("`written`").world.trace
-        assert trace is not None
         records = []
-        for entry in trace.entries:
+        for entry in self._simulation("`written`").entries():
             if entry.node == name and entry.kind == "persist":
                 records.append(entry.fields)
             elif entry.node == name and entry.kind == "replace":

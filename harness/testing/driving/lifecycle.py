@@ -5,6 +5,7 @@ layer, and holds the state that the other layers share. How a `with` block ends 
 
     without an error      `check` judges it
     by an exception       `explain` judges it, and keeps its files for the failure's message
+    by a `UsageError`     the same without a closing. A real run is dropped, so that the test is told at once
     by an interrupt       `close` drops it, as it does if the simulator itself has failed
 """
 
@@ -14,6 +15,7 @@ from contextlib import ExitStack
 from typing import TYPE_CHECKING, Self
 
 from ...errors import HarnessError, UsageError
+from ...faults.base import not_promised
 from ...plugins import registry
 from ...simulation.driven_run import DrivenRun
 from ..driven_failures import judge_driven_run, keep_for_reading, kinds_of_violations
@@ -31,8 +33,15 @@ if TYPE_CHECKING:
     from ...faults.occurrence import Occurrence
     from ...spec.resolve import Resolved
     from ...spec.run_spec import RunSpec
-    from ..operations import Load
+    from ..arguments import OddValue
+    from ..operations import Load, Operation
     from ..real.set_up import SetUp
+    from ..scenario_run import ScenarioRun
+
+NOTHING_DEMANDED = (
+    "So nothing was read back after the block, and the system did not have to serve again. If you mean that, "
+    "give the cluster `recovers=False`."
+)
 
 
 class Lifecycle:
@@ -59,7 +68,7 @@ class Lifecycle:
         self._directory = directory
         self._sets = {**{node: (node,) for node in case.names}, **resolved.cluster(case).sets}
         """The nodes that the name of each node, role and group stands for."""
-        self._started: DrivenRun | RealRun | None = None
+        self._started: ScenarioRun | None = None
         self._real_ending: RealEnding | None = None
         self._is_over = False
         self._faults: list[Occurrence] = []
@@ -68,8 +77,13 @@ class Lifecycle:
 
         Each is kept by its cause, the rule or the server's name, while it is on.
         """
+        self._spans_between_nodes: list[Occurrence] = []
+        """The entries of all rules so far that concern messages between nodes."""
         self._loads: list[Load] = []
         """The clients of each `keep_busy` that has not been ended."""
+        self._odd_values: list[OddValue] = []
+        self._sent_to_dead_nodes: dict[Operation, tuple[tuple[str, ...], int]] = {}
+        """For each such operation its nodes, and how many faults the test had begun by then."""
         self._steps = Steps()
         self._place = Place.of_caller()
         """Where the test has made the cluster."""
@@ -83,7 +97,7 @@ class Lifecycle:
         __tracebackhide__ = True
         if error is None:
             self.check()
-        elif _leaves_no_verdict(error):
+        elif _leaves_no_verdict(error) or (self._is_real and isinstance(error, UsageError)):
             self.close()
         else:
             self.explain(error)
@@ -114,18 +128,33 @@ class Lifecycle:
             self._warn(self._judge())
 
     def _judge(self) -> list[str]:
-        """End the run and judge it, without warnings. Return the remarks on its closing."""
+        """End the run and judge it, without warnings. Return what else to warn of."""
         __tracebackhide__ = True
         with ExitStack() as ending:
             ending.callback(self.close)
             ending.enter_context(registry.lending(self._lent))
             if isinstance(run := self._run, RealRun):
                 return self._finish_real(run).require_pass()
-            return judge_driven_run(run, self._directory)
+            judge_driven_run(self._simulated, self._directory, closes=self._closes())
+            return []
+
+    def _closes(self) -> bool:
+        """Return whether the run ends with a closing, in which the system has to serve."""
+        return bool(self._case.closing) and not self._beyond_fault_model()
+
+    def _beyond_fault_model(self) -> str:
+        """Return a sentence on the test's faults that the system doesn't tolerate, or ""."""
+        used = {
+            fault.entry.fault for fault in (*self._faults, *self._spans_between_nodes) if fault.began is not None
+        }
+        with registry.lending(self._lent):
+            return not_promised(self._resolved.system, used)
 
     def _finish_real(self, run: RealRun) -> RealEnding:
         __tracebackhide__ = True
-        self._real_ending = RealEnding(run, self._store)
+        self._real_ending = RealEnding(
+            run, self._resolved, self._store, self._odd_values, closes=self._closes()
+        )
         return self._real_ending
 
     def _fail_after_crash(self) -> None:
@@ -147,6 +176,8 @@ class Lifecycle:
             place.warn(sentence)
         if not any(line["type"] == "ok" for line in self._seen.own_lines):
             self._place.warn("No operation of the scenario succeeded.")
+        if self._case.closing and (beyond := self._beyond_fault_model()):
+            self._place.warn(f"{beyond} {NOTHING_DEMANDED}")
         for sentence in remarks:
             self._place.warn(sentence)
 
@@ -169,7 +200,8 @@ class Lifecycle:
                 remarks = [] if kinds else ended.require_pass()
                 self._store.discard()
             else:
-                kinds, remarks = kinds_of_violations(run)
+                kinds = kinds_of_violations(self._simulated, closes=self._closes())
+                remarks = []
         if not kinds:
             self._warn(remarks)
         return kinds
@@ -190,7 +222,8 @@ class Lifecycle:
                 if isinstance(run := self._run, RealRun):
                     self._finish_real(run).keep_for_reading(error)
                 else:
-                    keep_for_reading(run, error, self._directory)
+                    closes = self._closes() and not isinstance(error, UsageError)
+                    keep_for_reading(self._simulated, error, self._directory, closes=closes)
             except SimulationFailure:
                 raise
             except Exception as second:  # noqa: BLE001  such as the same mistake in a `where` once more
@@ -210,18 +243,23 @@ class Lifecycle:
         self._is_over = True
 
     @property
-    def _seen(self) -> DrivenRun | RealRun:
+    def _seen(self) -> ScenarioRun:
         """The run, to look at."""
         if self._started is None:
             raise UsageError("The cluster has not started: write `with Cluster(...) as cluster:`.")
         return self._started
 
     @property
-    def _run(self) -> DrivenRun | RealRun:
+    def _run(self) -> ScenarioRun:
         """The run, to go on with."""
         if self._is_over:
             raise UsageError("The cluster's run is over; do this inside its `with` block.")
         return self._seen
+
+    @property
+    def _simulated(self) -> DrivenRun:
+        """The run, which is known not to be real."""
+        return self._simulation("This")
 
     def _simulation(self, what: str) -> DrivenRun:
         """Return the run to look at, for something that only a simulation can do."""

@@ -85,7 +85,7 @@ class Messages(Waiting):
 
     def sent(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
         """Return the messages that nodes have sent so far, or some of them, whether or not they arrived."""
-        return list(filter(self._choice(kind, which), self._simulation(CHOOSING).messages.sent()))
+        return list(filter(self._choice(kind, which), self._simulation(CHOOSING).sent()))
 
     def deliver(self, kind: Names | Message | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
         """Let one held message arrive, or all that match, and return them. If none is held yet, wait for one.
@@ -154,6 +154,8 @@ class Messages(Waiting):
         if action in SPANS:
             receivers = tuple(node for node in choice.destinations if node != CLIENTS)
             self._begin_span(rule, SPANS[action], receivers or tuple(choice.sources) or self.nodes)
+            if receivers:  # any system has to survive the loss of its answers to clients
+                self._spans_between_nodes.append(self._spans[rule])
         return rule
 
     def _begin_span(self, cause: object, span: type[Span], nodes: tuple[str, ...]) -> None:

@@ -82,8 +82,7 @@ class Waiting(Inspection):
             return bool(found)
 
         self.run_until(has_found, within=within, what=f"a leader among {', '.join(wanted)}")
-        if not isinstance(run := self._run, DrivenRun):
-            run.found_leader(kind or next(iter(self.system.leaders)), wanted, found[0])
+        self._run.found_leader(kind or next(iter(self.system.leaders)), wanted, found[0])
         return found[0]
 
     @property

@@ -2,26 +2,36 @@
 
 from __future__ import annotations
 
+import json
 import shutil
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from splitbrain.histories import build_history
+
+from ...errors import UsageError
+from ...judging.checks import check_consistency
 from ...judging.closing import CLOSING
+from ...judging.gather import history_of_workload
+from ...judging.judge import DEFAULT_TIMEOUT
 from ...report.run_page import write_report
 from ...spec.record import read_record
 from ...verdict import Cause, Verdict
+from ..arguments import odd_value_behind
 from ..deploying import in_words
 from ..driven_failures import IF_MEANT
 from ..failures import Inconclusive, ViolationFound
 from ..session_defaults import chosen_folder, failure_folder
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Mapping, Sequence
     from pathlib import Path
 
     from splitbrain.checkers.result import CheckResult
 
     from ...backends.lives import NodeRecord
+    from ...spec.resolve import Resolved
+    from ..arguments import OddValue
     from .real_run import RealRun
 
 
@@ -41,16 +51,36 @@ class RealStore:
 class RealEnding:
     """A run that has been finished and judged."""
 
-    def __init__(self, run: RealRun, store: RealStore) -> None:
+    def __init__(
+        self,
+        run: RealRun,
+        resolved: Resolved,
+        store: RealStore,
+        odd_values: Sequence[OddValue],
+        *,
+        closes: bool,
+    ) -> None:
         __tracebackhide__ = True
+        self._resolved = resolved
         self._store = store
-        self._folder = run.finish()
-        self._has_answers = any(line["type"] == "ok" for line in run.own_lines)
+        self._folder = run.finish(closes=closes)
+        self._own_lines = run.own_lines
+        self._has_answers = any(line["type"] == "ok" for line in self._own_lines)
         self._record = read_record(self._folder)
         self._verdict = replace(
             Verdict.from_json(self._folder.read("verdict.json")), run=str(self._folder.path)
         )
         self.kinds = tuple(dict.fromkeys(violation.kind for violation in self._verdict.violations))
+        if odd_values and self._verdict.valid is not True:
+            self._blame_odd_values(odd_values)
+
+    def _blame_odd_values(self, odd_values: Sequence[OddValue]) -> None:
+        """Raise `UsageError` if the run has failed because the adapter can't handle a value of the test."""
+        __tracebackhide__ = True
+        lines = map(json.loads, self._folder.history.read_text(encoding="utf-8").splitlines())
+        if odd := odd_value_behind(lines, odd_values):
+            self._store.discard()
+            raise UsageError(str(odd))
 
     @property
     def nodes(self) -> Mapping[str, NodeRecord]:
@@ -63,17 +93,23 @@ class RealEnding:
         Raises:
             ViolationFound: a property was violated.
             Inconclusive: the verdict is unknown for another reason.
+            UsageError: the adapter's own code has failed in the closing.
         """
         __tracebackhide__ = True
         if self.kinds:
             raise self._violation()
         undecided = [check for check in self._verdict.checks if check.valid is not True]
+        for check in undecided:
+            if check.checker == CLOSING and check.cause == Cause.SET_UP:
+                raise UsageError(
+                    f"{check.reason}\nThat was after the test's last step, in {self._folder.path}."
+                )
         are_gates_held = all(gate.held for gate in self._verdict.gates)
         if not (are_gates_held and all(map(self._had_nothing_to_decide, undecided))):
             is_broken = any(check.checker == CLOSING for check in undecided)
             raise Inconclusive(f"{self._in_words()}\n{IF_MEANT}" if is_broken else self._in_words())
         self._store.discard()
-        return [*(check.reason for check in undecided), *(self._verdict.context or {}).get("idle", ())]
+        return [check.reason for check in undecided]
 
     def _had_nothing_to_decide(self, check: CheckResult) -> bool:
         if check.checker == CLOSING:
@@ -94,8 +130,23 @@ class RealEnding:
 
     def _violation(self) -> ViolationFound:
         text = self._in_words()
+        if not any(map(self._showed_in_the_steps, self._verdict.checks)):
+            text += f"\n{IF_MEANT}"
         seed = self._record.spec.seed
         return ViolationFound(text, kinds=self.kinds, seed=seed, narrative=text, path=self._folder.path)
+
+    def _showed_in_the_steps(self, check: CheckResult) -> bool:
+        """Return whether a check has a violation for which the closing was not needed."""
+        ending = self._record.outcome.ending if self._record.outcome else None
+        if check.valid is not False or check.checker == CLOSING:
+            return False
+        if ending is None or ending.final is None:
+            return True
+        if check.checker in self._resolved.of_history:
+            steps = history_of_workload(build_history(self._own_lines), self._resolved.workload)
+            return check_consistency(check.checker, self._resolved, steps, DEFAULT_TIMEOUT).valid is False
+        times = [violation.evidence.get("time") for violation in check.violations]
+        return not all(isinstance(time, int) and time >= ending.final for time in times)
 
     def _in_words(self) -> str:
         page, _ = write_report(self._folder)

@@ -1,4 +1,4 @@
-"""`RealRun`: the test's side of a scenario on real processes. It has the methods of a `DrivenRun`.
+"""`RealRun`: the test's side of a scenario on real processes. It is a `ScenarioRun`.
 
 Each method asks the runner (`runner.py`), and each answer brings the news of the run. Times are nanoseconds
 since the nodes were ready.
@@ -24,14 +24,14 @@ from splitbrain.systems.runtime.streams import LOOPBACK
 from ...backends.capabilities import NAMESPACES, has
 from ...backends.netns.network import as_root
 from ...errors import HarnessError, UsageError
-from ...faults.base import Injection
 from ...faults.lookup import find_fault
 from ...faults.occurrence import Occurrence
 from ...runner.scenario_faults import checked_entry
-from ...spec.scenario import EndStep, InvokeStep, LastStep, LeaderStep
+from ...spec.scenario import EndStep, InvokeStep, LeaderStep
 from ...store.directory import RunDirectory
 from ...support.python import python_command
-from .requests import Address, Answer, Begin, End, FreeThreads, Look, News, Order, Started
+from .patches import describe
+from .requests import Address, Answer, Begin, End, Finish, FreeThreads, Look, News, Order, Started
 from .set_up import check_set_up
 
 if TYPE_CHECKING:
@@ -71,7 +71,7 @@ class RealRun:
         listeners = self._start_runner()
         try:
             self._requests.send(sys.path)
-            self._requests.send(Order(spec, set_up, store, listeners))
+            self._requests.send(Order(spec, set_up, store, listeners, describe(resolved)))
             self._started: Started = self._receive(0)
         except BaseException:
             self.abandon()
@@ -121,7 +121,9 @@ class RealRun:
         """Whether the runner has ended, as it does by itself after a crash or the loss of a host."""
         return self._end is not None
 
-    has_crashed = is_over
+    @property
+    def has_crashed(self) -> bool:
+        return self.is_over
 
     def up(self) -> tuple[str, ...]:
         down = self._look().down
@@ -189,9 +191,9 @@ class RealRun:
 
     # The end
 
-    def finish(self) -> RunDirectory:
+    def finish(self, *, closes: bool = True) -> RunDirectory:
         """End the steps, and wait until the run is judged and its cluster is gone."""
-        self._ask(LastStep())
+        self._ask(Finish(closes))
         if self._end is None or self._end.folder is None:
             raise HarnessError("The run has no verdict, since the harness has failed.")
         return RunDirectory(self._end.folder)
@@ -255,18 +257,12 @@ class RealRun:
     def _take_news(self, news: News) -> None:
         self._news = news
         self._lines += news.lines
-        for name, fields in news.faults.items():
-            vars(self._faults[name]).update(fields)
-            if "injection" in fields:
-                nodes, actions = fields["injection"]
-                self._faults[name].injection = Injection(nodes, actions, ())
+        for name, fault in news.faults.items():
+            fault.update(self._faults[name])
 
     def _take_end(self, end: End) -> None:
         __tracebackhide__ = True
         self._end = end
         self._runner.wait()
         if end.error is not None:
-            kind, arguments, attributes = end.error
-            error = kind.__new__(kind, *arguments)
-            vars(error).update(attributes)
-            raise error
+            raise end.error

@@ -9,12 +9,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, NamedTuple
 
+from ...faults.actions import Ask
+from ...faults.base import Injection
+
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from pathlib import Path
 
+    from ...backends.base import Action
+    from ...faults.evidence import Observation
+    from ...faults.occurrence import Occurrence, Phase
     from ...faults.plan import PlannedFault
+    from ...picklable import PicklableError
     from ...spec.run_spec import RunSpec
+    from .patches import Description
     from .set_up import SetUp
 
 
@@ -25,6 +33,8 @@ class Order(NamedTuple):
     set_up: SetUp
     store: Path
     listeners: Mapping[str, int]
+    classes: Description
+    """The classes of the run as the test has them."""
 
 
 class Look(NamedTuple):
@@ -52,15 +62,71 @@ class Address(NamedTuple):
     node: str
 
 
-class News(NamedTuple):
-    """The state of the run. `lines` are the new ones of its history.
+class Finish(NamedTuple):
+    """Ends the steps. With `closes`, the system then has to serve again."""
 
-    `faults` has some fields of each `Occurrence`, by its ID.
+    closes: bool
+
+
+class FaultNews(NamedTuple):
+    """What the test sees of an `Occurrence`: nothing that holds a function, which can't be pickled.
+
+    `actions` are those that began it, or None until it has begun.
     """
+
+    entry: PlannedFault
+    phase: Phase
+    triggered: str | None
+    began: int | None
+    ended: int | None
+    cleared: int | None
+    took_effect: bool | None
+    error: str | None
+    observations: list[Observation]
+    nodes: tuple[str, ...]
+    actions: tuple[Action, ...] | None
+
+    @classmethod
+    def of(cls, fault: Occurrence) -> FaultNews:
+        """Return the news of the runner's fault."""
+        actions = None
+        if fault.injection is not None:
+            actions = tuple(action for action in fault.injection.begin if not isinstance(action, Ask))
+        return cls(
+            entry=fault.entry,
+            phase=fault.phase,
+            triggered=fault.triggered,
+            began=fault.began,
+            ended=fault.ended,
+            cleared=fault.cleared,
+            took_effect=fault.took_effect,
+            error=fault.error,
+            observations=[seen for seen in fault.observations if not isinstance(seen.action, Ask)],
+            nodes=fault.nodes,
+            actions=actions,
+        )
+
+    def update(self, fault: Occurrence) -> None:
+        """Bring the test's copy of the fault up to date."""
+        fault.entry = self.entry
+        fault.phase = self.phase
+        fault.triggered = self.triggered
+        fault.began = self.began
+        fault.ended = self.ended
+        fault.cleared = self.cleared
+        fault.took_effect = self.took_effect
+        fault.error = self.error
+        fault.observations = self.observations
+        if self.actions is not None:
+            fault.injection = Injection(self.nodes, self.actions, ())
+
+
+class News(NamedTuple):
+    """The state of the run. `lines` are the new ones of its history, and `faults` are by their IDs."""
 
     now: int
     lines: Sequence[Mapping[str, Any]]
-    faults: Mapping[str, Mapping[str, Any]]
+    faults: Mapping[str, FaultNews]
     leading: Mapping[str, tuple[str, ...]]
     down: frozenset[str]
     is_arming: bool
@@ -90,4 +156,4 @@ class End(NamedTuple):
 
     folder: Path | None = None
     news: News | None = None
-    error: tuple[type[Exception], tuple[Any, ...], dict[str, Any]] | None = None
+    error: PicklableError | None = None

@@ -12,33 +12,32 @@ import selectors
 import signal
 import socket
 import sys
+import traceback
 from contextlib import suppress
 from datetime import UTC, datetime
 from multiprocessing.connection import Connection
 from typing import TYPE_CHECKING, Any
 
+from msgspec import UNSET
+from msgspec.structs import replace
+
 from ...backends.events import Woken
-from ...errors import UnavailableFaultError, UsageError
-from ...faults.actions import Ask
+from ...errors import HarnessError, UnavailableFaultError, UsageError
 from ...faults.lookup import find_fault
+from ...picklable import PicklableError
 from ...runner.prepare import prepare_again
 from ...runner.run import execute
 from ...spec.scenario import BeginStep, EndStep, InvokeStep, LastStep
 from .forwarding import forward
+from .patches import refuse_patches
 from .recording import Recording
-from .requests import Address, Answer, Begin, End, FreeThreads, Look, News, Order, Started
+from .requests import Address, Answer, Begin, End, FaultNews, Finish, FreeThreads, Look, News, Order, Started
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
     from ...faults.base import Fault
-    from ...faults.occurrence import Occurrence
     from ...runner.scenario_stage import Stage
     from ...spec.run_spec import RunSpec
     from ...spec.scenario import Step
-
-SHOWN_FIELDS = ("entry", "phase", "triggered", "began", "ended", "cleared", "took_effect", "error")
-"""The fields of an `Occurrence` that the test gets as they are."""
 
 
 class LiveSteps:
@@ -58,10 +57,12 @@ class LiveSteps:
         """The number of the `Look` that awaits its answer."""
         self._wake_at = [0]
         self._is_done = False
+        self._closes = True
 
     def carry_out(self) -> End:
         """Carry the run out. If a host can't have the usual set-up, begin again with less."""
         prepared = prepare_again(self._order.spec)
+        refuse_patches(self._order.classes, self._order.spec, prepared.resolved)
         self._system = prepared.resolved.system
         resolved = dataclasses.replace(prepared.resolved, faults=self._fault_kinds)
         prepared = dataclasses.replace(prepared, resolved=resolved, director=self)
@@ -77,7 +78,7 @@ class LiveSteps:
                 return End(directory.path, self._last_news())
 
     def recorded(self, spec: RunSpec) -> RunSpec:
-        return self._recording.add_to(spec)
+        return self._recording.add_to(spec if self._closes else replace(spec, closing=UNSET))
 
     def direct(self, stage: Stage) -> None:
         self._stage = stage
@@ -111,7 +112,8 @@ class LiveSteps:
             self._is_done = True
             signal.raise_signal(signal.SIGTERM)
             return
-        if isinstance(request, LastStep):
+        if isinstance(request, Finish):
+            self._closes = request.closes
             self._is_done = True
         elif isinstance(request, Look) and request.wait:
             self._look = number
@@ -172,7 +174,7 @@ class LiveSteps:
         stage = self._stage
         lines = stage.lines[self._lines_sent :]
         self._lines_sent += len(lines)
-        faults = {name: _shown(fault) for name, fault in stage.nemesis.status.occurrences.items()}
+        faults = {name: FaultNews.of(fault) for name, fault in stage.nemesis.status.occurrences.items()}
         nemesis = stage.nemesis
         return News(stage.run.now(), lines, faults, nemesis.leading(), nemesis.down(), stage.is_arming)
 
@@ -180,16 +182,6 @@ class LiveSteps:
         news = self._news()
         closing = self._stage.run.ending.final
         return news._replace(lines=[line for line in news.lines if closing is None or line["time"] < closing])
-
-
-def _shown(fault: Occurrence) -> Mapping[str, Any]:
-    """Return the fields of a fault without the functions in them, which can't be pickled."""
-    fields = {name: getattr(fault, name) for name in SHOWN_FIELDS}
-    fields["observations"] = [each for each in fault.observations if not isinstance(each.action, Ask)]
-    if fault.injection is not None:
-        actions = tuple(action for action in fault.injection.begin if not isinstance(action, Ask))
-        fields["injection"] = (fault.nodes, actions)
-    return fields
 
 
 def main() -> None:
@@ -203,8 +195,10 @@ def main() -> None:
         os.set_inheritable(descriptor, False)
     try:
         end = LiveSteps(order, requests, answers).carry_out()
-    except Exception as error:  # noqa: BLE001  the test raises it
-        end = End(error=(type(error), error.args, vars(error)))
+    except PicklableError as error:
+        end = End(error=error)
+    except Exception:  # noqa: BLE001  the test raises it, with the traceback that would otherwise be lost
+        end = End(error=HarnessError(f"The scenario could not be carried out.\n{traceback.format_exc()}"))
     with suppress(BrokenPipeError):
         answers.send(end)
 

@@ -1,0 +1,157 @@
+"""Finds the mistakes in the operations that a test sends, before they can be blamed on the system.
+
+What can't work is refused at once: an unknown operation, a value of the wrong shape, or arguments that the
+adapter's method doesn't take. A value of another kind than the workload's, such as a text for a register, is
+refused at once only for a built-in adapter. Nodes keep any JSON value, and a user's adapter may too. There
+such an *odd value* is blamed only when the adapter trips over it, or gives it back as another type.
+"""
+
+from __future__ import annotations
+
+import inspect
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ..backends.capabilities import is_adapter
+from ..errors import UsageError, meant
+from ..plugins.source_files import is_ours
+from ..servers.adapter import Servers
+from ..servers.banks import PLAIN_BANK
+from ..support.server_records import ADAPTERS_MISTAKE
+from ..workloads import leases, watches
+from ..workloads.background_jobs import BackgroundJobs
+from .samples import as_call, drawn_operations
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping, Sequence
+
+    from ..spec.resolve import Resolved
+    from ..spec.run_spec import RunSpec
+    from .idle_steps import Place
+
+WRITING = ("write", "put", "append", "cas", "add", "enqueue")
+KINDS_OF_VALUES = {
+    **dict.fromkeys(("register", "read-write", "lock", "watch", "sessions"), int),
+    **dict.fromkeys(("set", "set-full", "queue", "fifo-queue"), int),
+    **dict.fromkeys(("kv", "objects", "plain-objects"), str),
+}
+"""By built-in workload, what its `WRITING` operations write."""
+KINDS_IN_WORDS = {int: "whole numbers", str: "texts"}
+PREFIXES = {"watch": watches.PREFIX, "lease": leases.PREFIX}
+"""The workloads that see only the keys with a prefix."""
+
+
+class OddValue(NamedTuple):
+    """An operation with a value of another kind than the workload's. `sentence` says so."""
+
+    place: Place
+    sentence: str
+    key: Any
+    values: Sequence[Any]
+
+    def explains(self, line: Mapping[str, Any]) -> bool:
+        """Return whether a completion shows that the adapter can't handle these values."""
+        if line["type"] == "invoke" or line.get("key") != self.key:
+            return False
+        results = line["value"] if isinstance(line["value"], list) else [line["value"]]
+        is_converted = any(value not in results and str(value) in map(str, results) for value in self.values)
+        return ADAPTERS_MISTAKE in line or (line["type"] == "ok" and is_converted)
+
+    def __str__(self) -> str:
+        return f"{self.sentence} ({self.place.file}, line {self.place.line})"
+
+
+def odd_value_behind(lines: Iterable[Mapping[str, Any]], odd_values: Sequence[OddValue]) -> OddValue | None:
+    """Return the odd value that explains one of some lines of the history, if there is one."""
+    return next((odd for line in lines for odd in odd_values if odd.explains(line)), None)
+
+
+def written_values(f: str, value: Any) -> list[Any]:
+    """Return the values that an operation writes, or compares with."""
+    return [one for one in (value if f == "cas" else [value]) if one is not None] if f in WRITING else []
+
+
+def check_operation(case: RunSpec, resolved: Resolved, f: str, key: Any, value: Any) -> str:
+    """Return a sentence if an operation has an odd value, and otherwise "".
+
+    Raises:
+        UsageError: it can't work. The message has an example.
+    """
+    __tracebackhide__ = True
+    workload = resolved.workload
+    system = resolved.system
+
+    def with_example(sentence: str) -> str:
+        samples = _samples_if_any(case, resolved)
+        fitting = [sample for sample in samples if sample["f"] == f] or samples
+        return f"{sentence} For example: {as_call(fitting[0])}." if fitting else sentence
+
+    known = (*workload.functions, *workload.other_functions, *workload.optional_functions)
+    if f not in known:
+        raise UsageError(
+            with_example(
+                f"The workload {workload.name} has no operation {f!r}{meant(str(f), known)}; it has "
+                f"{', '.join(known)}. The cluster's `workload` can be {', '.join(system.workloads)}."
+            )
+        )
+    if issubclass(workload, BackgroundJobs) and not (key is None and isinstance(value, str)):
+        raise UsageError(f'A job has a name and no key, as in call("{f}", value="job-1").')
+    wrong = _why_wrong_shape(f, value) if is_ours(workload) else ""
+    if not wrong and issubclass(system, Servers):
+        wrong = _why_method_does_not_fit(system, resolved, f, key, value)
+    odd = (
+        _why_odd(workload.name, f, key, value)
+        if is_ours(workload) and is_adapter(system) and not wrong
+        else ""
+    )
+    if wrong or (odd and is_ours(system)):
+        raise UsageError(with_example(wrong or odd))
+    return odd and with_example(odd)
+
+
+def _samples_if_any(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]:
+    try:
+        return drawn_operations(case, resolved)
+    except Exception:  # noqa: BLE001  a user's workload may need a true run, and the mistake is still to be told
+        return []
+
+
+def _why_wrong_shape(f: str, value: Any) -> str:
+    if f == "cas" and not (isinstance(value, list) and len(value) == 2):
+        return f"The value of a cas is the pair [old, new], and not {value!r}."
+    if f == "txn" and not (isinstance(value, list) and all(isinstance(step, list) for step in value)):
+        return f"The value of a txn is a list of steps, each of which is a list, and not {value!r}."
+    if f == "transfer" and not (isinstance(value, dict) and value.keys() >= {"from", "to", "amount"}):
+        return f'The value of a transfer has "from", "to" and "amount", unlike {value!r}.'
+    return ""
+
+
+def _why_method_does_not_fit(system: type[Servers], resolved: Resolved, f: str, key: Any, value: Any) -> str:
+    """Bind the arguments to the adapter's method, as `servers/sessions.py` will."""
+    workload = resolved.workload
+    name = system.method_for(workload.name_among(system.workloads), f)
+    method = inspect.getattr_static(system, name, None)
+    if workload.model == PLAIN_BANK or not inspect.isfunction(method):
+        return ""
+    values = value if f == "cas" else () if value is None else (value,)
+    signature = inspect.signature(method)
+    try:
+        signature.bind("self", "db", *(() if key is None else (key,)), *values)
+    except TypeError:
+        parameters = ", ".join(list(signature.parameters)[1:])
+        given = " and ".join(
+            f"no {word}" if part is None else f"the {word} {part!r}"
+            for word, part in (("key", key), ("value", value))
+        )
+        return f"The operation {f} has {given}, which does not fit {system.__name__}.{name}({parameters})."
+    return ""
+
+
+def _why_odd(workload: str, f: str, key: Any, value: Any) -> str:
+    kind = KINDS_OF_VALUES.get(workload)
+    for written in written_values(f, value):
+        if kind is not None and type(written) is not kind:
+            return f"The workload {workload} writes {KINDS_IN_WORDS[kind]}, and not {written!r}."
+    prefix = PREFIXES.get(workload)
+    if prefix is not None and key is not None and not str(key).startswith(prefix):
+        return f'The keys of the workload {workload} begin with "{prefix}", unlike {key!r}.'
+    return ""

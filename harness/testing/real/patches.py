@@ -1,0 +1,175 @@
+"""Refuses a class that the test has patched: other processes import it anew, and would run it unpatched.
+
+The test describes the attributes of its classes, and the globals that their methods use. The runner compares
+that with its own copy. A value may also differ without a patch, as a temporary folder does, or one that comes
+from an environment variable that the test has set. So before it refuses, the runner asks one more process
+(`python -m splitbrain.testing.real.patches`), which starts as the test's process did. A name counts as
+patched only if those two agree on it.
+
+Only plain data is compared by value. A function is known by its place, and any other object by its class.
+"""
+
+from __future__ import annotations
+
+import inspect
+import os
+import pickle
+import subprocess
+import sys
+from pathlib import Path, PurePath
+from types import CodeType, FunctionType, ModuleType
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from ...backends.capabilities import is_adapter
+from ...errors import UsageError
+from ...plugins.source_files import is_ours, source_of
+from ...spec.resolve import resolve
+from ...support.python import python_command
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from ...spec.resolve import Resolved
+    from ...spec.run_spec import RunSpec
+
+MAX_DEPTH = 6
+"""Deeper data is not compared, so that a cycle does no harm."""
+_FIRST_ENVIRONMENT = dict(os.environ)
+_FIRST_FOLDER = os.path.realpath(os.curdir)
+
+
+class Description(NamedTuple):
+    """The values of a test's classes by name, and the environment and the folder in which they were loaded.
+
+    A file may have been loaded twice, by `import` and by its path, so a name can have several values.
+    """
+
+    values: Mapping[str, set[str]]
+    environment: Mapping[str, str]
+    folder: str
+
+
+def describe(resolved: Resolved) -> Description:
+    """Describe the classes of a run as this process has them."""
+    values: dict[str, set[str]] = {}
+    for tested in (resolved.system, resolved.workload, *resolved.classes.values()):
+        for owner in filter(_can_be_patched, tested.__mro__):
+            for copy in _copies(owner):
+                for name, value in _parts(copy):
+                    values.setdefault(name, set()).add(_as_text(value))
+    return Description(values, _FIRST_ENVIRONMENT, _FIRST_FOLDER)
+
+
+def refuse_patches(of_test: Description, spec: RunSpec, resolved: Resolved) -> None:
+    """Raise `UsageError` if the test has changed a class of which `resolved` has a new copy."""
+    own = describe(resolved).values
+    different = [name for name, texts in of_test.values.items() if texts != own.get(name)]
+    if not different or (second := _describe_in_new_process(of_test, spec)) is None:
+        return
+    if patched := [name for name in different if own.get(name) == second.get(name)]:
+        raise UsageError(
+            f"The test has changed {patched[0]}, but real nodes and their clients run in other processes, "
+            "which load the class anew. Make the change in a subclass at the top level of a file, or pass it "
+            "as `Cluster(..., settings={...})` and read it from `self.settings`."
+        )
+
+
+def _can_be_patched(owner: type) -> bool:
+    """Return whether a class is the user's own, or a built-in adapter."""
+    if is_ours(owner):
+        return is_adapter(owner) and ".adapters." in owner.__module__
+    return not _is_standard(owner.__module__)
+
+
+def _is_standard(module: str) -> bool:
+    return module.partition(".")[0] in sys.stdlib_module_names
+
+
+def _copies(owner: type) -> set[type]:
+    """Return a class, and its namesakes in other modules that were loaded from the same file."""
+    file = source_of(owner)
+    modules = [vars(module) for module in list(sys.modules.values()) if type(module) is ModuleType]
+    namesakes = (names.get(owner.__name__) for names in modules if names.get("__file__") == file)
+    return {owner, *(namesake for namesake in namesakes if isinstance(namesake, type))}
+
+
+def _parts(owner: type) -> Iterator[tuple[str, Any]]:
+    """Yield the attributes of a class, and the globals that its methods use, each with its full name."""
+    seen: set[FunctionType] = set()
+    for name, value in vars(owner).items():
+        if not name.startswith("__"):
+            yield f"{owner.__qualname__}.{name}", value
+        method = getattr(value, "__func__", value) if isinstance(value, staticmethod | classmethod) else value
+        if isinstance(method, FunctionType):
+            yield from _globals_of(method, seen)
+
+
+def _globals_of(function: FunctionType, seen: set[FunctionType]) -> Iterator[tuple[str, Any]]:
+    """Yield the globals that a function names, and those of its helpers in the same folder."""
+    if function in seen:
+        return
+    seen.add(function)
+    file = Path(function.__code__.co_filename)
+    names = set(_names_in(function.__code__))
+    used = {name: value for name, value in function.__globals__.items() if name in names}
+    for name, module in list(used.items()):
+        if isinstance(module, ModuleType) and not _is_standard(module.__name__):
+            of_module = {part: value for part, value in vars(module).items() if part in names}
+            # Which submodules a package has depends on what else the process has imported.
+            used |= {f"{name}.{part}": one for part, one in of_module.items() if not inspect.ismodule(one)}
+    for name, value in used.items():
+        if not name.startswith("__") and name.replace(".", "_").isidentifier():  # pytest adds "@py_builtins"
+            yield f"{name} in {file.name}", value
+        if isinstance(value, FunctionType) and Path(value.__code__.co_filename).parent == file.parent:
+            yield from _globals_of(value, seen)
+
+
+def _names_in(code: CodeType) -> Iterator[str]:
+    yield from code.co_names
+    for constant in code.co_consts:
+        if isinstance(constant, CodeType):
+            yield from _names_in(constant)
+
+
+def _as_text(value: Any, depth: int = 0) -> str:
+    """Return a text that is the same for two loads of the same value."""
+    if isinstance(value, staticmethod | classmethod):
+        value = value.__func__
+    if isinstance(value, str | PurePath):  # a file may be loaded through a link, or by its true path
+        return repr(
+            os.path.realpath(value) if str(value).startswith("/") and str(value).isprintable() else value
+        )
+    if isinstance(value, bytes | int | float | None):
+        return repr(value)
+    if isinstance(value, FunctionType):
+        return f"{Path(value.__code__.co_filename).name}:{value.__code__.co_firstlineno}"
+    if isinstance(value, dict | list | tuple | set | frozenset) and depth < MAX_DEPTH:
+        parts = [_as_text(part, depth + 1) for part in (value.items() if isinstance(value, dict) else value)]
+        return repr(parts if isinstance(value, list | tuple) else sorted(parts))
+    return value.__qualname__ if isinstance(value, type) else f"<{type(value).__qualname__}>"
+
+
+def _describe_in_new_process(of_test: Description, spec: RunSpec) -> Mapping[str, set[str]] | None:
+    """Return the values of the classes after one more load, or None if they can't be loaded that way."""
+    done = subprocess.run(  # noqa: S603  this Python, and a module of ours
+        python_command("-m", __name__),
+        input=pickle.dumps(sys.path) + pickle.dumps(spec),
+        capture_output=True,
+        env=of_test.environment,
+        cwd=of_test.folder if Path(of_test.folder).is_dir() else None,
+        check=False,
+    )
+    return None if done.returncode else pickle.loads(done.stdout)  # noqa: S301  of that process
+
+
+def main() -> None:
+    """Read the path of modules and a run, and write the values of its classes."""
+    with os.fdopen(os.dup(1), "wb") as output:
+        os.dup2(2, 1)  # the user's code may print
+        sys.path[:] = pickle.load(sys.stdin.buffer)  # noqa: S301  from the runner
+        spec = pickle.load(sys.stdin.buffer)  # noqa: S301  as above
+        pickle.dump(describe(resolve(spec)).values, output)
+
+
+if __name__ == "__main__":
+    main()
