@@ -29,6 +29,7 @@ def checked_entry(
     at: float,
     seconds: float | None,
     when: Trigger | None,
+    is_known_to_fit: bool = False,
 ) -> PlannedFault:
     """Return the entry of a fault that begins or is armed `at` some second. `counts` numbers the entries.
 
@@ -45,6 +46,7 @@ def checked_entry(
         target=target,
         parameters=parameters,
     )
-    prepare_again(replace(spec, plan=Plan(spec.seed, DURATION.most, faults=(entry,))))  # only for its errors
+    if not is_known_to_fit:  # this is only for its errors
+        prepare_again(replace(spec, plan=Plan(spec.seed, DURATION.most, faults=(entry,))))
     counts[short_name] += 1
     return entry

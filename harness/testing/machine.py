@@ -13,6 +13,7 @@ from hypothesis import strategies as st
 from hypothesis.stateful import RuleBasedStateMachine, precondition, rule
 
 from ..errors import UsageError
+from .driving.faults import POWER_CUTS
 from .failures import IdleStep
 
 if TYPE_CHECKING:
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
     from .operations import Operation
 
 USUAL_FAULTS = ("partition", "power-cut", "kill", "pause")
-POWER_CUTS = ("power-cut", "strict-power-cut", "blackout")
 WAITS = st.sampled_from([0.1, 0.001, 0.01, 0, 1.0])
 """Seconds after a step. After 1 ms a request has just arrived, and its writes are not synced yet."""
 TRIGGERS = st.sampled_from([None, "answer", "send", "persist"])

@@ -19,8 +19,7 @@ from ...backends.sim.chosen_messages import Rule
 from ...errors import UsageError
 from ...faults.interventions import EarlyTimeout, Forgery, NewDisk
 from ...faults.kinds.partition import Partition
-from ...faults.kinds.process import PowerCut
-from ...faults.lookup import find_fault
+from ...faults.kinds.process import Blackout, PowerCut, StrictPowerCut
 from ...faults.occurrence import Phase
 from ...faults.plan import Trigger
 from ...plugins import registry
@@ -38,6 +37,8 @@ if TYPE_CHECKING:
     from ...faults.base import Fault
     from ...faults.occurrence import Occurrence
     from ...faults.plan import Target
+
+POWER_CUTS = (PowerCut.name, StrictPowerCut.name, Blackout.name)
 
 
 class Faults(Messages):
@@ -100,9 +101,9 @@ class Faults(Messages):
         if trigger is not None and trigger.effect.startswith("send "):
             self._check_type(trigger.effect.removeprefix("send "))
         lasts = None if seconds is None else as_seconds(seconds, "`seconds`")
+        if name in POWER_CUTS and not parameters.get("tear"):
+            parameters = {"keep": 0, **parameters}
         with registry.lending(self._lent):
-            if isinstance(find_fault(self.system, name).make(), PowerCut) and not parameters.get("tear"):
-                parameters = {"keep": 0, **parameters}
             begun = self._run.begin_fault(
                 name, planned_target, as_json(parameters, "parameters"), seconds=lasts, when=trigger
             )

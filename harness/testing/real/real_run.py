@@ -12,6 +12,7 @@ import subprocess
 import sys
 from collections import Counter
 from contextlib import ExitStack, suppress
+from functools import cache
 from multiprocessing.connection import Connection
 from threading import RLock
 from typing import TYPE_CHECKING, Any
@@ -24,6 +25,7 @@ from splitbrain.systems.runtime.streams import LOOPBACK
 from ...backends.capabilities import NAMESPACES, has
 from ...backends.netns.network import as_root
 from ...errors import HarnessError, UsageError
+from ...faults.kinds.process import PowerCut
 from ...faults.lookup import find_fault
 from ...faults.occurrence import Occurrence
 from ...runner.scenario_faults import checked_entry
@@ -46,6 +48,7 @@ if TYPE_CHECKING:
 LOOK_INTERVAL = SECOND // 50
 """A wait asks its condition at least this often, since that may depend on more than the run."""
 LONGEST_ARMING = 30 * SECOND
+LOSING_ALL = {"keep": 0}
 
 
 class RealRun:
@@ -68,14 +71,32 @@ class RealRun:
         self._faults: dict[str, Occurrence] = {}
         self._fault_counts: Counter[str] = Counter()
         self._end: End | None = None
+        self._fault_named = cache(lambda name: find_fault(resolved.system, name))
+        self._ready_for_cut: set[str] = set()
+        """The nodes on which a plain power cut is known to fit."""
         listeners = self._start_runner()
         try:
             self._requests.send(sys.path)
             self._requests.send(Order(spec, set_up, store, listeners, describe(resolved)))
+            if "disks" in set_up.needs:
+                self._check_power_cuts()
             self._started: Started = self._receive(0)
         except BaseException:
             self.abandon()
             raise
+
+    def _check_power_cuts(self) -> None:
+        """Check each node's power cut while the nodes start.
+
+        That takes as long as some servers leave a write unsynced, so it must not come between the two.
+        """
+        self._fault_named(PowerCut.name)
+        for node in self._spec.names:
+            with suppress(UsageError):
+                checked_entry(
+                    self._spec, Counter(), PowerCut.name, (node,), LOSING_ALL, at=0.0, seconds=None, when=None
+                )
+                self._ready_for_cut.add(node)
 
     def _start_runner(self) -> dict[str, int]:
         """Start the process, and return the descriptors of the sockets that it has got for the nodes."""
@@ -170,10 +191,22 @@ class RealRun:
         if when is not None and when.until is not UNSET:
             raise UsageError("A scenario can't have a trigger with `until`; begin the fault again in a loop.")
         system = self._resolved.system
-        entry = checked_entry(
-            self._spec, self._fault_counts, name, target, parameters, at=0.0, seconds=seconds, when=when
+        is_plain_cut = (name, parameters, seconds, when) == (PowerCut.name, LOSING_ALL, None, None)
+        fits = (
+            is_plain_cut and isinstance(target, tuple) and bool(target) and set(target) <= self._ready_for_cut
         )
-        kind = find_fault(system, name).make()
+        entry = checked_entry(
+            self._spec,
+            self._fault_counts,
+            name,
+            target,
+            parameters,
+            at=0.0,
+            seconds=seconds,
+            when=when,
+            is_known_to_fit=fits,
+        )
+        kind = self._fault_named(name).make()
         check_set_up(entry, kind, system, *self._started)
         fault = self._faults[entry.id] = Occurrence(entry, kind.with_parameters(entry), wake=0)
         self._step(Begin(entry, seconds))

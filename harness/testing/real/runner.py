@@ -15,6 +15,7 @@ import sys
 import traceback
 from contextlib import suppress
 from datetime import UTC, datetime
+from functools import cache, partial
 from multiprocessing.connection import Connection
 from typing import TYPE_CHECKING, Any
 
@@ -23,6 +24,7 @@ from msgspec.structs import replace
 
 from ...backends.events import Woken
 from ...errors import HarnessError, UnavailableFaultError, UsageError
+from ...faults.kinds.process import PowerCut
 from ...faults.lookup import find_fault
 from ...picklable import PicklableError
 from ...runner.prepare import prepare_again
@@ -63,7 +65,8 @@ class LiveSteps:
         """Carry the run out. If a host can't have the usual set-up, begin again with less."""
         prepared = prepare_again(self._order.spec)
         refuse_patches(self._order.classes, self._order.spec, prepared.resolved)
-        self._system = prepared.resolved.system
+        self._fault_named = cache(partial(find_fault, prepared.resolved.system))
+        self._fault_named(PowerCut.name)  # now, so that a cut follows the write before it at once
         resolved = dataclasses.replace(prepared.resolved, faults=self._fault_kinds)
         prepared = dataclasses.replace(prepared, resolved=resolved, director=self)
         while True:
@@ -144,7 +147,7 @@ class LiveSteps:
 
     def _begin(self, request: Begin) -> None:
         entry = request.entry
-        self._fault_kinds[entry.fault] = find_fault(self._system, entry.fault).make()
+        self._fault_kinds[entry.fault] = self._fault_named(entry.fault).make()
         self._recording.add(self._recording.timed(BeginStep(id=entry.id, seconds=request.seconds)))
         self._recording.entries.append(self._stage.begin(entry))
 
