@@ -105,3 +105,24 @@ class Misspelt(One):
 
     def read(self, db, key):
         return db.get(key) and {"value": 1}["valeu"]
+
+
+class Locking(One):
+    """It has a lock too."""
+
+    workloads = ("lock",)
+
+    def acquire(self, db, key):
+        return bool(db.set(f"lock/{key}", 1, nx=True, px=500))
+
+    def release(self, db, key):
+        db.delete(f"lock/{key}")
+
+
+class Hesitant(One):
+    """Its first read of x ends with an error."""
+
+    def read(self, db, key):
+        if key == "x" and db.setnx("has failed", 1):
+            raise RuntimeError("503")
+        return super().read(db, key)

@@ -12,7 +12,7 @@ from splitbrain.plugins import registry
 from splitbrain.testing import Cluster, IdleStep
 from splitbrain.testing.arguments import check_operation
 from tests.testing import redis_adapters
-from tests.testing.redis_adapters import Misspelt, OfTexts, One, Routed
+from tests.testing.redis_adapters import Hesitant, Locking, Misspelt, OfTexts, One, Routed
 
 pytestmark = pytest.mark.filterwarnings("error::splitbrain.testing.IdleStep")
 
@@ -172,3 +172,18 @@ def test_at_reaches_its_node_although_the_client_finds_the_leader(tmp_path):
     (history,) = tmp_path.glob("*/2*/history.jsonl")
     lines = map(json.loads, history.read_text().splitlines())
     assert {line["node"] for line in lines if line["type"] == "ok"} == {"redis1", ""}
+
+
+@on_redis
+def test_a_lock_that_was_taken_is_true():
+    cluster = Cluster(Locking).start()
+    assert cluster.call("acquire", "l") is True
+    cluster.close()
+
+
+@on_redis
+def test_a_read_that_ends_with_an_error_is_sent_again():
+    with Cluster(Hesitant, recovers=False) as cluster:
+        cluster.call("write", "x", 1)
+        assert cluster.call("read", "x") == 1
+    assert [line["type"] for line in cluster.history[2:]] == ["invoke", "info", "invoke", "ok"]
