@@ -70,7 +70,9 @@ def _between_read_and_write(sections: list[Section]) -> Iterator[Broken]:
 def _after_a_later_holder(sections: list[Section]) -> Iterator[Broken]:
     """Yield the writes without a read that follow the write of a client that acquired the lock later."""
     for place, outer in enumerate(sections):
-        for inner in sections[:place] if outer.read is None else ():
+        if outer.read is not None:
+            continue
+        for inner in sections[:place]:
             if _end(outer.acquire) < inner.acquire.invoke and _end(inner.write) < outer.write.invoke:
                 yield _broken(outer, inner)
 

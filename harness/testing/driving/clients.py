@@ -4,6 +4,8 @@ A *driven cluster* is a cluster that a test runs step by step, through `Cluster`
 of it. From the layers below it uses `run_until`, which lets simulated time pass, and `begin` and `end` of
 faults. `_run` is its run, and `_case` its description.
 
+`arguments.py` finds the mistakes in an operation, and `samples.py` suggests right ones.
+
 An administrator's request is carried out as a fault, `Administration`, so that it is in the run's plan and
 replays. A *span* is an entry of the plan without actions, which only tells the judge that something is going
 on.

@@ -144,9 +144,8 @@ class Lifecycle:
 
     def _beyond_fault_model(self) -> str:
         """Return a sentence on the test's faults that the system doesn't tolerate, or ""."""
-        used = {
-            fault.entry.fault for fault in (*self._faults, *self._spans_between_nodes) if fault.began is not None
-        }
+        faults = (*self._faults, *self._spans_between_nodes)
+        used = {fault.entry.fault for fault in faults if fault.began is not None}
         with registry.lending(self._lent):
             return not_promised(self._resolved.system, used)
 

@@ -176,7 +176,8 @@ def _writes_of_holders(history):
         for call in (call for call in history if call.process == process):
             if call.f in ("acquire", "release"):
                 has_lock = call.f == "acquire" and call.status == "ok" and call.result is not False
-                acquire, read = call if has_lock else None, None
+                acquire = call if has_lock else None
+                read = None
             elif acquire and call.status == "ok" and call.f == "read":
                 read = read or call
             elif acquire and call.status == "ok":
