@@ -219,6 +219,7 @@ def _not_tested(valid: Sequence[CaseRun]) -> dict[str, Any]:
             fault: sorted(role for name, role in spared if name == fault) for fault, _ in sorted(spared)
         },
         "values": list(dict.fromkeys(kind for each in lists for kind in each["values"])),
+        "can_add_values": all(of_run.get("can_add_values", True) for of_run in lists),
     }
 
 
