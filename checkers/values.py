@@ -7,7 +7,7 @@ a store that turns the number 1 into the boolean true pass, so every comparison 
 from __future__ import annotations
 
 import json
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Mapping, Sequence
 from typing import Any
 
 _SELF_FROZEN_TYPES = (str, int, type(None))
@@ -15,6 +15,9 @@ _SELF_FROZEN_TYPES = (str, int, type(None))
 _FLAT = frozenset(_SELF_FROZEN_TYPES)
 MAX_SHOWN_CHARS = 60
 """Characters of a value that a sentence shows."""
+MAX_CUT_DEPTH = 3
+"""A value with more levels of lists and objects is cut like a text. A transaction on lists has three."""
+MAX_NAMED_VALUES = 8
 
 
 class _Anything:
@@ -71,11 +74,12 @@ def same(left: Any, right: Any) -> bool:
     return freeze(left) == freeze(right)
 
 
-def show(value: Any) -> str:
+def show(value: Any, around: Collection[int] = ()) -> str:
     """Return a value for a sentence: its JSON, shortened, without terminal control characters.
 
-    A long value keeps both of its ends, because padded texts and lists that have grown differ only at the
-    end. A long text also gets its length.
+    A long list or object is cut between its elements. It keeps its ends, and a list also the elements at the
+    indices `around`, with their neighbours. A long text keeps both of its ends, because padded texts differ
+    only there, and gets its length.
     """
     if type(value) is int and value.bit_length() < MAX_SHOWN_CHARS:
         return str(value)
@@ -87,9 +91,56 @@ def show(value: Any) -> str:
         return "a number too long to show"
     if len(text) <= MAX_SHOWN_CHARS:
         return printable(text)
+    if isinstance(value, (list, tuple)) and _is_shallow(value):
+        return f"[{_some_parts(value, show, around)}]"
+    if isinstance(value, dict) and _is_shallow(value):
+        return f"{{{_some_parts([*value.items()], _show_entry, ())}}}"
     length = f" ({len(value):,} characters)" if isinstance(value, str) else ""
     kept = (MAX_SHOWN_CHARS - len(f"...{length}")) // 2
     return printable(f"{text[:kept]}...{text[-kept:]}{length}")
+
+
+def _is_shallow(value: Any, depth: int = MAX_CUT_DEPTH) -> bool:
+    """Return whether the parts of a value can be shortened one by one, and still make a short text."""
+    if not isinstance(value, (list, tuple, dict)):
+        return True
+    parts = value.values() if isinstance(value, dict) else value
+    return depth > 0 and all(_is_shallow(part, depth - 1) for part in parts)
+
+
+def _show_entry(entry: tuple[Any, Any]) -> str:
+    name, value = entry
+    return f"{show(str(name))}: {show(value)}"
+
+
+def _some_parts(parts: Sequence[Any], show_part: Callable[[Any], str], around: Collection[int]) -> str:
+    """Join the parts at the ends and `around` some indices. Without these, the ends get all the room."""
+    last = len(parts) - 1
+    wanted = {0, last, *(index + step for index in around for step in (-1, 0, 1))}
+    texts = {index: show_part(parts[index]) for index in wanted if 0 <= index <= last}
+    room = MAX_SHOWN_CHARS - len(", ".join(["[...]", *texts.values()]))
+    for step in () if around else range(1, (last + 1) // 2):
+        pair = {index: show_part(parts[index]) for index in (step, last - step)}
+        room -= sum(len(f"{text}, ") for text in pair.values())
+        if room < 0:
+            break
+        texts |= pair
+    shown = []
+    for index in sorted(texts):
+        follows_gap = index > 0 and index - 1 not in texts
+        shown += ["...", texts[index]] if follows_gap else [texts[index]]
+    return ", ".join(shown)
+
+
+def is_cut(value: Any) -> bool:
+    """Return whether `show` leaves out a part of a value."""
+    return len(json.dumps(value, ensure_ascii=False, default=str)) > MAX_SHOWN_CHARS
+
+
+def some_of(values: Sequence[Any], show_value: Callable[[Any], str] = show) -> str:
+    """Name the first values, and count the others."""
+    more = [f"{len(values) - MAX_NAMED_VALUES:,} more"] if len(values) > MAX_NAMED_VALUES else []
+    return listed([*map(show_value, values[:MAX_NAMED_VALUES]), *more])
 
 
 def show_name(name: str) -> str:

@@ -12,8 +12,8 @@ from bisect import bisect_left
 from itertools import accumulate
 from typing import TYPE_CHECKING, NamedTuple
 
-from ..values import listed
-from .report import MAX_NAMED_VALUES, Anomaly, Report, Subject, counted, end_of, final_reads, named
+from ..values import MAX_NAMED_VALUES, listed
+from .report import Anomaly, Report, Subject, counted, end_of, final_reads, named
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence

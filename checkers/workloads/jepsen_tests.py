@@ -16,8 +16,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories.returned_stamps import ranks
 
-from ..values import show
-from .report import Anomaly, Report, Subject, counted, end_of, named, some_of, unexplained
+from ..values import show, some_of
+from .report import Anomaly, Report, Subject, counted, end_of, named, unexplained
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence

@@ -37,9 +37,9 @@ from dataclasses import dataclass, field, replace
 from itertools import pairwise, repeat
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..values import freeze, show
+from ..values import freeze, show, some_of
 from .kafka_cycles import cycle_of_reads
-from .report import Anomaly, Report, Subject, counted, end_of, named, some_of, unexplained
+from .report import Anomaly, Report, Subject, counted, end_of, named, unexplained
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Mapping

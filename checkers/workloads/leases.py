@@ -27,8 +27,8 @@ from typing import TYPE_CHECKING
 
 from splitbrain.histories.leases import for_each_key
 
-from ..values import freeze, same, show
-from .report import Anomaly, Report, Subject, counted, end_of, named, some_of, unexplained
+from ..values import freeze, same, show, some_of
+from .report import Anomaly, Report, Subject, counted, end_of, named, unexplained
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence

@@ -9,8 +9,8 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING, Any
 
-from ..values import freeze
-from .report import Anomaly, Report, Subject, counted, end_of, named, some_of, unexplained
+from ..values import freeze, some_of
+from .report import Anomaly, Report, Subject, counted, end_of, named, unexplained
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence

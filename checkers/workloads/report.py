@@ -6,7 +6,7 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..values import listed, show
+from ..values import show
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
@@ -14,9 +14,6 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
     from ..budget import Budget
-
-MAX_NAMED_VALUES = 8
-"""How many values a sentence names."""
 
 
 class Subject(NamedTuple):
@@ -59,12 +56,6 @@ class Report(NamedTuple):
 def named(operation: Operation) -> str:
     """Name an operation by its function, its process and its position."""
     return f"the {operation.f} of {operation.by} at {operation.place}"
-
-
-def some_of(values: Sequence[Any]) -> str:
-    """Name the first values, and count the others."""
-    more = [f"{len(values) - MAX_NAMED_VALUES:,} more"] if len(values) > MAX_NAMED_VALUES else []
-    return listed([*map(show, values[:MAX_NAMED_VALUES]), *more])
 
 
 def counted(count: int, noun: str) -> str:

@@ -21,8 +21,8 @@ from collections import Counter
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, NamedTuple
 
-from ..values import freeze, show
-from .report import Anomaly, Report, Subject, counted, end_of, final_reads, named, some_of, unexplained
+from ..values import freeze, show, some_of
+from .report import Anomaly, Report, Subject, counted, end_of, final_reads, named, unexplained
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator, Sequence

@@ -20,8 +20,8 @@ from bisect import bisect_left
 from collections import Counter
 from typing import TYPE_CHECKING
 
-from ..values import freeze, show
-from .report import Anomaly, Report, Subject, counted, end_of, named, some_of
+from ..values import freeze, show, some_of
+from .report import Anomaly, Report, Subject, counted, end_of, named
 from .watch_streams import WRITES, Stream, WatchEvent, read_streams, shown_together, written
 from .watch_timeline import Timeline
 

@@ -11,7 +11,7 @@ from itertools import takewhile
 from typing import Any
 
 from ...models.base import is_integer
-from ...values import MAX_SHOWN_CHARS, freeze, listed, name_of_key, show
+from ...values import MAX_SHOWN_CHARS, freeze, is_cut, listed, name_of_key, show
 
 _MAX_NAMED_ACCOUNTS = 3
 """The maximum number of differing accounts that are named."""
@@ -26,7 +26,7 @@ def difference(found: Any, held: Any) -> str | None:
     if isinstance(found, str) and isinstance(held, str) and max(len(found), len(held)) > MAX_SHOWN_CHARS:
         return _of_parts(found, held, "characters")
     rows = isinstance(found, (list, tuple)) and isinstance(held, (list, tuple))
-    if rows and max(len(show(list(found))), len(show(list(held)))) >= MAX_SHOWN_CHARS:
+    if rows and (is_cut(found) or is_cut(held)):
         return _of_parts(found, held, "elements")
     return None
 

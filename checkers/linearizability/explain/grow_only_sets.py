@@ -16,10 +16,11 @@ and stale if a read misses it but a later one contains it again.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, ClassVar
+from operator import attrgetter
+from typing import TYPE_CHECKING, Any, ClassVar
 
 from ...budget import Budget, Watch
-from ...values import freeze, show
+from ...values import freeze, show, some_of
 from ..calls import FOREVER, NONE, Calls, Kinds
 from ..fast import grow_only_sets
 from ..outcome import Refutation
@@ -115,6 +116,8 @@ class GrowOnlySets(DataType):
         headline, *sentences = _words(names.operations, refutation)
         if refutation.rule in ("named-twice", "never-added"):
             headline += _also_lost(names, refutation.core[0])
+        elif refutation.rule in _MISSED and len(lacking := _lacking(names, refutation.core[0])) > 1:
+            headline += f". In all, it lacks {len(lacking):,} acknowledged elements: {some_of(lacking)}"
         return Explained(headline, [sentence[:1].upper() + sentence[1:] for sentence in sentences])
 
     def result(self, operation: Operation, call: Call) -> list[str] | None:
@@ -131,19 +134,18 @@ def _comes_back(names: Names, refutation: Refutation) -> bool:
 
 def _also_lost(names: Names, number: int) -> str:
     """Return a clause on the acknowledged elements that a malformed read lacks, which matter more."""
+    lost = _lacking(names, number)
+    return f", and has lost {len(lost)} of the acknowledged elements, such as {show(lost[0])}" if lost else ""
+
+
+def _lacking(names: Names, number: int) -> list[Any]:
+    """Return the elements that a read lacks, although their adds were acknowledged before it began."""
     read = names.operations[number]
     found = set(map(freeze, read.result))
-    done = (
-        each for each in names.others(number) if each.status == "ok" and (each.complete or 0) < read.invoke
-    )
-    lost = {
-        freeze(each.value): each.value for each in done if each.f == "add" and freeze(each.value) not in found
-    }
-    if not lost:
-        return ""
-    return (
-        f", and has lost {len(lost)} of the acknowledged elements, such as {show(next(iter(lost.values())))}"
-    )
+    operations = sorted([*names.operations, *names.others(number)], key=attrgetter("invoke"))
+    done = (add for add in operations if add.status == "ok" and (add.complete or 0) < read.invoke)
+    added = {freeze(add.value): add.value for add in done if add.f == "add"}
+    return [value for frozen, value in added.items() if frozen not in found]
 
 
 def elements_found(operation: Operation) -> str:

@@ -8,7 +8,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from splitbrain.checkers.workloads.report import counted, some_of
+from splitbrain.checkers.values import some_of
+from splitbrain.checkers.workloads.report import counted
 from splitbrain.checkers.workloads.sets import LOST, MISSING
 
 if TYPE_CHECKING:
