@@ -10,7 +10,7 @@ from splitbrain.histories.columns import column, filled, plain, zeros
 from splitbrain.kernels.runtime import kernel
 
 from ..models.base import ModelMismatch
-from ..values import name_of_key, show
+from ..values import is_cut, name_of_key, show
 from .choices import Choices, NoOrderError
 from .commit_order import likely_order
 from .dependency_graph import KIND_COUNT, RW, UPDATE, WR, WW, Edges, together
@@ -19,7 +19,7 @@ from .evidence import violation_of_cycle
 from .inference import Flaw, graph_of
 from .list_dependencies import infer_edges
 from .list_versions import FLAWS, find_versions
-from .missed_appends import among_reads, among_updates, first_missed
+from .missed_appends import among_reads, among_updates, first_missed, place_in_read
 from .reordering import reorder
 from .sources import reads_of_lists
 from .transactions import READ, WRITE, ActionColumns, read_transactions
@@ -184,22 +184,35 @@ class ListAppends:
     def _flaw(self, anomaly: str, times: int, action: int, other: int) -> Flaw:
         """Describe an anomaly. `other` is a second action, or for a bad element its index in the read."""
         owner = self.transactions.owner
-        did = self.did(action)
         if anomaly in ("duplicate-elements", "garbage-read"):
+            did = self._did(action, [other])
             element = show(self.transactions.value(action)[other])
             text = f"{did}, {'which holds' if anomaly[0] == 'd' else 'and no transaction appended'} {element}"
             return Flaw(anomaly, text + " twice" * (anomaly[0] == "d"), (int(owner[action]),), times)
+        did = self.did(action, other)
+        also = self.did(other, action)
         text = {
-            "incompatible-order": f"{did}, and {self.did(other)}",
-            "G1a": f"{did}, but {self.did(other)} and failed",
-            "dirty-update": f"{did}, although {self.did(other)} before it and failed",
-            "G1b": f"{did}, but {self.did(other)} and then appended more",
-            "future-read": f"{did}, although {self.did(other)} only later",
-            "internal": f"{did}, and {self.did(other)}",
-            "lost-update": f"{did}, and its read of that key did not show that {self.did(other)}",
+            "incompatible-order": f"{did}, and {also}",
+            "G1a": f"{did}, but {also} and failed",
+            "dirty-update": f"{did}, although {also} before it and failed",
+            "G1b": f"{did}, but {also} and then appended more",
+            "future-read": f"{did}, although {also} only later",
+            "internal": f"{did}, and {also}",
+            "lost-update": f"{did}, and its read of that key did not show that {also}",
         }[anomaly]
+        if anomaly == "incompatible-order":
+            text += self._parting(action, other)
         members = tuple(sorted({int(owner[action]), int(owner[other])}))
         return Flaw(anomaly, text, members, times, (action, other))
+
+    def _parting(self, read: int, other: int) -> str:
+        """Return a clause on where two reads of a list part, if they are too long to be shown whole."""
+        history = self.recorded or self.transactions
+        one, two = history.value(read), history.value(other)
+        place = place_in_read(history, read, other)
+        if not (is_cut(one) or is_cut(two)) or place >= min(len(one), len(two)):
+            return ""
+        return f". At index {place:,}, the first has {show(one[place])} and the second has {show(two[place])}"
 
     def reads_of_order(self, edge: Edge) -> Sequence[int]:
         """Return the longest read of the list."""
@@ -218,14 +231,14 @@ class ListAppends:
             link = (
                 "based on what it had read, and so before" if edge.kind == UPDATE else "and did not see that"
             )
-            return f"{self.did(action)}, {link} {self.did(following)}"
+            return f"{self.did(action, following)}, {link} {self.did(following)}"
         inferred = f"{self.did(action)}, and {self.did(following)}, which must have come later"
         read = self.cited_read(edge)
         if read is None:
             return inferred
         earlier, later = (show(self.transactions.value(each)[0]) for each in (action, following))
         relation = "before" if self.writers.versions.version[following] > 0 else "but not"
-        return f"{inferred}: {self.did(read)}, with {earlier} {relation} {later}"
+        return f"{inferred}: {self.did(read, action, following)}, with {earlier} {relation} {later}"
 
     def cited_read(self, edge: Edge) -> int | None:
         """Return the read that shows a ww edge. Between two unread appends, the order is only assumed."""
@@ -243,8 +256,8 @@ class ListAppends:
                 (self._actions(edge)[1], read)
                 for edge in shown
                 if edge.kind in (RW, WW, UPDATE)
-                for read in (edge.action, *self.reads_of_order(edge))
-                if read >= 0 and history.kind[read] == READ
+                for read in (edge.action, self.cited_read(edge))
+                if read is not None and read >= 0 and history.kind[read] == READ
             ]
         return first_missed(history, pairs, self.did)
 
@@ -256,9 +269,10 @@ class ListAppends:
     def _seen_append(self, edge: Edge) -> str:
         """Describe a read of the source's append. The reader's own elements may follow that."""
         history = self.recorded or self.transactions
-        read = self.did(edge.action)
+        appends = self._appends(edge.source, edge.action)
+        read = self.did(edge.action, *appends[-1:])
         writer = history.name(edge.source)
-        appended = [history.value(each)[0] for each in self._appends(edge.source, edge.action)]
+        appended = [history.value(append)[0] for append in appends]
         found = history.value(edge.action)
         seen = [element for element in found if element in appended]
         if seen and seen[-1] != found[-1]:
@@ -291,13 +305,19 @@ class ListAppends:
             if history.key[each] == history.key[action] and history.kind[each] != READ
         ]
 
-    def did(self, action: int) -> str:
+    def did(self, action: int, *others: int) -> str:
+        """Describe an action. A long read is shown where it matters to some other actions on its list."""
+        history = self.recorded or self.transactions
+        is_long_read = history.kind[action] == READ and is_cut(history.value(action))
+        return self._did(action, [place_in_read(history, action, other) for other in others if is_long_read])
+
+    def _did(self, action: int, places: Sequence[int]) -> str:
         history = self.recorded or self.transactions
         group, name = history.keys[history.key[action]]
         target = name_of_key(name) if group is None else f"{name_of_key(name)} of {show(group)}"
         value = history.value(action)
         read = history.kind[action] == READ
-        what = f"read {target} = {show(value)}" if read else f"appended {show(value[0])} to {target}"
+        what = f"read {target} = {show(value, places)}" if read else f"appended {show(value[0])} to {target}"
         return f"{history.name(history.owner[action])} {what}"
 
 

@@ -2,6 +2,9 @@
 
 A cycle says why no order is possible, but a user first wants to know what was lost. Only what clients saw is
 told here. A read that overlapped the append may lack it, so such a pair is left to the cycle.
+
+The read must be one on which the proof rests. Another read may lack the append too, and yet be legal: most
+levels allow a stale one.
 """
 
 from __future__ import annotations
@@ -10,10 +13,11 @@ from itertools import compress, count, permutations
 from typing import TYPE_CHECKING
 
 from splitbrain.histories.columns import plain
+from splitbrain.histories.history import OK
 
-from ..values import show
+from ..values import show, some_of
 from .inference import Missed
-from .transactions import READ, UNKNOWN
+from .transactions import READ
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -22,45 +26,77 @@ if TYPE_CHECKING:
 
 
 def first_missed(
-    history: Transactions, pairs: Iterable[tuple[int, int]], did: Callable[[int], str]
+    history: Transactions, pairs: Iterable[tuple[int, int]], did: Callable[..., str]
 ) -> Missed | None:
-    """Return the first pair of an append and a read of its list in which the read is later and lacks it."""
+    """Return the first pair of an append and a read of its list in which the read is later and lacks it.
+
+    `did` describes an action, and shows a read around the place that matters to another action.
+    """
     for append, read in pairs:
-        is_later = history.returned[history.owner[append]] < history.invoke[history.owner[read]]
-        if is_later and history.elements[history.start[append]] not in _numbers(history, read):
-            first = _first_to_lack(history, append, read)
-            reader = history.name(history.owner[first])
-            found = did(first).removeprefix(f"{reader} ")
+        is_lacking = history.elements[history.start[append]] not in _numbers(history, read)
+        if is_lacking and _is_acknowledged_before(history, append, read):
+            reader = history.name(history.owner[read])
+            found = did(read, append).removeprefix(f"{reader} ")
             sentence = (
                 f"{did(append)} and was acknowledged, but {reader} began later and {found}, "
                 f"which lacks {show(history.value(append)[0])}."
             )
-            return Missed(append, first, sentence[0].upper() + sentence[1:])
+            if len(lacking := _all_missed(history, read)) > 1:
+                sentence += f" In all, it lacks {len(lacking):,} acknowledged elements: {some_of(lacking)}."
+            return Missed(append, read, sentence[0].upper() + sentence[1:])
     return None
 
 
-def _first_to_lack(history: Transactions, append: int, read: int) -> int:
-    """Go back from a read that lacks an append to the first since which all have lacked it.
+def _is_acknowledged_before(history: Transactions, append: int, read: int) -> bool:
+    """Return whether the file records that an append had returned when a read began.
 
-    The nearer that read is to the append, the fewer faults lie between them.
+    A file without a clock records only the order within each session. Its other positions are made up.
     """
-    acknowledged = history.returned[history.owner[append]]
-    element = history.elements[history.start[append]]
-    on_list = compress(count(), map(int(history.key[read]).__eq__, plain(history.key[:read])))
-    for earlier in reversed([each for each in on_list if history.kind[each] == READ]):
-        if history.invoke[history.owner[earlier]] < acknowledged or element in _numbers(history, earlier):
-            break
-        if history.length[earlier] != UNKNOWN and history.owner[earlier] != history.owner[read]:
-            read = earlier
-    return read
+    writer, reader = history.owner[append], history.owner[read]
+    file = history.history
+    has_clock = file.tested is None or file.tested.real_time
+    is_comparable = has_clock or file.process[writer] == file.process[reader]
+    return is_comparable and file.status[writer] == OK and history.returned[writer] < history.invoke[reader]
+
+
+def _all_missed(history: Transactions, read: int) -> list[object]:
+    """Return the elements that a read lacks, although they were acknowledged before it began."""
+    found = set(_numbers(history, read))
+    return [
+        history.value(append)[0]
+        for append in _appends_to_list_of(history, read)
+        if history.elements[history.start[append]] not in found
+        if _is_acknowledged_before(history, append, read)
+    ]
+
+
+def _appends_to_list_of(history: Transactions, read: int) -> list[int]:
+    on_list = compress(count(), map(int(history.key[read]).__eq__, plain(history.key)))
+    return [action for action in on_list if history.kind[action] != READ]
+
+
+def place_in_read(history: Transactions, read: int, other: int) -> int:
+    """Return the index at which a read matters to another action on its list.
+
+    For another read, that is where the two part. For an append, it is where the read has the element, or else
+    where the first read that has it parts from this one. If no read has it, it is the end.
+    """
+    found = _numbers(history, read)
+    if history.kind[other] != READ:
+        element = history.elements[history.start[other]]
+        if element in found:
+            return found.index(element)
+        on_list = compress(count(), map(int(history.key[read]).__eq__, plain(history.key)))
+        reads = (action for action in on_list if history.kind[action] == READ)
+        other = next((action for action in reads if element in _numbers(history, action)), read)
+    pairs = enumerate(zip(found, compared := _numbers(history, other), strict=False))
+    return next((index for index, (one, two) in pairs if one != two), min(len(found), len(compared)))
 
 
 def among_reads(history: Transactions, reads: Sequence[int]) -> list[tuple[int, int]]:
     """Pair each of some reads of one list with the appends that it lacks and another of them has."""
-    on_list = compress(count(), map(int(history.key[reads[0]]).__eq__, plain(history.key)))
-    appends = {
-        int(history.elements[history.start[each]]): each for each in on_list if history.kind[each] != READ
-    }
+    on_list = _appends_to_list_of(history, reads[0])
+    appends = {int(history.elements[history.start[append]]): append for append in on_list}
     pairs = []
     for having, lacking in permutations(reads, 2):
         found = set(_numbers(history, lacking))

@@ -3,8 +3,15 @@
 import pytest
 
 import splitbrain
+from splitbrain.checkers.isolation.check import check_isolation
+from splitbrain.checkers.isolation.evidence import members_of
+from splitbrain.checkers.isolation.levels import LEVELS
+from splitbrain.checkers.models import ListAppend, RwRegister
 from splitbrain.findings.titles import title_of
+from splitbrain.histories import build_history
+from splitbrain.main import main
 from splitbrain.report.witness.view import witness_of
+from tests.checkers.isolation.small_transactions import lines_of
 
 
 def in_turn(*transactions):
@@ -77,10 +84,77 @@ def test_appends_that_are_only_out_of_order_are_not_called_lost():
     )
 
 
-def test_the_read_that_is_named_is_the_first_since_which_the_append_is_missing():
-    history = in_turn(1, 2, [1], [1, 2], 3, [1, 3], 4, [1, 3, 4])
-    timed = [line | {"time": second * 10**9} for second, line in enumerate(history, 1)]
+def test_the_append_is_dated_beside_the_read_that_lacks_it():
+    timed = [line | {"time": second * 10**9} for second, line in enumerate(in_turn(1, 2, [1]), 1)]
     kill = {"process": "nemesis", "type": "info", "f": "kill", "time": 99 * 10**9}
     verdict = splitbrain.check([*timed, kill])
-    assert "but transaction 10 began later and read x = [1, 3], which lacks 2." in verdict.reason
     assert "the system answered transaction 2 at 4.000 s" in " ".join(str(verdict).split())
+
+
+def test_a_stale_read_that_the_level_allows_is_not_blamed_for_a_later_torn_one():
+    transactions = [
+        [["append", "x", 1], ["append", "y", 1]],
+        [["r", "x", []], ["r", "y", []]],
+        [["r", "x", []], ["r", "y", [1]]],
+        [["r", "x", [1]], ["r", "y", [1]]],
+    ]
+    lines = [
+        {"process": process, "type": kind, "f": "txn", "value": actions}
+        for process, done in enumerate(transactions)
+        for asked in [[[f, key, None if f == "r" else value] for f, key, value in done]]
+        for kind, actions in (("invoke", asked), ("ok", done))
+    ]
+    witness = witness_of(splitbrain.check(lines, consistency="snapshot-isolation").violations[0].to_json())
+    assert witness.blamed.position == 4
+    assert [operation.position for operation in witness.operations] == [0, 4]
+
+
+@pytest.mark.parametrize("lists", [True, False])
+@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 1000), marks=pytest.mark.slow)])
+def test_at_every_level_the_blamed_transaction_is_one_on_which_the_proof_rests(seeds, lists):
+    blamed = 0
+    for seed in seeds:
+        history = build_history(lines_of(seed, lists=lists))
+        for level in LEVELS:
+            result = check_isolation(history, ListAppend if lists else RwRegister, consistency=level)
+            for violation in result.violations:
+                witness = witness_of(violation.to_json())
+                if witness.blamed is None:
+                    continue
+                blamed += 1
+                position = witness.blamed.position
+                # A read outside a cycle is a part of its proof if it shows the order of two appends.
+                orders = [edge.text for edge in witness.cycle if edge.why == "ww"]
+                shows_an_order = any(f"later: transaction {position} read" in text for text in orders)
+                assert position in members_of(violation) or shows_an_order, (seed, level)
+    assert blamed >= len(seeds)
+
+
+def test_a_file_without_a_clock_is_not_told_or_drawn_in_an_order(tmp_path, capsys):
+    values = ["[:append :x 1]", "[:append :y 1]", "[:r :x [1]] [:r :y nil]", "[:r :x nil] [:r :y [1]]"]
+    lines = (f"{{:process {n}, :type :ok, :f :txn, :value [{value}]}}\n" for n, value in enumerate(values))
+    (file := tmp_path / "sessions.edn").write_text("".join(lines))
+    assert main(["check", str(file)]) == 1
+    printed = capsys.readouterr().out
+    assert printed.startswith("INVALID  G-nonadjacent")
+    assert "|-" not in printed
+
+
+def test_a_read_that_lacks_many_appends_counts_them_and_lists_eight():
+    verdict = splitbrain.check(in_turn(*range(1, 13), [1, 12]))
+    assert "it lacks 10 acknowledged elements: 2, 3, 4, 5, 6, 7, 8, 9 and 2 more." in verdict.reason
+
+
+def test_long_reads_are_shown_where_they_part():
+    whole = list(range(101, 131))
+    swapped = [*whole[:14], 116, 115, *whole[16:]]
+    reason = splitbrain.check(in_turn(*whole, whole, swapped), consistency="serializable").reason
+    assert "x = [101, ..., 114, 115, 116, ..., 130]" in reason
+    assert "x = [101, ..., 114, 116, 115, ..., 130]" in reason
+    assert "At index 14, the first has 116 and the second has 115." in reason
+
+
+def test_a_long_read_is_shown_where_it_lacks_an_append():
+    whole = list(range(101, 131))
+    reason = splitbrain.check(in_turn(*whole, whole, [*whole[:14], *whole[15:]])).reason
+    assert "read x = [101, ..., 114, 116, 117, ..., 130], which lacks 115." in reason
