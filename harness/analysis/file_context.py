@@ -99,6 +99,7 @@ def placed(verdict: Verdict) -> Verdict:
     faults = sorted(every_fault, key=lambda fault: fault["began"])
     context: dict[str, Any] = {"operations": operations}
     context |= {"in_nanoseconds": True} if history.has_nanoseconds else {}
+    context |= {"has_order": False} if history.tested and not history.tested.real_time else {}
     context |= {"faults": faults} if faults else {}
     if cluster is None:
         return replace(verdict, context=context)

@@ -79,7 +79,7 @@ def test_an_outage_of_one_kind_of_transaction_is_told_without_the_other_kind(tmp
     ]
     (history := tmp_path / "history.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
     outage = {"kind": "LIVE", "evidence": {**OUTAGE["evidence"], "refused": [refused]}}
-    (row,) = tell(outage, {}, [], recorded=Recorded({}, [], history, 20.0)).rows
+    row, _ = tell(outage, {}, [], recorded=Recorded({}, [], history, 20.0)).rows
     assert (row.time, row.text[:13]) == (int(served == "r"), "first failure")
 
 
@@ -88,11 +88,38 @@ def test_an_outage_is_told_with_its_fault_and_each_node_s_last_success_and_first
     assert [(row.time, row.node, row.text) for row in rows] == [
         (9.5, "n1", "last success: write"),
         (10.0, "", "pause (n1) begins"),
-        (10.5, "n1", "first failure: write, sent at 10.000 s, ends with timed out"),
         (10.5, "n2", "last success: write"),
-        (11.5, "n2", "first failure: write, sent at 11.000 s, ends with timed out"),
         (12.0, "", "pause (n1) ends"),
+        (12.5, "n1", "first failure after the fault: write, sent at 12.000 s, ends with timed out"),
+        (12.5, "n2", "first failure after the fault: write, sent at 12.000 s, ends with timed out"),
+        (14.5, "n2", "still failing, 3 requests later; the error that lasted: timed out"),
     ]
+
+
+def test_only_the_accused_nodes_of_an_outage_get_rows(recorded):
+    outage = {"kind": "LIVE", "evidence": OUTAGE["evidence"] | {"nodes": ["n2"]}}
+    rows = tell(outage, {"faults": [PAUSE]}, [], recorded=recorded).rows
+    assert {row.node for row in rows if row.source == "witness"} == {"n2"}
+
+
+def test_a_failure_during_a_fault_is_marked_if_the_system_had_to_serve_then(recorded):
+    outage = {"kind": "LIVE", "evidence": OUTAGE["evidence"] | {"during": ["a"]}}
+    rows = tell(outage, {"faults": [PAUSE]}, [], recorded=recorded).rows
+    assert next(row.time for row in rows if row.is_wrong) == 10.5
+
+
+def test_an_outage_quotes_the_error_that_lasted_and_not_that_of_the_restart(tmp_path):
+    errors = ["connection refused"] * 6 + ["store is read-only"] * 4
+    lines = [
+        {"process": 0, "type": kind, "f": "write", "time": second * SECOND, "node": "n1", "error": error}
+        for second, error in enumerate(errors, 13)
+        for kind in ("invoke", "fail")
+    ]
+    (history := tmp_path / "history.jsonl").write_text("".join(f"{json.dumps(line)}\n" for line in lines))
+    outage = {"kind": "LIVE", "evidence": OUTAGE["evidence"] | {"to": 22 * SECOND}}
+    last = tell(outage, {"faults": [PAUSE]}, [], recorded=Recorded({}, [], history, 30.0)).rows[-1]
+    assert (last.time, last.is_wrong) == (22.0, True)
+    assert last.text.endswith("the error that lasted: store is read-only")
 
 
 def test_routine_lines_are_left_out_and_a_repeated_error_takes_two_rows(recorded, tmp_path):

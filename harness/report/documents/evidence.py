@@ -145,6 +145,10 @@ class Evidence(Document, frozen=True, kw_only=True):
     """How often the anomaly occurred, if the checker has counted that."""
     # Of a crash or an outage.
     node: str | None = None
+    nodes: tuple[str, ...] = ()
+    """The nodes that did not serve."""
+    during: tuple[str, ...] = ()
+    """The faults during which they had to serve. Without any, they had to serve only after the faults."""
     time: int | None = None
     cause: str = ""
     errors: object = None

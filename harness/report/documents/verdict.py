@@ -109,6 +109,8 @@ class Context(Document, frozen=True, kw_only=True):
     """The few operations with a fault at one of their messages, if the run was such a trial."""
     size: str = ""
     remarks: tuple[str, ...] = ()
+    has_order: bool = True
+    """False if the history's file records only the order of each client's own operations."""
     in_nanoseconds: bool = False
     logs: tuple[tuple[str, str], ...] | None = None
     """Pairs of a node and the path of its log, for a history that comes with logs."""
@@ -150,6 +152,8 @@ class NotTested(Document, frozen=True, kw_only=True):
     faults: tuple[str, ...] = ()
     roles: dict[str, tuple[str, ...]] = {}
     values: tuple[str, ...] = ()
+    can_add_values: bool = True
+    """Whether the user can have those `values` sent, by listing them in the system's `takes`."""
 
 
 class Recovery(Document, frozen=True, kw_only=True):

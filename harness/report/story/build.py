@@ -4,7 +4,7 @@ A *story* is a list of `Row`s in the order of time, which is in seconds of the r
 operations that contradict each other, and the *blamed* one among them is the wrong answer. A *note* is an
 event that a node reports about itself. `tell` takes these steps:
 
-1. It makes rows of the witness, or of an outage's last successes and first failures.
+1. It makes rows of the witness, or of an outage's last successes and first failures (`outage.py`).
 2. It chooses the span. That begins shortly before those rows, or with the last fault around them, and ends
 when the violation shows (`moment`). An outage goes on, and so does a transaction in doubt. Their stories have
 the faults up to their end, and what followed the nearest of those.
@@ -152,7 +152,7 @@ def tell(
     if moment is None:
         return None
 
-    outage = _rows_of_outage(evidence, moment, recorded)
+    outage, lasting = _rows_of_outage(evidence, context, moment, recorded)
     evidence_rows = [*outage, *_rows_of_witness(witness, moment)] or [
         Row(moment, "", title, "witness", is_wrong=True)
     ]
@@ -168,8 +168,9 @@ def tell(
     span = _choose_span(witness, evidence_began, moment, shown_faults, is_outage=is_outage)
 
     rows = [*evidence_rows, *_fault_rows(shown_faults, max(span.last, ended))]
-    if evidence.ended:
-        rows.append(Row(ended, "", "the last request that shows the outage ends", "witness"))
+    rows += lasting
+    if evidence.ended and not lasting:
+        rows.append(Row(ended, "", "the outage still lasts", "witness", is_wrong=True))
     # A deposed leader learns of that a moment after its wrong answer.
     rows += _leaders_between(leaders, span.first, span.last + LEAD_SECONDS)
     if recorded is not None:
@@ -227,12 +228,16 @@ def _choose_span(
     return _Span(first=first, last=last_change + seconds_after)
 
 
-def _rows_of_outage(evidence: Evidence, moment: float, recorded: Recorded | None) -> list[Row]:
+def _rows_of_outage(
+    evidence: Evidence, context: Context, moment: float, recorded: Recorded | None
+) -> tuple[Sequence[Row], Sequence[Row]]:
+    """Return the rows on how an outage began, and on how it went on."""
     if recorded is None:
-        return []
+        return (), ()
     from .outage import is_outage, outage_rows
 
-    return outage_rows(recorded.history, evidence, moment) if is_outage(evidence) else []
+    faults = [FaultWindow.of(fault) for fault in context.faults or ()]
+    return outage_rows(recorded.history, evidence, moment, faults) if is_outage(evidence) else ((), ())
 
 
 def _faults_around(witness: WitnessView, context: Context, began: float, moment: float) -> list[FaultWindow]:

@@ -1,30 +1,34 @@
-"""The rows of an outage: each node's last success, and its first failure after that.
+"""The rows of an outage: the last success of each accused node, its first failure, and the error that lasted.
 
 These are rows of a failure's story, with times in seconds of the run. They are read from the run's
-`history.jsonl`. The violation's `Evidence` says which kinds were `refused` and on which `key`; if it
-names none, all count.
+`history.jsonl`. The violation's `Evidence` says which `nodes` `refused` which kinds, and on which `key`.
+Where it names none, all count.
+
+A request that meets a fault may fail, so the first failure is that of a request which met none. That does not
+hold if the violation is that the system had to serve during the fault.
 """
 
 from __future__ import annotations
 
 from contextlib import suppress
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 import msgspec
 
 from splitbrain.systems.contract import SECOND
 
 from ...judging.gather import only_reads
-from ...judging.rules.attempts import READ_ONLY_TXN, was_served
+from ...judging.rules.attempts import READ_ONLY_TXN, commonest_errors, was_served
 from ..documents import Document
-from ..text import as_json, clock
+from ..text import as_json, clock, plural
 from .rows import Row
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Sequence
     from pathlib import Path
 
     from ..documents.evidence import Evidence
+    from ..witness.where import FaultWindow
 
 MAX_NODES = 9
 
@@ -47,35 +51,97 @@ class _Entry(Document, frozen=True, kw_only=True):
         return READ_ONLY_TXN if only_reads(self.f, self.value) else self.f
 
 
+class OutageRows(NamedTuple):
+    """How an outage began, and at most one row on how it went on."""
+
+    beginning: Sequence[Row] = ()
+    lasting: Sequence[Row] = ()
+
+
+class _Failure(NamedTuple):
+    """A request that was not served. Times are seconds."""
+
+    ended: float
+    node: str
+    f: str
+    sent: float
+    error: str
+
+
 def is_outage(evidence: Evidence) -> bool:
     """Return whether a violation is that something was not served."""
-    return evidence.is_of_stall or evidence.errors is not None
+    return evidence.is_of_stall or evidence.errors is not None or bool(evidence.ended)
 
 
-def outage_rows(history: Path, evidence: Evidence, moment: float) -> list[Row]:
+def outage_rows(
+    history: Path, evidence: Evidence, moment: float, faults: Sequence[FaultWindow]
+) -> OutageRows:
     """Return the rows for the operations that were not served. `moment` is a second of the outage."""
+    must_serve_in_faults = evidence.is_of_stall or bool(evidence.during)
+    # A fault without an end, such as a node's death, is one that the system has to live with.
+    excusing = [] if must_serve_in_faults else [fault for fault in faults if fault.ended is not None]
+    successes, failures = _follow_nodes(history, evidence, moment, excusing)
+    if excusing and not failures:
+        return outage_rows(history, evidence, moment, ())
+    # The nodes that failed first are kept. Operations whose node is not known ("") come last.
+    failing = sorted(failures, key=lambda node: (node == "", failures[node][0]))[:MAX_NODES]
+    rows = [successes[node] for node in failing if node in successes]
+    for node in failing:
+        since = successes[node].time if node in successes else 0.0
+        rows.append(_first_failure(failures[node][0], since, excusing))
+    # The node that served last may have been asked no more.
+    last = [
+        row for row in successes.values() if row.time == evidence.last_success / SECOND and row not in rows
+    ]
+    later = sorted(failure for of_node in failures.values() for failure in of_node[1:])
+    return OutageRows([*rows, *last], [_lasting_error(later)] if later else [])
+
+
+def _follow_nodes(
+    history: Path, evidence: Evidence, moment: float, excusing: Sequence[FaultWindow]
+) -> tuple[dict[str, Row], dict[str, list[_Failure]]]:
+    """Return each node's last success, and for the accused nodes the failures that followed it."""
     successes: dict[str, Row] = {}
-    failures: dict[str, Row] = {}
+    failures: dict[str, list[_Failure]] = {}
+    recovered = set[str]()
     for sent, answer in _attempts(history, evidence):
         node = answer.node or sent.node
-        ended = answer.time / SECOND
-        if answer.time < evidence.last_success:  # followers may have refused all along
+        began, ended = sent.time / SECOND, answer.time / SECOND
+        is_too_early = answer.time < evidence.last_success  # followers may have refused all along
+        is_too_late = 0 < evidence.ended < sent.time
+        if is_too_early or is_too_late or node in recovered:
             continue
         if not was_served(answer.type, answer.error):
-            error = answer.error if isinstance(answer.error, str) else as_json(answer.error)
-            text = f"first failure: {sent.f}, sent at {clock(sent.time / SECOND)}, ends with {error}"
-            failures.setdefault(node, Row(ended, node, text, "witness", is_wrong=True))
-        # A success up to `moment` shows that earlier failures were not this outage. A later success is the
-        # recovery, and is ignored if the node has failed.
+            is_accused = not evidence.nodes or node in (*evidence.nodes, "")
+            if is_accused and not any(_met(fault, began, ended) for fault in excusing):
+                error = answer.error if isinstance(answer.error, str) else as_json(answer.error)
+                failures.setdefault(node, []).append(_Failure(ended, node, sent.f, began, error))
+        # A success up to `moment` shows that earlier failures were not this outage.
         elif ended <= moment or node not in failures:
             successes[node] = Row(ended, node, f"last success: {sent.f}", "witness")
             failures.pop(node, None)
-    # The nodes that failed first are kept. Operations whose node is not known ("") come last.
-    failing = sorted(failures, key=lambda node: (node == "", failures[node]))[:MAX_NODES]
-    rows = [row for node in failing for row in (successes.get(node), failures[node]) if row is not None]
-    # The node that served last may have been asked no more.
-    last = (row for row in successes.values() if row.time == evidence.last_success / SECOND)
-    return [*rows, *(row for row in last if row not in rows)]
+        else:
+            recovered.add(node)
+    return successes, failures
+
+
+def _met(fault: FaultWindow, began: float, ended: float) -> bool:
+    return fault.is_on(began, ended) and began != fault.ended
+
+
+def _first_failure(failure: _Failure, last_success: float, faults: Sequence[FaultWindow]) -> Row:
+    is_after_fault = any(fault.is_on(last_success, failure.sent) for fault in faults)
+    which = "first failure after the fault" if is_after_fault else "first failure"
+    text = f"{which}: {failure.f}, sent at {clock(failure.sent)}, ends with {failure.error}"
+    return Row(failure.ended, failure.node, text, "witness", is_wrong=True)
+
+
+def _lasting_error(failures: Sequence[_Failure]) -> Row:
+    """Quote the commonest error of the later half. A node that starts refuses connections at first."""
+    [(error, _)] = commonest_errors((failure.error for failure in failures[len(failures) // 2 :]), limit=1)
+    last = failures[-1]
+    text = f"still failing, {plural(len(failures), 'request')} later; the error that lasted: {error}"
+    return Row(last.ended, last.node, text, "witness", is_wrong=True)
 
 
 def _attempts(history: Path, evidence: Evidence) -> Iterator[tuple[_Entry, _Entry]]:

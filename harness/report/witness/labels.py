@@ -10,11 +10,11 @@ import re
 from itertools import groupby
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.checkers.values import listed, name_of_key
+from splitbrain.checkers.values import name_of_key, some_of
 
 from ..documents import Json, typed
 from ..documents.evidence import ShownOperation
-from ..text import as_json, plural, printable, shorten
+from ..text import as_json, plural, printable
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
@@ -45,14 +45,20 @@ def with_short_numbers(label: str, mentioned: Collection[str]) -> str:
 
 def value_text(value: Any, mentioned: Collection[str] = ()) -> str:
     """Return a value as JSON; a long list keeps its ends and the `mentioned` elements."""
-    if not isinstance(value, (list, tuple)) or len(value) <= MAX_WHOLE_LIST_ITEMS:
+    if not isinstance(value, (list, tuple)):
         return as_json(value, MAX_VALUE_CHARS)
-    texts = [as_json(each, MAX_VALUE_CHARS) for each in value]
-    ends = (0, len(texts) - 1)
+    texts = [as_json(element, MAX_VALUE_CHARS) for element in value]
+    if len(texts) <= MAX_WHOLE_LIST_ITEMS and len(", ".join(texts)) <= MAX_VALUE_CHARS:
+        return f"[{', '.join(texts)}]"
+    kept = {0, len(texts) - 1}
+    room = MAX_VALUE_CHARS
+    for index, text in enumerate(texts):
+        if text in mentioned and (room := room - len(f"{text}, ")) >= 0:
+            kept.add(index)
     parts: list[str] = []
-    for kept, run in groupby(enumerate(texts), key=lambda each: each[0] in ends or each[1] in mentioned):
-        parts += [text for _, text in run] if kept else ["…"]
-    return shorten(f"[{', '.join(parts)}]", 2 * MAX_VALUE_CHARS)
+    for is_kept, indices in groupby(range(len(texts)), key=kept.__contains__):
+        parts += [texts[index] for index in indices] if is_kept else ["…"]
+    return f"[{', '.join(parts)}]"
 
 
 def steps_of(operation: ShownOperation) -> Sequence[Sequence[Any]]:
@@ -115,9 +121,9 @@ def _arguments(operation: ShownOperation, mentioned: Collection[str], elements: 
 
 def _part_of_set(found: int, present: Sequence[Any], elements: Sequence[Any]) -> str:
     """Describe a read of a large set by the elements that matter: `38 elements, without 17`."""
-    missing = [each for each in elements if each not in present]
+    missing = [element for element in elements if element not in present]
     parts = [
-        f"{word} {listed([value_text(each) for each in values])}"
+        f"{word} {some_of(values, value_text)}"
         for word, values in (("with", present), ("without", missing))
         if values
     ]

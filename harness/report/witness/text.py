@@ -118,7 +118,8 @@ def _table(witness: WitnessView, width: int, limits: Limits, *, verbose: bool) -
         )
 
     operations = [each for each in events if each in witness.operations]
-    bars, labelled = _bars(operations, width - len(margin(HEADS)))
+    # Bars show an order, so they get no room if the file records none.
+    bars, labelled = _bars(operations, width - len(margin(HEADS)) if witness.has_order else 0)
     rows = []
     for event, row in zip(events, cells, strict=True):
         start = margin(row) + bars.get(event.position, "")

@@ -14,11 +14,15 @@ times in nanoseconds, and the view in seconds.
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from msgspec import UNSET
 from msgspec.structs import replace
 
+from splitbrain.checkers.values import listed
+
+from ...verdict import KINDS
 from ..documents import Json, typed
 from ..documents.evidence import Evidence, OrderEdge, ShownOperation, StoredViolation
 from ..documents.verdict import Context
@@ -36,18 +40,10 @@ DEPENDENCIES = ("ww", "wr", "rw")
 MAX_DETAIL_CHARS = 2_000
 FAULT_LAG_SECONDS = 0.1
 """The last answer of a system may come this long before the fault that stops it."""
-# The fields of the evidence that are not listed among the `details`.
-NOT_SHOWN = (
-    "explanation",
-    "signature",
-    "cause",
-    "refused",
-    "cited_operations",
-    "key",
-    "holds",
-    "commonest_error",
-    "last_success",
-)
+QUOTED_FIELDS = re.compile(r"errors|log|log of .*")
+"""The only fields of our own evidence that are shown as they are: they quote what clients and nodes said."""
+TOLD_FIELDS = ("explanation", "signature", "cited_operations", "key", "time")
+"""The fields of a user's own evidence that other parts of the view tell already."""
 POSITIONS = "An operation's position is the index of its invocation in the history, counted from 0."
 
 
@@ -147,6 +143,8 @@ class WitnessView(NamedTuple):
     """Whether it cites only the start of what never ended, so that any later fault may be the cause."""
     quoted: Sequence[str] = ()
     """The operations as their file has them, if its reading was guessed or the lines say more."""
+    has_order: bool = True
+    """Whether the positions of different clients' operations say which came first."""
 
     def graph(self) -> nx.DiGraph[int]:
         """Return the graph from which the pictures, DOT and GraphML are made (see `witness_graph`).
@@ -231,7 +229,8 @@ def witness_of(violation: StoredViolation | Json, context: Context | Json | None
         next_fault = later_faults[0]
         where += f" The next fault was {next_fault.text} at {clock(next_fault.began)}."
         shown_faults = [*shown_faults, next_fault]
-    where_sentences = [where, printable(context.size), *map(printable, context.remarks)]
+    remarks = map(printable, [context.size, *context.remarks])
+    where_sentences = [where, _failing_nodes(evidence, mentioned), *remarks]
 
     has_only_plain_fields = not operations and evidence.notes is None
     lacks_line_numbers = any(event.line is None for event in events)
@@ -248,9 +247,10 @@ def witness_of(violation: StoredViolation | Json, context: Context | Json | None
         edges=edges,
         cycle=cycle,
         story=story,
-        details=list(_details(violation.fields or {}, mentioned)) if has_only_plain_fields else [],
+        details=list(_details(violation)) if has_only_plain_fields else [],
         key=evidence.key,
         quoted=_quote_lines(operations or cited, context),
+        has_order=context.has_order,
         by_position=lacks_line_numbers or are_positions_mentioned,
     )
 
@@ -406,11 +406,23 @@ def _crash(evidence: Evidence) -> list[WitnessEvent]:
     return [WitnessEvent("", printable(evidence.node), evidence.time / 1e9)]
 
 
-def _details(evidence: Json, mentioned: Collection[str]) -> Iterator[tuple[str, str]]:
-    """Yield the fields of the evidence as text, without those that other parts of the view tell already."""
-    for name, value in evidence.items():
+def _failing_nodes(evidence: Evidence, mentioned: Collection[str]) -> str:
+    """Return a sentence on the nodes at which requests failed, unless the violation names them itself."""
+    if tokens_of(evidence.nodes).issubset(mentioned):
+        return ""
+    return printable(f"The requests that failed went to {listed(evidence.nodes)}.")
+
+
+def _details(violation: StoredViolation) -> Iterator[tuple[str, str]]:
+    """Yield the fields of the evidence that are shown as text, each with its name.
+
+    Our own fields are data for programs, and reach the reader only through sentences and pictures. So a new
+    one stays unseen until the view is taught it. Of a user's own kind of violation, nothing else is known.
+    """
+    fields = violation.fields or {}
+    is_ours = violation.kind in KINDS or "anomaly" in fields
+    for name, value in fields.items():
+        is_shown = QUOTED_FIELDS.fullmatch(name) if is_ours else name not in TOLD_FIELDS
         text = value if isinstance(value, str) else as_json(value, MAX_DETAIL_CHARS)
-        is_in_summary = name in ("node", "status") and tokens_of([text]) <= set(mentioned)
-        is_told_elsewhere = name in NOT_SHOWN or name == "time" or is_in_summary
-        if text.strip() and not is_told_elsewhere:
+        if is_shown and text.strip():
             yield printable(name), "\n".join(map(printable, text.rstrip("\n").expandtabs().split("\n")))
