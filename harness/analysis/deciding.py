@@ -13,6 +13,7 @@ from splitbrain.checkers.models import built_in, is_built_in
 from splitbrain.checkers.models.base import Model, ModelError, ModelMismatch
 from splitbrain.checkers.models.catalog import SEQUENTIAL
 from splitbrain.checkers.values import show_name
+from splitbrain.histories.answers import TRANSFER
 from splitbrain.histories.errors import HOW_TO_CONVERT
 from splitbrain.histories.function_names import obstacle
 
@@ -98,8 +99,19 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
                 "Name one of `splitbrain models` with --model, or a model of your own as ./file.py:Class."
                 " If only an operation's name differs from a model's, use --rename YOURS=OURS."
             )
-            advice += f" {HOW_TO_CONVERT}" * (history.log is not None)
+            advice += _how_to_read(history)
         raise UsageError(f"{history.source}: {mismatch} {advice}") from mismatch
+
+
+def _how_to_read(history: History) -> str:
+    """Return the sentences on what may help if the operations of a foreign log fit no model."""
+    if history.log is None:
+        return ""
+    transfers = (operation.value for operation in history if operation.f == "transfer")
+    if all(isinstance(value, dict) and value.keys() >= {*TRANSFER} for value in transfers):
+        return f" {HOW_TO_CONVERT}"
+    naming = "If your log has other names for these, use --map from=FIELD,to=FIELD,amount=FIELD."
+    return f" A transfer has two accounts and an amount. {naming} {HOW_TO_CONVERT}"
 
 
 def _refuse_misnamed(history: History, models: Sequence[type[Model]], mismatch: ModelMismatch) -> None:
@@ -152,5 +164,5 @@ def decide(case: HistoryToDecide) -> CheckResult:
     except (ModelMismatch, ModelError, LevelError) as error:
         if isinstance(error, ModelMismatch) and is_built_in(type(model)):
             _refuse_misnamed(history, [type(model)], error)
-        advice = f" {HOW_TO_CONVERT}" * (isinstance(error, ModelMismatch) and history.log is not None)
+        advice = _how_to_read(history) if isinstance(error, ModelMismatch) else ""
         raise UsageError(f"{history.source}: {error}{advice}") from error

@@ -22,7 +22,7 @@ ROLES_OF_OPTIONS = {
     "process": "client",
     "f": "function",
     **{name: name for name in ("start", "end", "time", "duration", "key", "expected", "result", "error")},
-    **{name: name for name in ("version", "if-absent", "outcome")},
+    **{name: name for name in ("version", "if-absent", "outcome", "from", "to", "amount")},
 }
 """The role for each name of `--map` that is one. The steps of the guess look up the other names."""
 OF_WRITES = {"previous": ("write", "delete", "cas", "add"), "total": ("add",)}

@@ -35,11 +35,11 @@ from .questions import (
     alternative_for,
     ask_for_token,
     ask_for_wrapped_result,
+    denials,
     ignoring,
     is_named_like_outcome,
     offers,
     questions_about_empty_previous,
-    refusal_of,
 )
 from .reading import ANY, SKIP, Alternative, Choice, Question
 from .records import tokens, word_of
@@ -403,8 +403,8 @@ class _Leftovers:
                     )
                     if is_flag:
                         for word in sorted(words & set(NO)):
-                            refused = alternative_for(guess, path, word, refusal_of(guess, function), calls)
-                            yield Question(path, ignoring(guess, path, [function]), (refused,))
+                            answers = tuple(denials(guess, path, word, calls))
+                            yield Question(path, ignoring(guess, path, [function]), answers)
 
     def possible_refusals(self) -> Iterator[Question]:
         """Yield a question for each error of a write that may be a refusal, and is not asked about yet."""

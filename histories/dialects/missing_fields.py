@@ -7,6 +7,9 @@ operations count as timeouts.
 An outcome is missing only if other answers of the function spell success in that field. A field that stands
 only in failures, such as an error, says by its absence that all went well. An empty cell and an explicit null
 are recorded results. So is a missing `value` in the native format, which defines it as null.
+
+Go's `omitempty` leaves out `found: false`, and the empty value with it. So nothing is asked about a read that
+lacks both, if other reads have that flag and it is true in all of them.
 """
 
 from __future__ import annotations
@@ -71,14 +74,25 @@ def _lacking(guess: Guess, function: str) -> Iterator[str]:
         )
     ]
     mapped = {path for paths in guess.mapped.values() for path in paths}
-    for path in spell_success:
+    omitted = [path for path in spell_success if _is_omitted_if_not_found(guess, path, function)]
+    for path in (path for path in spell_success if path not in omitted):
         empty = [table.records[number] for number in unexplained if not columns[path][number]]
         # In a flag that the user has named, null is an answer: Redis refuses a conditional write with it.
         if any(path not in mapped or not _is_recorded(record, path) for record in empty):
             yield path
-    records = (table.records[number] for number in unexplained)
+    found = (number for number in unexplained if all(columns[path][number] for path in omitted))
+    records = (table.records[number] for number in found)
     if results and not all(any(_is_recorded(record, path) for path in results) for record in records):
         yield results[0]
+
+
+def _is_omitted_if_not_found(guess: Guess, path: str, function: str) -> bool:
+    """Return whether a flag says that a read found a value, and is true wherever a read has it."""
+    if vocabulary.kind_of(function) != "read" or guess.reading.meaning(path, "", function) != "absent":
+        return False
+    words = guess.table.words(path)
+    answers = (call.answer for call in guess.calls[function] if call.answer is not None)
+    return all(words[number] == "true" for number in answers if path in guess.table.records[number].fields)
 
 
 def _is_recorded(record: LogRecord, path: str) -> bool:

@@ -288,8 +288,8 @@ def _meanings_of_words(
         if word not in doubtful or has_found_values:
             continue
         if _may_mean_failure(guess, groups, kind, word):
-            for meaning in (refusal_of(guess, marked[0].function), "info"):
-                yield alternative_for(guess, path, word, meaning, marked)
+            yield from denials(guess, path, word, marked)
+            yield alternative_for(guess, path, word, "info", marked)
         elif kind == "cas" and word in YES:
             name = guess.table.short_name(path)
             yield Alternative(f"{name} tells whether a cas matched", Choice(fields=(("applied", name),)))
@@ -364,9 +364,23 @@ def is_named_like_outcome(path: str) -> bool:
     ) and not (BOOKKEEPING.parts & set(vocabulary.parts(path)))
 
 
-def refusal_of(guess: Guess, function: str) -> str:
-    """Return the meaning of an answer that says no to a function."""
-    return {"read": "absent", "cas": "mismatch"}.get(kind_of_call(guess, function), "fail")
+def refusals_of(guess: Guess, function: str) -> tuple[str, ...]:
+    """Return what an answer that says no to a function may mean.
+
+    A delete that found no value has observed its key, and can so prove a violation. One that was refused has
+    observed nothing. The two must be offered apart, or a true answer could let a broken log pass.
+    """
+    if vocabulary.kind_of(function) == "delete":
+        return ("absent", "fail")
+    return ({"read": "absent", "cas": "mismatch"}.get(kind_of_call(guess, function), "fail"),)
+
+
+def denials(guess: Guess, path: str, word: str, calls: Sequence[GuessedCall]) -> Iterator[Alternative]:
+    """Yield each reading in which a word of a field says no to some calls, for the calls that it fits."""
+    refusals = {function: refusals_of(guess, function) for function in {call.function for call in calls}}
+    for meaning in PREDICATES:
+        if fitting := [call for call in calls if meaning in refusals[call.function]]:
+            yield alternative_for(guess, path, word, meaning, fitting)
 
 
 def alternative_for(
@@ -380,10 +394,7 @@ def alternative_for(
     if word == "false" and meaning == "mismatch" and not guess.reading.roles.get(path):
         choice = Choice(fields=(("applied", name),))
     subject = vocabulary.with_article(" or ".join(functions))
-    predicate = PREDICATES[meaning]
-    if meaning == "fail" and all(vocabulary.kind_of(function) == "delete" for function in functions):
-        predicate = f"{PREDICATES['absent']} or {predicate}"
-    return Alternative(f"{subject} {having} {predicate}", choice, only_excuses=meaning == "info")
+    return Alternative(f"{subject} {having} {PREDICATES[meaning]}", choice, only_excuses=meaning == "info")
 
 
 def ask_for_token(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> None:

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from ..outer_fields import is_named_like_state, question_about_state
 from . import vocabulary
 from .guess_frame import functions_of
-from .questions import PREDICATES, refusal_of
+from .questions import PREDICATES, refusals_of
 from .reading import SKIP, Alternative, Choice, Question
 from .records import word_of
 from .translation import Outcomes
@@ -31,8 +31,8 @@ def ask_about_skipped(guess: Guess) -> None:
         if not guess.stated_meaning(path, word) and word not in guess.stated_reading.functions:
             ended.setdefault((path, word), set()).update([call.function] if call else [])
     for (path, word), functions in ended.items():
-        refusals = {refusal_of(guess, each) for each in functions}
-        meanings = dict.fromkeys(["ok", *(refusals if len(refusals) == 1 else ()), "fail", "info"])
+        likeliest = {refusals_of(guess, function)[0] for function in functions}
+        meanings = dict.fromkeys(["ok", *(likeliest if len(likeliest) == 1 else ()), "fail", "info"])
         if not functions:
             meanings.clear()
         answers = tuple(

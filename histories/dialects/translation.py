@@ -10,6 +10,7 @@ from collections import Counter
 from math import isfinite
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
+from ..answers import TRANSFER
 from ..builder import FINAL_MARKS, NEMESIS, show
 from ..conventions import is_acknowledgement
 from ..errors import HOW_TO_CONVERT, Caveat, Doubt, LimitingConvention
@@ -30,7 +31,7 @@ from .replaced import ANSWERS_OF, with_checked_answers
 from .unchecked import UncheckedAnswers
 
 if TYPE_CHECKING:
-    from collections.abc import Collection, Iterator, Mapping
+    from collections.abc import Collection, Iterator, Mapping, Sequence
 
     from .reading import Reading
     from .records import LogRecord, Table
@@ -225,6 +226,8 @@ class Translation:
                 else None
             )
             found["value"] = named if is_object else next(iter(given.values()), None)
+            if any(role_fields[role] for role in TRANSFER):
+                found["value"] = _transfer(record, role_fields)
             found |= {"expected": fields.get(role_fields["expected"][0])} if role_fields["expected"] else {}
         if meaning != "invoke":
             answers = role_fields["previous"] or role_fields["total"] or role_fields["result"]
@@ -266,6 +269,14 @@ class Translation:
                         f"line {record.line} looks like an operation, but was skipped: it has no {lacking}"
                     )
                 )
+        clients = self._reading.fields("client")
+        are_faults = all(NEMESIS in map(record.fields.get, clients) for record, _ in skipped)
+        if self.is_whole and are_faults:
+            which = f"line {skipped[0][0].line} was" if len(skipped) == 1 else f"{len(skipped):,} lines were"
+            return Caveat(
+                f"{which} skipped: the faults of a nemesis are read only from a log that has separate lines "
+                "for invocations and completions"
+            )
         if len(skipped) == 1:
             return Caveat(f"line {skipped[0][0].line} was skipped because it is not an operation")
         return Caveat(f"{len(skipped):,} objects in the log were skipped because they are not operations")
@@ -434,6 +445,17 @@ class Translation:
         return False
 
 
+def _transfer(record: LogRecord, role_fields: Mapping[str, Sequence[str]]) -> dict[str, Any]:
+    """Return the argument of a transfer, some of whose parts the user has named.
+
+    The other parts have their usual names. An argument with any other name is the amount.
+    """
+    names = {path: vocabulary.last_name(path).lower() for path in role_fields["argument"]}
+    paths = {name if name in TRANSFER else "amount": path for path, name in names.items()}
+    paths |= {role: role_fields[role][0] for role in TRANSFER if role_fields[role]}
+    return {role: record.fields.get(paths[role]) for role in TRANSFER if role in paths}
+
+
 def _versioned_answer(version: Any, result: Any, meaning: str, *, is_read: bool) -> dict[str, Any]:
     if is_read:
         is_blank = meaning == "absent" or (not version and result in ("", None))
@@ -477,6 +499,10 @@ def _unread(record: LogRecord, layout: _Layout, part: str) -> dict[Field, Any]:
 def _layout_of(table: Table, reading: Reading, function: str) -> _Layout:
     fields = {role: reading.fields(role, function or ANY) for role in ROLES}
     used = {path for role, paths in fields.items() if role != "none" for path in paths}
+    if function != "transfer":  # Go logs the zero values of a transfer's fields with each read
+        fields |= {role: [] for role in TRANSFER}
+    elif any(fields[role] for role in TRANSFER):  # a field that repeats the amount is no result
+        fields["result"] = [path for path in fields["result"] if path not in fields["argument"]]
     values = used - {*fields["function"], *fields["event"]}
     is_native = fields["client"] == ["process"] and fields["event"] == ["type"]
     unread = [

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, NamedTuple
 
+from ..answers import TRANSFER
 from . import vocabulary
 from .guess import OF_WRITES
 from .guess_times import NUMBER
@@ -33,6 +34,7 @@ _PLACES = {
     **dict.fromkeys(("result", "end", "error", "unknown", "outcome", "applied"), _ANSWERS),
     **dict.fromkeys(("start", "if-absent"), _REQUESTS),
     "expected": _Place("the invocations of a cas", is_answer=False, kinds=("cas",)),
+    **dict.fromkeys(TRANSFER, _Place("the invocations of a transfer", is_answer=False, kinds=("other",))),
     "found": _Place("the completions of reads", is_answer=True, kinds=("read",)),
     "total": _Place("the completions of additions", is_answer=True, kinds=OF_WRITES["total"]),
     "previous": _Place("the completions of writes", is_answer=True, kinds=OF_WRITES["previous"]),

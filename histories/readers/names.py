@@ -15,6 +15,7 @@ if TYPE_CHECKING:
 MAPPABLE = (
     *("process", "type", "f", "key", "value", "expected", "result", "start", "end", "time", "duration"),
     *("error", "unknown", "applied", "found", "version", "if-absent", "outcome", "previous", "total"),
+    *("from", "to", "amount"),
 )
 """What `--map` can name."""
 

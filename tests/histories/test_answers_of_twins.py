@@ -1,7 +1,7 @@
-"""Two invariants over generated logs: a missing field convicts no log, and no answer is dropped in silence.
+"""Invariants over generated logs, each of which changes some answers of a correct history in a drawn dialect.
 
-Each takes a correct history in a drawn dialect, and changes one answer of each kind. The log is read both by
-guessing and with its true reading.
+A missing field convicts no log, no answer is dropped in silence, and no true reply to a question passes a
+broken log.
 """
 
 from collections import Counter
@@ -10,7 +10,7 @@ from random import Random
 import pytest
 
 import splitbrain
-from tests.histories.twins import Dialect, draw_history
+from tests.histories.twins import Dialect, Twin, answered, draw_history
 
 MAX_OPERATIONS = 30
 SEEDS = [range(1, 2), pytest.param(range(2, 26), marks=pytest.mark.slow)]
@@ -117,3 +117,59 @@ def test_a_wrong_answer_is_checked_or_named_as_unchecked(seeds, tmp_path):
                 assert verdict.valid is not True or is_named, (seed, answer)
                 convicted[answer] += verdict.valid is False
     assert len(+convicted) >= min(len(seeds), 5)
+
+
+class CountingDeletes(Lacking):
+    """Says in a field of its own whether a delete found a value: by a flag, a count or a word."""
+
+    def __init__(self, seed):
+        super().__init__(seed)
+        self.names["deleted"] = self._name("removed deleted existed n reply")
+        self.spellings = self.random.choice([(True, False), (1, 0), ("gone", "nix")])
+
+    def _answer(self, operation):
+        if operation.f != "delete":
+            return super()._answer(operation)
+        word = self.spellings[operation.outcome == "absent"]
+        return [
+            *super()._answer(operation._replace(outcome="ok")),
+            ("outcome", "deleted", word, operation.outcome),
+        ]
+
+
+def with_a_delete_that_misses(seed, *, is_read_after):
+    """Return a history in which the second of two deletes finds nothing, although the key has a value."""
+    operations = short_history(seed)
+    last = operations[-1]
+    new = last.result * 7
+    ending = [("delete", None, None, "ok"), ("put", new, None, "ok"), ("delete", None, None, "absent")]
+    ending += [("get", None, new, "ok")] * is_read_after
+    for step, (f, value, result, outcome) in enumerate(ending, 1):
+        times = {"start": last.end + 300 * step, "end": last.end + 300 * step + 100}
+        operations.append(last._replace(f=f, value=value, result=result, outcome=outcome, **times))
+    return operations
+
+
+def is_correct_without_deletes(seed):
+    return all(op.f != "delete" and (op.f == "get" or op.outcome != "info") for op in short_history(seed))
+
+
+@pytest.mark.parametrize("is_read_after", [True, False])
+@pytest.mark.parametrize("seeds", [range(12), pytest.param(range(12, 200), marks=pytest.mark.slow)])
+def test_no_true_answer_passes_a_log_in_which_a_delete_missed_a_value(seeds, is_read_after, tmp_path):
+    twin = Twin(tmp_path / "twin.log", tmp_path / "twin.toml", valid=False)
+    convicted = 0
+    for seed in filter(is_correct_without_deletes, seeds):
+        dialect = CountingDeletes(seed)
+        twin.log.write_text(dialect.write(with_a_delete_that_misses(seed, is_read_after=is_read_after)))
+        twin.reading.write_text(dialect.reading)
+        try:
+            asked, verdict = splitbrain.check(twin.log), answered(twin)
+        except (splitbrain.HistoryError, splitbrain.UsageError):
+            continue
+        # A user goes by the words of an offer, so they must say what its option means.
+        for offer in asked.checks[0].offers:
+            assert "found no value" not in offer.condition or not offer.options.endswith("=fail"), seed
+        assert verdict.valid is not True, seed
+        convicted += asked.valid == "unknown" and verdict.valid is False
+    assert convicted >= len(seeds) / 12
