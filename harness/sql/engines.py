@@ -63,6 +63,11 @@ class Engine:
     """A query for the names of the tables, among which `--clean` looks for ours."""
     documented: ClassVar[Mapping[str, Sequence[str]]] = {}
     """By level, the anomalies that its makers describe as intended. They are shown, and fail no verdict."""
+    documented_by_default: ClassVar[Mapping[str, Sequence[str]]] = {}
+    """The same, where its makers say that a level is another definition than its name suggests.
+
+    These anomalies still fail a definition that the user asks for with `--consistency`.
+    """
     in_a_file: ClassVar[bool] = False
     """Whether the URL's path names a file. One that doesn't exist is made for the test, and then removed."""
 
@@ -143,6 +148,8 @@ class PostgreSQL(Engine):
     )
     tables = f"{Engine.tables} WHERE table_schema = current_schema()"
     documented: ClassVar = {"REPEATABLE READ": ("key-reinserted", "key-twice")}
+    # Its manual says that this level is snapshot isolation, and allows "serialization anomalies".
+    documented_by_default: ClassVar = {"REPEATABLE READ": ("G2-item", "G2", "read-only")}
     # Once a small table is analyzed, each statement scans all of it. Serializable transactions then conflict
     # on every row, and are aborted before they can show an anomaly.
     keep_unanalyzed = "ALTER TABLE {table} SET (autovacuum_enabled = false)"

@@ -274,6 +274,7 @@ class Surveyor:
         engine = self.database.engine
         chosen = [each for each in database.levels if not levels or each in levels or each in expected]
         by_default = [each for each in engine.levels if not levels or each in levels][-1]
+        stated = set(expected)
         expected = expected or {by_default: engine.levels[by_default]}
         for level in {*levels, *expected} - database.levels.keys():
             why = next(each for each in database.remarks if each.startswith(level))
@@ -284,7 +285,8 @@ class Surveyor:
         for place, level in enumerate(chosen):
             definition = expected.get(level, engine.levels[level])
             known = shapes(database.kinds)
-            documented = engine.documented.get(level, ())
+            documented = [*engine.documented.get(level, ())]
+            documented += () if level in stated else engine.documented_by_default.get(level, ())
             column = Column(level, definition, documented, level in expected, len(known), set(known))
             share = (deadline - time.monotonic()) * weights[place] / sum(weights[place:])
             self._fill(column, time.monotonic() + share)
@@ -329,7 +331,9 @@ class Surveyor:
             is_forbidden = column.definition in finding.breaks
             column.seen[anomaly] += 1
             column.forbidden.update([anomaly] * is_forbidden)
-            column.broken.update(() if anomaly in column.documented else finding.breaks)
+            # Write skew keeps a level from being called serializable, even if it is documented by default.
+            is_excused = anomaly in database.engine.documented.get(column.level, ())
+            column.broken.update(() if is_excused else finding.breaks)
             known = column.witnesses.get(anomaly)
             is_news = known is None or is_forbidden > known.is_forbidden
             if is_news and attempts[anomaly, is_forbidden] < ATTEMPTS:

@@ -77,6 +77,15 @@ def test_postgresql_has_its_known_table_and_psql_shows_each_witness(splitbrain, 
             paste(cell["witness"]["script"], ["psql", "-XAtq", postgresql.url], stack)
 
 
+def test_postgresql_s_write_skew_is_documented_unless_the_user_expects_otherwise(splitbrain, postgresql):
+    ended = table(splitbrain, postgresql.url, "--level", "REPEATABLE READ")
+    [column] = ended.json["sql"]["levels"]
+    assert (ended.code, column["held"]) == (0, ["snapshot-isolation"])
+    assert all(ended.cells["REPEATABLE READ"][name]["documented"] for name in SKEWS)
+    expecting = ["--level", "REPEATABLE READ", "--consistency", "REPEATABLE READ=serializable"]
+    assert table(splitbrain, postgresql.url, *expecting).code == 1
+
+
 @pytest.mark.nightly(in_turn=True)
 def test_so_has_mariadb(splitbrain, mariadb):
     ended = table(splitbrain, f"mariadb://test@127.0.0.1:{mariadb}/test")
@@ -163,8 +172,8 @@ def test_the_password_is_nowhere_and_a_stored_run_contacts_nothing_unless_allowe
 def test_a_missing_right_is_one_sentence(splitbrain, postgresql):
     postgresql.ask("CREATE ROLE reader LOGIN")
     ended = splitbrain("sql", postgresql.url.replace("test@", "reader@"))
-    of_backups, error = ended.err.splitlines()
-    assert (ended.code, "pg_dump" in of_backups) == (64, True)
+    [error] = ended.err.splitlines()
+    assert ended.code == 64
     assert "Can't create a scratch table" in error
 
 

@@ -1,7 +1,8 @@
 """Keeps our tables out of the way of the owner's `pg_dump`.
 
 A dump fails if it may not read a table, and if a table that it has listed is gone when it locks it. So
-everyone may read our tables, and they are dropped all at once, when no dump is connected.
+everyone may read our tables, and they are dropped all at once, when no dump is connected. A dump on a
+standby, or by another program, can't be seen. That holds for every server, so only the manual says it.
 """
 
 from __future__ import annotations
@@ -26,10 +27,6 @@ DUMPS = "pg_stat_activity WHERE application_name = 'pg_dump' AND datname = curre
 HAS_BEGUN = "splitbrain waits for the dump with the process ID "
 FAIL_BESIDE_A_DUMP = f"SELECT ('{HAS_BEGUN}' || pid)::int FROM {DUMPS}"
 """The cast fails if there is such a row, and so undoes the statement before it."""
-ON_STANDBYS = (
-    "We wait for pg_dump before we drop our tables, but we can't see a dump on a standby, or by another "
-    "program. That may fail if it is under way then."
-)
 NOT_READABLE = (
     "Not every role may use the schema of our tables, or read them, so a pg_dump by such a role fails while "
     "they exist."
@@ -41,9 +38,7 @@ def inspect(ask: Ask, inspection: Inspection) -> None:
     query = "SELECT has_schema_privilege('public', current_schema(), 'USAGE')"
     if answer_to(lambda: present_if(not ask(query)[0][0], NOT_READABLE)) != Absent():
         inspection.warnings.append(NOT_READABLE)
-    if answer_to(lambda: present_if(_count(ask, DUMPS), "")) in (Absent(), Present("")):
-        inspection.warnings.append(ON_STANDBYS)
-    else:
+    if answer_to(lambda: present_if(_count(ask, DUMPS), "")) not in (Absent(), Present("")):
         inspection.warnings.append("A dump may fail if it is under way when we drop our tables.")
 
 
