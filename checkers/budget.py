@@ -41,7 +41,17 @@ class BudgetExceeded(Exception):  # noqa: N818 - it ends a search, it isn't an e
 class Progress:
     """The progress of a check. Another thread reads it, so it holds plain data."""
 
-    __slots__ = ("_returns", "completed", "key", "keys", "ordered", "passed", "refuted", "watch")
+    __slots__ = (
+        "_returns",
+        "completed",
+        "key",
+        "keys",
+        "lacked_memory",
+        "ordered",
+        "passed",
+        "refuted",
+        "watch",
+    )
 
     def __init__(self) -> None:
         self.key = self.keys = 0
@@ -54,6 +64,8 @@ class Progress:
         """The near-linear algorithm that last checked the budget."""
         self.passed = 0
         """The most returns of the key that any search has passed."""
+        self.lacked_memory = False
+        """Whether any part of the check has reached the limit on memory."""
         self._returns: Sequence[int] = ()
 
     def follow(self, returns: Sequence[int]) -> None:
@@ -132,6 +144,7 @@ class Budget:
             self._memory_due = now + _MEMORY_CHECK_SECONDS
             if resident_megabytes() > limit:
                 self._memory_due = now  # so that the next call raises too
+                self.progress.lacked_memory = True
                 raise BudgetExceeded(f"the memory limit of {limit:g} MB")
 
     def charge(self, configurations: int) -> None:
@@ -153,6 +166,11 @@ class Budget:
         except BudgetExceeded:
             return True
         return False
+
+    @property
+    def is_late(self) -> bool:
+        """Whether the time limit is reached."""
+        return self._deadline is not None and self._clock() >= self._deadline
 
     @property
     def is_counted(self) -> bool:

@@ -16,7 +16,8 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.levels import BANKS
 from splitbrain.checkers.models import is_built_in
-from splitbrain.checkers.values import freeze, listed, same, show, show_name
+from splitbrain.checkers.unsuccessful import never_succeeded
+from splitbrain.checkers.values import freeze, listed, same, show
 from splitbrain.histories.conventions import is_transaction
 from splitbrain.histories.errors import Caveat, printable
 from splitbrain.histories.history import FAIL, INFO, OK
@@ -31,6 +32,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.models import Model
     from splitbrain.checkers.result import CheckResult
     from splitbrain.histories import History
+    from splitbrain.histories.dialects.reading import Reading
 
 BLIND_WRITES = frozenset(
     {
@@ -56,7 +58,7 @@ EMPTY: tuple[Any, ...] = (None, [], "", {})
 
 def require_observations(valid: CheckResult, history: History, model: Model) -> tuple[CheckResult, list[str]]:
     """Return the verdict on a history without a violation, and remarks about what was not tested."""
-    never = _never_succeeded(history)
+    never = never_succeeded(history)
     if not history.versions and not any(_observes(history, index) for index in _with_status(history, OK)):
         if len(history) == 1 or (not never and _is_jepsens_counter(history, model)):
             return valid, ["No read was tried, so nothing was observed and this verdict says little."]
@@ -85,6 +87,33 @@ def unjudged_results(history: History, model: Model) -> dict[str, str]:
             if said is not None:
                 remarks[name] = Caveat(f"The results of {name}, such as {show(said)}, were not checked.")
     return remarks
+
+
+def echoed_results(history: History) -> list[str]:
+    """Return a remark for each write whose results, in a field of their own, only repeat its arguments.
+
+    The models take such a result for an echo. But two adds of 1 that both return 1 may be a lost update.
+    """
+    if history.log is None:
+        return []
+    remarks: list[str] = []
+    for number, name in enumerate(history.functions):
+        if name in BLIND_WRITES and _has_field_for_result(history.log.reading, name):
+            own = compress(zip(history.values, history.results, strict=True), map(number.__eq__, history.f))
+            echoes = [same(result, value) for value, result in own if result is not None]
+            if echoes and all(echoes):
+                remark = f"Each {name} returned its argument, which was taken for an echo and not checked."
+                remarks.append(Caveat(f"{remark} {ECHOES}" if name == "add" else remark))
+    return remarks
+
+
+def _has_field_for_result(reading: Reading, name: str) -> bool:
+    """Return whether a function's result is in another field than its argument. The log may use a synonym."""
+    from splitbrain.histories.dialects.vocabulary import kind_of
+
+    functions = {function for roles in reading.roles.values() for function in roles}
+    synonyms = [function for function in functions if kind_of(function) == kind_of(name)] or [name]
+    return any({*reading.fields("result", word)} - {*reading.fields("argument", word)} for word in synonyms)
 
 
 def _has_no_total_to_compare(history: History, model: Model, valid: CheckResult) -> bool:
@@ -123,18 +152,6 @@ def _is_jepsens_counter(history: History, model: Model) -> bool:
 
 def _with_status(history: History, status: int) -> Iterator[int]:
     return compress(range(len(history)), map(status.__eq__, history.status))
-
-
-def _never_succeeded(history: History) -> str:
-    """Name the kinds of operation that were tried and never completed with ok."""
-    missing = set(range(len(history.functions)))
-    for f in compress(history.f, map(OK.__eq__, history.status)):
-        missing.discard(f)
-        if not missing:
-            return ""
-    counts = {show_name(history.functions[f]): history.f.count(f) for f in sorted(missing)}
-    kinds = [f"{name} ({count:,} tried)" for name, count in counts.items() if count]
-    return f"These kinds of operation never succeeded: {listed(kinds)}." if kinds else ""
 
 
 def _observes(history: History, index: int) -> bool:

@@ -9,9 +9,12 @@ from time import monotonic
 from typing import TYPE_CHECKING, Any, TypeAlias
 
 from splitbrain.checkers.budget import Budget, BudgetExceeded
+from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.models.base import WorkloadModel
 from splitbrain.checkers.models.variants import history_for, to_decide
+from splitbrain.checkers.unsuccessful import never_succeeded, no_longer_succeeded
 from splitbrain.histories.errors import TIED, MemoryLimitError, OuterFields
+from splitbrain.histories.history import OK
 
 from ..errors import UNKNOWN, UsageError
 from ..store.recognise import is_run, is_sql_witness
@@ -27,7 +30,13 @@ from .loading import (
     refuse_unused_options,
     with_remembered,
 )
-from .observations import error_of_every_write, error_of_most, require_observations, unjudged_results
+from .observations import (
+    echoed_results,
+    error_of_every_write,
+    error_of_most,
+    require_observations,
+    unjudged_results,
+)
 from .options import READING, CheckOptions, parse_initial
 
 if TYPE_CHECKING:
@@ -41,14 +50,12 @@ if TYPE_CHECKING:
 
 Watch: TypeAlias = "Callable[[str, Budget], AbstractContextManager[Any]]"
 
-ADVICE = {
-    "time limit": "A longer --time-limit may help. A history is much quicker to decide if no value is "
-    "written twice, if each key has few clients, and if few operations time out.",
-    "memory limit": "More --max-memory may help.",
-    "memory of this machine": "A machine with more memory may help, or fewer operations that never returned.",
-    "nothing was tested": "Check that completed operations have the type ok, and not fail or info.",
-}
-"""Advice for an undecided history, keyed by a phrase in the reason."""
+MORE_TIME = (
+    "A longer --time-limit may help. A history is much quicker to decide if no value is written twice, if "
+    "each key has few clients, and if few operations time out."
+)
+MORE_MEMORY = "More --max-memory may help."
+NO_SUCCESS = "Check that completed operations have the type ok, and not fail or info."
 EMPTY_STRINGS = 'Keys without a value were read as "", so every key was taken to begin as the empty string.'
 STATED_INITIAL = "The initial value is the one that the file states. --initial overrides it."
 EMPTY_IS_NULL = 'No write has the value "", so a read of "" was taken to have found no value.'
@@ -162,6 +169,8 @@ def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> Chec
     new_remarks = list[str]()
     if result.valid is True and not isinstance(model, WorkloadModel):  # those have rules of their own
         result, new_remarks = require_observations(result, history, model)
+    elif result.valid is True:
+        new_remarks += filter(None, [never_succeeded(history)])
     if result.valid is True:
         source = hidden_violations.in_any_history if of_run else hidden_violations.in_a_file
         result, _ = reconsider(result, case, source)
@@ -171,6 +180,8 @@ def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> Chec
         result, new_remarks = reconsider(result, case, false_violations.in_a_file)
     if result.valid is True:
         new_remarks += unjudged_results(history, to_decide(model)).values()
+        new_remarks += echoed_results(history) if is_built_in(type(model)) else []
+        new_remarks += filter(None, [no_longer_succeeded(history)])
         new_remarks += [] if of_run else error_of_most(history)
     remarks += new_remarks
     return _completed(result, case)
@@ -217,16 +228,27 @@ def _with_empty_strings(case: HistoryToDecide) -> tuple[HistoryToDecide, list[st
 def _completed(result: CheckResult, case: HistoryToDecide) -> CheckResult:
     """Add advice to an unknown verdict, and to a certificate the options and guesses that it rests on."""
     if result.valid == "unknown":
-        advice = next((sentence for words, sentence in ADVICE.items() if words in result.reason), "")
-        if result.cause != Cause.NOT_DECIDED and not result.offers:
-            advice = error_of_every_write(case.history) or advice
-        return replace(result, reason=f"{result.reason} {advice}".rstrip())
+        return replace(result, reason=f"{result.reason} {_advice(result, case)}".rstrip())
     log = case.history.log
     rests_on = {"reading": case.options.stated(READING), "read_as": log and log.reading.summary()}
     if any(rests_on.values()) and result.certificate is not None:
         named = {name: each for name, each in rests_on.items() if each}
         return replace(result, certificate={**result.certificate, **named})
     return result
+
+
+def _advice(unknown: CheckResult, case: HistoryToDecide) -> str:
+    """Return what may help to get a verdict, or "" if the reason has said all that is known."""
+    history, budget = case.history, case.budget
+    if unknown.offers:
+        return ""
+    if budget.is_late and unknown.cause == Cause.NOT_DECIDED:
+        return MORE_TIME
+    if budget.progress.lacked_memory:
+        return MORE_MEMORY
+    if unknown.cause == Cause.NOT_DECIDED:
+        return ""
+    return error_of_every_write(history) or ("" if OK in history.status else NO_SUCCESS)
 
 
 def _sensitivity(

@@ -33,7 +33,8 @@ def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[Chec
         )
     if outcome.not_skipped and not outcome.lost:
         yield f"Idle time could not be skipped: {outcome.not_skipped}."
-    could_skip = not spec.skip_idle and not spec.hosts and any(node.is_server for node in outcome.nodes)
+    is_elsewhere = spec.hosts or spec.endpoints  # only the clocks of servers that we start here can be moved
+    could_skip = not spec.skip_idle and not is_elsewhere and any(node.is_server for node in outcome.nodes)
     was_late = any(
         result.checker in OF_LATENESS or violation.kind == "LIVE"
         for result in results

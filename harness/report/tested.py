@@ -47,9 +47,8 @@ def not_tested_in_words(not_tested: NotTested | Json) -> str:
     clauses += [f"{listed(names, 'or')} of a node with the role {roles}" for roles, names in by_roles.items()]
     if values := not_tested.values:
         examples = f"such as {listed(values[:EXAMPLES_OF_VALUES])}"
-        clauses.append(
-            f"unusual values, {examples} (to send them, list them in your system's `takes` setting)"
-        )
+        advice = " (to send them, list them in your system's `takes` setting)" * not_tested.can_add_values
+        clauses.append(f"unusual values, {examples}{advice}")
     return printable(f"Not tested: {'; '.join(clauses)}.") if clauses else ""
 
 

@@ -288,3 +288,80 @@ def test_only_a_plain_value_of_the_outer_object_is_the_initial_one(check, beside
 
 def test_infinity_in_a_field_that_only_resembles_an_end_is_refused(check):
     assert check(whole({"op": "write", "value": 1, "pending": float("inf")}))[0] == 64
+
+
+PUT = {"op": "put", "key": "a", "value": "v1"}
+FOUND = {"op": "get", "key": "a", "value": "v1", "found": True}
+
+
+def test_a_delete_that_found_nothing_is_offered_the_reading_that_convicts(check):
+    deletes = [{"op": "delete", "key": "a", "found": found} for found in (True, False)]
+    log = whole(PUT, deletes[0], PUT, deletes[1], FOUND)
+    [option] = re.findall(r"found no value, use (--rename \S+)", check(log)[1])
+    assert check(log, options=option)[0] == 1
+
+
+def test_a_read_without_found_found_nothing_if_the_flag_is_only_ever_true(check):
+    bare = {"op": "get", "key": "a"}
+    assert check(whole(PUT, FOUND, bare))[0] == 1
+    spelled_out = {**bare, "found": False}
+    for others in ([spelled_out, PUT, FOUND], [PUT, {**bare, "value": "v1"}]):
+        code, said = check(whole(*others, bare))
+        assert (code, "was not recorded" in said) == (2, True)
+
+
+@pytest.mark.parametrize("amount", ["amount", "value"])
+def test_a_bank_with_other_names_for_its_accounts_is_told_the_option_that_reads_it(check, amount):
+    def log(last):
+        transfer = {"op": "transfer", "payer": 0, "payee": 1, amount: 7}
+        return whole({"op": "read", "result": [50, 50]}, transfer, {"op": "read", "result": last})
+
+    code, said = check(log([43, 57]), options="--model bank")
+    assert (code, "--map from=FIELD,to=FIELD,amount=FIELD" in said) == (64, True)
+    for options in ("--map from=payer,to=payee", f"--map from=payer,to=payee,amount={amount}"):
+        assert [check(log(last), options=options)[0] for last in ([43, 57], [50, 50])] == [0, 1]
+
+
+def test_a_skipped_row_of_the_nemesis_says_which_logs_have_faults(check):
+    code, said = check(whole(PUT, {"client": "nemesis", "op": "partition"}, FOUND))
+    assert (code, "line 2 was skipped: the faults of a nemesis are read only from" in said) == (0, True)
+
+
+def timed_out(*calls):
+    return events(*calls).replace('"ok"', '"info"').replace('"process": 0', '"process": 1')
+
+
+@pytest.mark.parametrize(("last", "is_told"), [(2, False), (5, True)])
+def test_a_pass_says_if_nothing_succeeded_in_its_last_part(check, last, is_told):
+    refused = events(*[("write", 2)] * last).replace('"ok"', '"fail"')
+    code, said = check(events(("write", 1), ("read", None, 1)) + refused)
+    assert (code, f"None of the last {last} operations succeeded" in said) == (0, is_told)
+
+
+def test_a_pass_of_a_workload_says_which_kind_of_operation_never_succeeded(check):
+    log = timed_out(("broadcast", 1)) + events(("read", None, [1]), ("read", None, [1]))
+    code, said = check(log)
+    assert (code, "never succeeded: broadcast (1 tried)" in said) == (0, True)
+
+
+def test_a_pass_says_that_results_were_taken_for_echoes(check):
+    read = {"op": "read", "result": 2}
+    code, said = check(whole(outcome("add", 1, 1), outcome("add", 1, 1), read))
+    assert (code, "taken for an echo" in said, "--rename add=add-and-get" in said) == (0, True, True)
+    for log in (
+        whole(outcome("add", 1, 1), outcome("add", 1, 2), read),
+        whole({"op": "add", "value": 2}, read),
+        events(("add", 2), ("read", None, 2)),
+    ):
+        code, said = check(log)
+        assert (code, "echo" in said) == (0, False)
+
+
+def test_the_advice_for_no_verdict_follows_from_what_stopped_the_check(check):
+    log = events(("write", 1), ("read", None, 1))
+    assert "A longer --time-limit may help" in check(log, options="--model register --time-limit 1e-9")[1]
+    assert "have the type ok" in check(timed_out(("write", 1)))[1]
+    # The name of a function is in the reason, and must not choose the advice.
+    renamed = events(("write", 1), ("write", 2)) + timed_out(("time limit", 1)).replace("info", "fail")
+    code, said = check(renamed, options="--model register")
+    assert (code, "time limit" in said, "may help" in said) == (2, True, False)

@@ -1,14 +1,25 @@
 """What a run says it has tested and has left out, and that it is true."""
 
+from types import SimpleNamespace
+
 import pytest
 from msgspec.structs import replace
 
+import splitbrain
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.workloads.sets import LOST, MISSING
+from splitbrain.idle.remarks import remarks_on_idle_time
 from splitbrain.judging.remarks.final_reads import unless_one_node_was_read
-from splitbrain.judging.remarks.not_tested import coverage_of_faults, exposure, leader_changes, unsent_values
+from splitbrain.judging.remarks.not_tested import (
+    coverage_of_faults,
+    exposure,
+    leader_changes,
+    remarks_on_rate,
+    unsent_values,
+)
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.sanity_checks import sanity_checks
+from splitbrain.plugins import registry
 from splitbrain.report.tested import exposure_in_words, not_tested_in_words
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.systems.promise import NodeNote
@@ -31,6 +42,41 @@ def test_a_pass_names_the_faults_roles_and_values_that_it_left_out():
         "Not tested: the faults crash-stop and wiped-disk; kill of a node with the role w; unusual values, "
         "such as negative and unicode (to send them, list them in your system's `takes` setting)."
     )
+
+
+def test_takes_is_advised_only_to_those_who_can_change_it():
+    class Loaded(Store):
+        workloads = ("load",)
+
+    for system in (registry.find("systems", "kv").value, Loaded):
+        not_tested = coverage_of_faults(facts(SERVED, system=system), ["long"])["not_tested"]
+        assert not_tested_in_words(not_tested).endswith("such as long.")
+
+
+@pytest.mark.parametrize(("endpoints", "is_advised"), [({}, True), ({"n1": "redis://127.0.0.1"}, False)])
+def test_skip_idle_is_not_advised_for_a_system_that_is_already_running(endpoints, is_advised):
+    spec = SimpleNamespace(skip_idle=0, hosts=(), endpoints=endpoints)
+    nodes = [SimpleNamespace(is_server=True)]
+    outcome = SimpleNamespace(skips=(), not_skipped="", nodes=nodes, faults=(), ended=ns(30))
+    late = CheckResult("recovery", False, "", "", [Violation("LIVE", "")])
+    assert (
+        any("--skip-idle" in remark for remark in remarks_on_idle_time(spec, outcome, [late])) == is_advised
+    )
+
+
+@pytest.mark.parametrize(("rate", "is_told"), [(0, False), (12, False), (24, False), (25, True)])
+def test_a_rate_of_which_no_second_reached_half_gets_a_remark(rate, is_told):
+    spec = prepare(RunOptions("kv", rate=rate)).spec
+    remarks = remarks_on_rate(facts(SERVED), spec)
+    assert ["no second had more than 12" in remark for remark in remarks] == [True] * is_told
+
+
+def test_a_run_that_passes_says_that_it_missed_its_rate(tmp_path):
+    verdict = splitbrain.run(
+        "kv", on="sim", faults="none", time_limit=1.5, rate=50_000, concurrency=2, seed=1, store=tmp_path
+    )
+    assert verdict.valid is True
+    assert "The rate was set to 50,000 operations a second" in str(verdict)
 
 
 def test_nothing_is_said_if_nothing_was_left_out():

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from splitbrain.checkers.unsuccessful import never_succeeded, no_longer_succeeded
 from splitbrain.systems.promise import all_of_kind, of_kind
 
 from ...backends.capabilities import OWN_CLIENT, can
@@ -89,6 +90,13 @@ def remarks_on_errors(
         *(seldom_succeeded(history) if can(resolved.system, OWN_CLIENT) else ()),
     ]
     return specific or many_errors(history)
+
+
+def remarks_on_failures(history: History, resolved: Resolved) -> list[str]:
+    """Return what a pass would hide: that a kind of operation never succeeded, or none did at the end."""
+    is_told_with_its_error = can(resolved.system, OWN_CLIENT) and seldom_succeeded(history)
+    never = "" if is_told_with_its_error else never_succeeded(history)
+    return [remark for remark in (never, no_longer_succeeded(history)) if remark]
 
 
 def other_size(spec: RunSpec, system: type[System]) -> str:

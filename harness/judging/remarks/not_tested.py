@@ -8,16 +8,19 @@ system. The results are the `coverage` of a verdict.
 from __future__ import annotations
 
 from bisect import bisect_left
-from collections import defaultdict
+from collections import Counter, defaultdict
 from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
 
+from splitbrain.systems.contract import SECOND
 from splitbrain.systems.promise import of_kind
 
 from ...faults.claims import WEATHER, implied_weather, implies_crash_stop
 from ...faults.kinds.process import Blackout, CrashStop, PowerCut, Stop, StrictPowerCut
 from ...faults.lookup import roles_exposed_to
 from ...plugins import registry
+from ...plugins.source_files import is_ours
+from ...remarks import Caveat
 from ...workloads.values import KINDS
 from ..rules.attempts import FOREVER, WRITES
 from ..rules.hits import effective_faults, members_at_work
@@ -33,6 +36,7 @@ if TYPE_CHECKING:
 
 SPECIAL_CASES = {Blackout.name: PowerCut.name, StrictPowerCut.name: PowerCut.name}
 """The faults that are counted under the name of a more general one."""
+MIN_SHARE_OF_RATE = 0.5
 
 
 def coverage_of_faults(
@@ -51,6 +55,8 @@ def coverage_of_faults(
             "faults": _unused_faults(facts, set(roles_hit), has_final_operations=has_final_operations),
             "roles": _spared_roles(facts, set(roles.values()), roles_hit),
             "values": list(unsent),
+            # Users can change `takes` only in a system of their own, and `--load` sends no values.
+            "can_add_values": not (is_ours(facts.system) or facts.has_load_command),
         },
     }
 
@@ -100,6 +106,22 @@ def remarks_on_sampled_keys(facts: Facts) -> list[str]:
         "that can be read but no longer be written would not have been noticed."
     )
     return [remark]
+
+
+def remarks_on_rate(facts: Facts, spec: RunSpec) -> list[str]:
+    """Say so if not even the busiest second of a run came near the rate that was asked for."""
+    is_paced = spec.operations is None and not (spec.scenario or spec.plan.trials or facts.has_load_command)
+    end = facts.ending.final or facts.now
+    if not is_paced or end < SECOND:
+        return []
+    busiest = max(Counter(attempt.invoked // SECOND for attempt in facts.attempts.all).values(), default=0)
+    if not 0 < busiest < MIN_SHARE_OF_RATE * spec.rate:
+        return []
+    remark = (
+        f"The rate was set to {spec.rate:,.0f} operations a second, but no second had more than {busiest:,}. "
+        "A higher --concurrency may help."
+    )
+    return [Caveat(remark)]
 
 
 def _needs_peers(fault: str) -> bool:

@@ -8,10 +8,10 @@ from ...verdict import Alarm, Aside
 from ..elections import remarks_on_elections
 from ..words import remarks_on_breaches, remarks_on_unchecked
 from .disk_faults import remarks_on_exits, remarks_on_strikes
-from .hints import hints_for_the_author, remarks_on_bank_reads, remarks_on_errors
+from .hints import hints_for_the_author, remarks_on_bank_reads, remarks_on_errors, remarks_on_failures
 from .lost_replies import remarks_on_lost_replies
 from .node_events import remarks_on_events
-from .not_tested import remarks_on_ignored_flags, remarks_on_sampled_keys
+from .not_tested import remarks_on_ignored_flags, remarks_on_rate, remarks_on_sampled_keys
 from .programs import remarks_on_exceptions, remarks_on_programs, remarks_on_shared_hosts
 
 if TYPE_CHECKING:
@@ -34,6 +34,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
     violations = draft.violations
     members = judgement.facts.members
     excused = draft.context.get("excused")
+    passes = all(result.valid is True for result in draft.results) and all(gate.held for gate in draft.gates)
     sources: list[Callable[[], Iterable[str]]] = [
         # What may be a bug although no check says so, or may have done harm.
         lambda: remarks_on_elections(run.resolved.system, members, notes, violations),
@@ -56,6 +57,8 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         lambda: remarks_on_errors(history, run.resolved, draft.gates, violations),
         # What was left out, or excused.
         lambda: [excused["sentence"]] if excused else (),
+        lambda: remarks_on_failures(history, run.resolved) if passes else (),
+        lambda: remarks_on_rate(judgement.facts, run.spec) if passes else (),
         lambda: remarks_on_sampled_keys(judgement.facts),
         lambda: remarks_on_shared_hosts(run.resolved.cluster(run.spec).shared_hosts),
         lambda: remarks_on_events(notes),
