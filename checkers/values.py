@@ -118,8 +118,8 @@ def _some_parts(parts: Sequence[Any], show_part: Callable[[Any], str], around: C
     last = len(parts) - 1
     wanted = {0, last, *(index + step for index in around for step in (-1, 0, 1))}
     texts = {index: show_part(parts[index]) for index in wanted if 0 <= index <= last}
-    room = MAX_SHOWN_CHARS - len(", ".join(["[...]", *texts.values()]))
-    for step in () if around else range(1, (last + 1) // 2):
+    room = 0 if around else MAX_SHOWN_CHARS - len(", ".join(["[...]", *texts.values()]))
+    for step in range(1, (last + 1) // 2):
         pair = {index: show_part(parts[index]) for index in (step, last - step)}
         room -= sum(len(f"{text}, ") for text in pair.values())
         if room < 0:

@@ -208,7 +208,8 @@ class ListAppends:
     def _parting(self, read: int, other: int) -> str:
         """Return a clause on where two reads of a list part, if they are too long to be shown whole."""
         history = self.recorded or self.transactions
-        one, two = history.value(read), history.value(other)
+        one = history.value(read)
+        two = history.value(other)
         place = place_in_read(history, read, other)
         if not (is_cut(one) or is_cut(two)) or place >= min(len(one), len(two)):
             return ""

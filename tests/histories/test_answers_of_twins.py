@@ -164,7 +164,8 @@ def test_no_true_answer_passes_a_log_in_which_a_delete_missed_a_value(seeds, is_
         twin.log.write_text(dialect.write(with_a_delete_that_misses(seed, is_read_after=is_read_after)))
         twin.reading.write_text(dialect.reading)
         try:
-            asked, verdict = splitbrain.check(twin.log), answered(twin)
+            asked = splitbrain.check(twin.log)
+            verdict = answered(twin)
         except (splitbrain.HistoryError, splitbrain.UsageError):
             continue
         # A user goes by the words of an offer, so they must say what its option means.

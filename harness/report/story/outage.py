@@ -106,7 +106,8 @@ def _follow_nodes(
     recovered = set[str]()
     for sent, answer in _attempts(history, evidence):
         node = answer.node or sent.node
-        began, ended = sent.time / SECOND, answer.time / SECOND
+        began = sent.time / SECOND
+        ended = answer.time / SECOND
         is_too_early = answer.time < evidence.last_success  # followers may have refused all along
         is_too_late = 0 < evidence.ended < sent.time
         if is_too_early or is_too_late or node in recovered:
