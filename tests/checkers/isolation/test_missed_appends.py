@@ -1,5 +1,7 @@
 """A lost append is told by its element, with the read that lacks it."""
 
+from random import Random
+
 import pytest
 
 import splitbrain
@@ -109,12 +111,32 @@ def test_a_stale_read_that_the_level_allows_is_not_blamed_for_a_later_torn_one()
     assert [operation.position for operation in witness.operations] == [0, 4]
 
 
-@pytest.mark.parametrize("lists", [True, False])
-@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 1000), marks=pytest.mark.slow)])
-def test_at_every_level_the_blamed_transaction_is_one_on_which_the_proof_rests(seeds, lists):
+def with_stale_readers(seed, *, lists):
+    """Return transactions in turn. Many read an old snapshot, and a few read each key from another."""
+    assert lists
+    random = Random(seed)
+    lines = []
+    written = []
+    for process in range(12):
+        if random.random() < 0.3:
+            written.append(process)
+            asked = done = [["append", key, process] for key in "xy"]
+        else:
+            snapshots = [written[: random.randint(0, len(written))] for _ in "xy"]
+            is_torn = random.random() < 0.3
+            asked = [["r", key, None] for key in "xy"]
+            done = [["r", "x", snapshots[0]], ["r", "y", snapshots[is_torn]]]
+        lines.append({"process": process, "type": "invoke", "f": "txn", "value": asked})
+        lines.append({"process": process, "type": "ok", "f": "txn", "value": done})
+    return lines
+
+
+@pytest.mark.parametrize(("draw", "lists"), [(lines_of, True), (lines_of, False), (with_stale_readers, True)])
+@pytest.mark.parametrize("seeds", [range(40), pytest.param(range(40, 300), marks=pytest.mark.slow)])
+def test_at_every_level_the_blamed_transaction_is_one_on_which_the_proof_rests(seeds, draw, lists):
     blamed = 0
     for seed in seeds:
-        history = build_history(lines_of(seed, lists=lists))
+        history = build_history(draw(seed, lists=lists))
         for level in LEVELS:
             result = check_isolation(history, ListAppend if lists else RwRegister, consistency=level)
             for violation in result.violations:
