@@ -57,7 +57,7 @@ NOT_SEEN = (
     "behind each URL."
 )
 MORE_TIME = (
-    "The running system had {:g} s to recover from each fault. If it may take longer, add --recovery S."
+    "The running system was expected to recover within {:g} s. If it may take longer, add --recovery S."
 )
 OUTPUT_SHOWN = 200
 
