@@ -2,8 +2,8 @@
 
 What can't work is refused at once: an unknown operation, a value of the wrong shape, or arguments that the
 adapter's method doesn't take. A value of another kind than the workload's, such as a text for a register, is
-refused at once only for a built-in adapter. Nodes keep any JSON value, and a user's adapter may too. There
-such an *odd value* is blamed only when the adapter trips over it, or gives it back as another type.
+refused at once only for a built-in adapter that can't keep it. Nodes keep any JSON value, and other adapters
+may too. There such a value is blamed only when the adapter trips over it, or gives it back as another type.
 """
 
 from __future__ import annotations
@@ -35,6 +35,12 @@ KINDS_OF_VALUES = {
     **dict.fromkeys(("kv", "objects", "plain-objects"), str),
 }
 """By built-in workload, what its `WRITING` operations write."""
+KEEPING_ANY_VALUE = {
+    "mongodb": ("register", "set", "set-full"),
+    "postgresql": ("register", "read-write"),
+    "mariadb": ("register", "read-write"),
+}
+"""The built-in adapters that give back any JSON value as it was written, and the workloads where they do."""
 KINDS_IN_WORDS = {int: "whole numbers", str: "texts"}
 PREFIXES = {"watch": watches.PREFIX, "lease": leases.PREFIX}
 """The workloads that see only the keys with a prefix."""
@@ -103,7 +109,8 @@ def check_operation(case: RunSpec, resolved: Resolved, f: str, key: Any, value: 
         if is_ours(workload) and is_adapter(system) and not wrong
         else ""
     )
-    if wrong or (odd and is_ours(system)):
+    is_known_to_fail = is_ours(system) and workload.name not in KEEPING_ANY_VALUE.get(system.name, ())
+    if wrong or (odd and is_known_to_fail):
         raise UsageError(with_example(wrong or odd))
     return odd and with_example(odd)
 
