@@ -28,7 +28,7 @@ State: TypeAlias = tuple[Any, ...]
 
 FRAMEWORK_NOTES = frozenset(
     {"started", "dropped", "torn-tail-dropped", "closed", "routed", "reconnected", "disconnected"}
-    | {"exception", "preempted", "split_read"}
+    | {"exception", "ignored_option", "preempted", "split_read"}
 )
 """The kinds of note that splitbrain writes for any node. They say nothing of a protocol."""
 

@@ -64,6 +64,12 @@ class Output:
         if is_new and found[1]:
             self._process.note("exception", error=found[0], at=found[1])
 
+    def ignored(self, option: str) -> None:
+        """Note, once, that the program has set an option of its sockets that is not simulated."""
+        if ("option", option) not in self._noted:
+            self._noted.add(("option", option))
+            self._process.note("ignored_option", option=option)
+
     def _log(self, text: Callable[[], str]) -> None:
         """Log a text whose making may run the program's code. That takes no time, so logs change no run."""
         from .threads import suspended

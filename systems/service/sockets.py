@@ -113,10 +113,7 @@ class Socket(socket.socket):
     def setsockopt(self, level: int, name: int, value: Any, *_length: int) -> None:
         self._end.options[level, name] = value if isinstance(value, int | None) else bytes(value)
         if level == socket.IPPROTO_TCP and name in DETECTING_OPTIONS:
-            remark = (
-                f"{DETECTING_OPTIONS[name]} is not simulated, so a connection to a dead peer lasts longer."
-            )
-            current().process.node.program_log.remarks[remark] = None
+            current().process.output.ignored(DETECTING_OPTIONS[name])
 
     def set_inheritable(self, inheritable: bool) -> None:
         """Ignore it: there are no child processes."""

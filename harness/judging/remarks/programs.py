@@ -10,7 +10,7 @@ from collections import defaultdict
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
-from splitbrain.systems.promise import of_kind
+from splitbrain.systems.promise import all_of_kind, of_kind
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -79,3 +79,10 @@ def remarks_on_exceptions(notes: Mapping[str, Sequence[NodeNote]]) -> Iterator[s
         )
         for exception in dict.fromkeys(f"{fields['error']} at {fields['at']}" for fields in raised):
             yield f"{node} survived {exception}; see nodes/{node}/node.log."
+
+
+def remarks_on_ignored_options(notes: Mapping[str, Sequence[NodeNote]]) -> Iterator[str]:
+    """Name the socket options by which a simulated program would have noticed a dead peer."""
+    options = (note.fields.get("option") for note in all_of_kind(notes, "ignored_option"))
+    for option in dict.fromkeys(map(str, filter(None, options))):
+        yield f"{option} is not simulated, so a connection to a dead peer lasts longer."

@@ -12,7 +12,12 @@ from .hints import hints_for_the_author, remarks_on_bank_reads, remarks_on_error
 from .lost_replies import remarks_on_lost_replies
 from .node_events import remarks_on_events
 from .not_tested import remarks_on_ignored_flags, remarks_on_rate, remarks_on_sampled_keys
-from .programs import remarks_on_exceptions, remarks_on_programs, remarks_on_shared_hosts
+from .programs import (
+    remarks_on_exceptions,
+    remarks_on_ignored_options,
+    remarks_on_programs,
+    remarks_on_shared_hosts,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -50,6 +55,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         # What may explain the verdict.
         lambda: remarks_on_breaches(violations),
         lambda: remarks_on_exceptions(notes),
+        lambda: remarks_on_ignored_options(notes),
         lambda: remarks_on_lost_replies(outcome.faults, violations, history),
         lambda: filter(None, [" ".join(draft.context.get("strike", {}).get("lost", ()))]),
         lambda: remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),

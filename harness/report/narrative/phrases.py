@@ -43,6 +43,7 @@ PROGRAM_NOTES = {
     "preempted": "resumes {thread} at {at}, preempted for {ms} ms",
     "split_read": "reads only {bytes} of the {of} bytes that have come from {peer}",
     "exception": "survives {error} at {at}",
+    "ignored_option": "sets {option}, which is not simulated",
 }
 """Phrases for the simulator's notes about a whole program (`systems/service`)."""
 IRREGULAR = {"has": "have", "is": "are", "does": "do", "goes": "go"}

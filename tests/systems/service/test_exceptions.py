@@ -27,6 +27,13 @@ async def main():
     finally:
         print("goodbye")
 """
+KEEPS_ALIVE = """
+import asyncio, socket
+async def main():
+    connection = socket.socket()
+    connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 1)
+    await asyncio.Event().wait()
+"""
 LOGS = """
 import asyncio, logging
 async def main():
@@ -53,3 +60,13 @@ def test_a_correct_program_passes(splitbrain, tmp_path, program, remarks):
     assert [remark for remark in ended.verdict["remarks"] if "survived" in remark] == remarks
     assert (ended.run / "nodes/n1/node.log").exists() is bool(remarks)
     assert ended.err.count("1 node on sim") == 1
+
+
+@pytest.mark.slow
+def test_a_socket_option_that_is_not_simulated_gets_a_remark(splitbrain, tmp_path):
+    (tmp_path / "store.py").write_text(SERVICE)
+    (tmp_path / "program.py").write_text(KEEPS_ALIVE)
+    options = ("--on", "sim", "--faults", "pause", "--time-limit", 4, "--rate", 20, "--seed", 1)
+    ended = splitbrain("run", f"{tmp_path}/store.py:Store", *options)
+    assert ended.code == 0, ended.verdict["reason"]
+    assert any(remark.startswith("TCP_KEEPIDLE is not simulated") for remark in ended.verdict["remarks"])
