@@ -11,7 +11,7 @@ While the system is late, the `Machine` is measured, since an outage on an overl
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Unpack
 
 from msgspec.structs import replace
 
@@ -21,7 +21,7 @@ from splitbrain.systems.contract import SECOND
 from ..backends.lives import KILL
 from ..judging.rules import waiting
 from ..judging.rules.thresholds import SETTLE
-from ..spec.ending import Ending
+from ..spec.ending import Ending, EndingFields
 from .fault_records import FaultRecords
 
 if TYPE_CHECKING:
@@ -88,14 +88,8 @@ class OngoingRun:
         """Whether some nodes are unmodified programs."""
         return any(node.is_server for node in self.nodes.values())
 
-    def record(self, **fields: Any) -> None:
-        """Set fields of the run's `Ending`.
-
-        `warm`, `healed`, `final` and `read_back` are the times at which the faults could begin, the system
-        had to serve again, and the last two phases began. `stuck` says that it did not recover, and
-        `insisted` that clients asked until the judge could decide. `cut` says why the final operations were
-        cut short.
-        """
+    def record(self, **fields: Unpack[EndingFields]) -> None:
+        """Set fields of the run's `Ending`, which says what each means."""
         self.ending = replace(self.ending, **fields)
 
     def ending_so_far(self) -> Ending:

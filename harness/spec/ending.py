@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from typing import TypedDict
+
 from msgspec import Struct
 
 from ..support.typed_json import Count
@@ -35,3 +37,19 @@ class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The kinds of planned faults that never had their turn."""
     usual_nodes: tuple[str, ...] = ()
     """Obsolete, kept to read old records: the nodes that served before the first fault."""
+
+
+class EndingFields(TypedDict, total=False):
+    """The fields of `Ending` that the phases of a run set as they go."""
+
+    warm: int | None
+    healed: int | None
+    insisted: bool
+    stuck: bool
+    busy: str
+    final: int
+    cut: str
+    read_back: int
+    keys: int
+    moves: tuple[int, ...]
+    left_out: tuple[str, ...]
