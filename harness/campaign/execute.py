@@ -33,8 +33,9 @@ from .journal import CAMPAIGNS, CampaignJournal, read_runs
 from .leftovers import WORK, inherit, move_to, place_of, rescue
 from .plan_reader import read_plan
 from .real import Searches
+from .real_replays import Tried
 from .record import CampaignRecord, has_ended, last_campaign_of, path_from_store, read_record, write_record
-from .retests import Tried, due_retests, replay_finding
+from .retests import due_retests, replay_finding
 from .runs import Runs
 from .schedule import Schedule
 from .this_machine import ThisMachine
@@ -44,6 +45,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
     from ..store.run_journals import RunResult
+    from ..support.program_digests import ProgramDigest
     from .plan import CampaignPlan, Test
 
 MAX_RUNS_KEPT_PER_FINDING = 100
@@ -250,7 +252,7 @@ def _carry_out(
     kept = _kept_on_earlier_nights(campaign.store)
     kept.update(finding for run in failed for finding in run.findings)
     earlier = ProgramsOfRuns(campaign.tests, read_runs(campaign.folder))
-    journaled: set[tuple[int, tuple[str, str]]] = set()
+    journaled: set[tuple[int, ProgramDigest]] = set()
 
     def report(done: RunResult) -> Path | None:
         test = campaign.tests[schedule.test_of(done.number)]
@@ -262,7 +264,8 @@ def _carry_out(
         often = test.shares_machine and rarest > MAX_RUNS_KEPT_PER_FINDING
         programs = {(schedule.test_of(done.number), program) for program in done.executed} - journaled
         journaled.update(programs)
-        done = replace(done, executed=tuple(sorted(program for _, program in programs)))
+        unjournaled = {program for _, program in programs}
+        done = replace(done, executed=tuple(program for program in done.executed if program in unjournaled))
         run = keep(campaign, done, often=often, record=journal.append)
         schedule.over(run)
         progress(schedule, run)

@@ -138,8 +138,8 @@ class _Reader:
         except UsageError as error:
             shared = (key for key in self._document["tests"][number] if key in SHARED)
             key = next((key for key in shared if self._passes_without(key, test, entry, number)), None)
-            at = ("tests", number, *((key,) if key else path))
-            raise self.mistake(_for_a_plan(error, test.system), at) from error
+            place = (key,) if key else path
+            raise self.mistake(_for_a_plan(error, test.system), ("tests", number, *place)) from error
 
     def _passes_without(self, key: str, test: Test, entry: Entry, number: int) -> bool:
         field = next(field for field in fields(Entry) if field.encode_name == key)

@@ -50,14 +50,12 @@ def _is_unrecorded(record: RunRecord) -> bool:
 def _what_releases_knew(record: RunRecord) -> CodeIdentity:
     """Return the little that every record says of its code. Up to 0.11.0, a run had no identity."""
     executed = []
-    for program in record.outcome.programs if record.outcome else ():
+    programs = record.outcome.programs if record.outcome else ()
+    for program in programs:
         facts = {"version": program.version, "image": program.image, "digest": program.digest}
         node = f"{program.node} {program.stage}"
-        executed += [
-            ProgramDigest("remote", value, name, node)
-            for name, value in (facts | program.executed).items()
-            if value
-        ]
+        known = {name: value for name, value in (facts | program.executed).items() if value}
+        executed += [ProgramDigest("remote", value, name, node) for name, value in known.items()]
     return CodeIdentity(
         files={"code": " ".join(sorted({file.sha256 for file in record.code}))},
         libraries=dict.fromkeys(record.libraries, "installed"),

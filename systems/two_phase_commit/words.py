@@ -66,7 +66,7 @@ class DurableCommit(OfTransactions):
     def claim(self, said: Said, node: Coordinator) -> str | None:
         fields = said.fields
         if said.label == "send done":
-            self.acknowledgements.setdefault((said.node, fields.get("txn")), said)
+            self.acknowledgements.setdefault((said.node, str(fields.get("txn"))), said)
             return None
         if said.label == "send decision":
             return fields["txn"] if fields["outcome"] == "commit" else None
