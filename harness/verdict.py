@@ -35,6 +35,28 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
 
 
+CHECKS = {
+    "administration": "each change of members or shards that a node confirmed was made",
+    "bounded-log": "no log grew beyond the system's `bounded_log`",
+    "closing": "the system served again after a scenario, and its data could be read back",
+    "crash": "no node exited by itself",
+    "kept-words": "in simulation, each message of a node met the rules in its `checked_invariants`",
+    "liveness": "in simulation, operations made progress whenever enough nodes were up and connected",
+    "members-catch-up": "no member stayed behind its peers, if the system claims `catches_up`",
+    "one-leader-per-term": "no term had two leaders, if the adapter claims `one_leader_per_term`",
+    "readable": "each key could be read and written after the faults",
+    "recovery": "the system and each of its nodes served again after the faults",
+    "replies": "each reply of a Maelstrom program was well-formed",
+    "run": "the simulator could carry the run out to its end",
+}
+"""The checks that are not named after a property, a level or a model, and when each passes."""
+
+
+def name_of_check(stored: str) -> str:
+    """Return the name that text shows for a check. Stored verdicts and JSON keep the name of its release."""
+    return "invariants" if stored == "kept-words" else stored
+
+
 KINDS = {
     "ADMIN": "a node confirmed a change of members or shards that was not made",
     "AGR": "agreement: two different values were chosen",

@@ -23,6 +23,7 @@ from splitbrain.spec.resolve import CONSISTENCY
 from splitbrain.spec.workload_options import defaults_of
 from splitbrain.workloads import values
 
+from .environment import variables
 from .markdown import (
     assignments,
     code,
@@ -48,10 +49,11 @@ def pages() -> dict[str, str]:
         "workloads.md": (_workloads(), "`splitbrain workloads`"),
         "faults.md": (_faults(), "`splitbrain faults`"),
         "models.md": (_models(), "`splitbrain models`"),
-        "properties.md": (_properties(), "`splitbrain promises`"),
+        "properties.md": (_properties(), "`splitbrain properties`"),
         "isolation.md": (_isolation(), ""),
         "verdicts.md": (_verdicts(), ""),
         "sizes.md": (_sizes(), ""),
+        "environment.md": (variables(), ""),
     }
     rows = [
         (f"[{re.search(r'(?m)^# (.*)', text)[1]}]({file})", command)
@@ -350,7 +352,17 @@ def _verdicts() -> str:
         (f"`{verdict.Cause[name]}`", said) for name, _, said in assignments(definition(verdict.Cause).body)
     ]
     return page(
-        "Violations and sanity checks",
+        "Checks, violations and sanity checks",
+        "## Checks",
+        paragraph(
+            """A verdict names the checks that ran. Most have the name of a [property](properties.md), an
+            [isolation level](isolation.md) or a [model](models.md). These are the others. With `--json`,
+            `invariants` is called `kept-words`."""
+        ),
+        table(
+            ("check", "it passes if"),
+            [(f"`{verdict.name_of_check(name)}`", meaning) for name, meaning in verdict.CHECKS.items()],
+        ),
         "## Violations",
         paragraph(
             """An INVALID verdict names the kind of its violation by one of these codes. Some workloads use

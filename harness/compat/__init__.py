@@ -14,7 +14,9 @@ Stored files are migrated when they are read, and never rewritten:
     versions       rejects files written by a newer splitbrain
     runs, verdicts, certificates, replays, plans, findings     one module for each format
 
-Nothing else in splitbrain knows the old forms. `tests/releases` tests compatibility with every release.
+Old names and old layouts of files are known only here. But a migration can't supply what an old release did
+not record, so the judge and the reports allow for missing facts where they use them. `tests/releases` tests
+compatibility with every release.
 
 A file without a `version` is of version 1. What each release began to store:
 

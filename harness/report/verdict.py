@@ -29,7 +29,7 @@ from msgspec.structs import replace
 from splitbrain.checkers.values import listed
 
 from ..remarks import Caveat
-from ..verdict import KINDS, Aside, kind_in_words
+from ..verdict import KINDS, Aside, kind_in_words, name_of_check
 from .documents import Json, typed
 from .documents.verdict import Conclusion, Context, StoredVerdict
 from .text import GAP, colours_wanted, number, plural, printable, shorten, terminal_width, wrap
@@ -104,7 +104,7 @@ def _with_first_reason(verdict: StoredVerdict) -> StoredVerdict:
     (first, *others) = verdict.checks
     for further_reason in {other.reason for other in others} - {first.reason, ""}:
         reason = reason.replace(f" {further_reason}", "")
-    names = [str(other.checker) for other in others if other.valid is True]
+    names = [name_of_check(str(other.checker)) for other in others if other.valid is True]
     if "crash" in names:
         names.remove("crash")
         reason += " No node crashed by itself."
@@ -302,11 +302,11 @@ def what_was_tested(verdict: StoredVerdict, width: int, *, verbose: bool) -> lis
     else:
         lines = wrap(f"{sentence}. {summary}".strip(), width - len(GAP))
     checks = verdict.checks if verbose else ()
-    names = max((len(str(check.checker)) for check in checks), default=0)
+    names = max((len(name_of_check(str(check.checker))) for check in checks), default=0)
     for check in checks:
         outcome = WORDS.get(check.valid, "UNKNOWN").lower()
         took = f" ({check.seconds:.3f} s)" if check.seconds else ""
-        first = f"{GAP}{check.checker!s:<{names}}  {outcome:<7}  "
+        first = f"{GAP}{name_of_check(str(check.checker)):<{names}}  {outcome:<7}  "
         how = f"{_method_in_words(check.method)}{took}".strip()
         lines += wrap(how, width - len(GAP), first) if how else [first.rstrip()]
     return lines
@@ -375,7 +375,7 @@ def _undecided_checks(verdict: StoredVerdict, width: int) -> Iterator[str]:
     for check in verdict.checks:
         reason = str(check.reason)
         if check.valid == "unknown" and reason not in str(verdict.reason):
-            yield from wrap(f"Not decided ({check.checker}): {reason}", width, rest=GAP)
+            yield from wrap(f"Not decided ({name_of_check(str(check.checker))}): {reason}", width, rest=GAP)
 
 
 def _failed_sanity_checks(verdict: StoredVerdict, width: int) -> Iterator[str]:

@@ -12,6 +12,18 @@ import pytest
 import splitbrain
 from docs import update
 from docs.generate import api
+from splitbrain.checkers import liveness
+from splitbrain.judging import (
+    administration,
+    catching_up,
+    closing,
+    elections,
+    log_growth,
+    outage_context,
+    words,
+)
+from splitbrain.judging.rules import judgement
+from splitbrain.verdict import CHECKS
 
 LISTED = list(api.MODULES)
 
@@ -46,3 +58,11 @@ def test_a_reference_is_up_to_date(folder):
     program = f"import json, {(name := update.GENERATED[folder].__name__)}; print(json.dumps({name}.pages()))"
     generated = subprocess.check_output([sys.executable, "-c", program], cwd=update.DOCS.parent)
     assert json.loads(generated) == stored, "run: make docs PAGES=docs/reference"
+
+
+def test_the_catalog_explains_each_check_that_the_judge_names():
+    named = {
+        *(administration.CHECK, catching_up.CHECK, elections.CHECK, log_growth.CHECK, words.CHECK),
+        *(closing.CLOSING, judgement.CRASH_CHECK, liveness.CHECKER, *outage_context.CHECKS_OF_SERVICE),
+    }
+    assert named <= CHECKS.keys()
