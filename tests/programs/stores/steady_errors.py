@@ -1,0 +1,38 @@
+"""Gateways refuse one request in twenty, with or without faults. In a long run some moments look worse."""
+
+from building_blocks import REFUSED, Gateway, Gateways, gateways
+
+from splitbrain.systems import KeyValueRequests
+
+
+class FlakyGateway(Gateway):
+    def share_refused(self):
+        return 0.05
+
+    def serve_any(self, request, operation):
+        if self.random.random() < self.share_refused():
+            self.refuse(request, REFUSED, "the connection was recycled")
+        else:
+            self.forward(request, operation)
+
+
+class Good(Gateways):
+    name = "steady-errors"
+    roles = gateways(FlakyGateway)
+    client = KeyValueRequests("read", "write", unrepeatable=("write",))
+    workloads = ("read-write",)
+
+    @staticmethod
+    def serves(up):
+        return up.database.all and up.gateway.any
+
+
+class LeakingGateway(FlakyGateway):
+    def share_refused(self):
+        return 0.6 if self.was_restarted else 0.05
+
+
+class Bad(Good):
+    """After a restart a gateway refuses most requests."""
+
+    roles = gateways(LeakingGateway)
