@@ -275,6 +275,7 @@ MOVED = {
     "judging.excuses": "judging.rules.excuses",
     "judging.exits": "judging.rules.exits judging.rules.staying_up",
     "judging.facts": "judging.rules.facts spec.ending",
+    "judging.gather:attempt_of": "compat.stuck_nodes:attempt_of",
     "judging.healthy_spans": "judging.rules.healthy_spans spec.reach",
     "judging.hits": "judging.rules.hits",
     "judging.judgement": "judging.rules.judgement",

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.histories import build_history
 
-from ..judging.gather import attempt_of
+from ..judging.gather import only_reads
 from ..judging.rules.attempts import FOREVER, NEVER_REFUSED, Attempt, Attempts
 from ..judging.rules.facts import Span
 from ..judging.rules.lapses import has_lasted
@@ -29,6 +29,8 @@ from ..spec.reach import Reach
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
+
+    from splitbrain.histories.history import Operation
 
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
@@ -131,3 +133,21 @@ def _last_refusals(attempts: Attempts) -> Iterator[list[Attempt]]:
         for _, track in sorted(tracks_by_node.items()):
             if refusals := track.last_refusals(0, FOREVER):
                 yield refusals
+
+
+def attempt_of(operation: Operation, node: str) -> Attempt:
+    """Return an operation of a history as the judge sees it."""
+    return Attempt(
+        node=node,
+        f=operation.f,
+        key=operation.key,
+        process=operation.process,
+        invoked=operation.time or 0,
+        ended=FOREVER if operation.end_time is None else operation.end_time,
+        status=operation.status,
+        error=operation.error,
+        position=operation.invoke,
+        completion=-1 if operation.complete is None else operation.complete,
+        only_reads=only_reads(operation.f, operation.value),
+        applied=operation.applied,
+    )

@@ -3,9 +3,9 @@ from typing import ClassVar
 
 import pytest
 
+from splitbrain.compat.stuck_nodes import attempt_of
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.histories.builder import build_history
-from splitbrain.judging.gather import attempt_of
 from splitbrain.judging.rules.attempts import FOREVER, Attempt, Attempts, Track, unseen
 from splitbrain.judging.rules.availability import remarks_on_slower_recoveries
 from splitbrain.judging.rules.facts import Facts

@@ -105,17 +105,6 @@ def test_a_system_that_has_only_become_slow_is_not_convicted():
     assert "may only have become slow" in doubt.sentence
 
 
-@pytest.mark.parametrize(("gets_through", "expected"), [(True, "did-not-serve"), (False, "LIVE")])
-def test_clients_that_are_slow_to_connect_convict_only_if_none_gets_through(gets_through, expected):
-    before, after, _ = degraded(30, nodes=ALL)
-    after = [
-        attempt if attempt.served else replace(attempt, process=number, ended=attempt.invoked + ns(1))
-        for number, attempt in enumerate(after)
-    ]
-    lucky = [replace(attempt, process=attempt.node) for attempt in busy(ALL, 25, 26)]
-    assert judged(before, after, lucky * gets_through) == expected
-
-
 def test_an_operation_that_may_rightly_be_refused_is_not_convicted():
     attempts = busy(ALL, 0, 5, functions="buy"), busy(ALL, 6, 30, 2, functions="buy")
     assert judged(*attempts, functions=("buy",)) == "did-not-serve"

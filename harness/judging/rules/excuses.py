@@ -296,10 +296,10 @@ def _excuse_other_than_starvation(facts: Facts, last_worked: int, nodes: Collect
         return Excuse(Cause.HARNESS_ERROR, f"the run itself had an error ({str(error).removesuffix('.')})")
     if down := sorted(name for name, node in facts.nodes.items() if node.is_down and name not in nodes):
         return Excuse(Cause.DID_NOT_SERVE, f"{listed(down)} stayed down")
-    return _excuse_of_faults(facts, last_worked, nodes)
+    return excuse_of_faults(facts, last_worked, nodes)
 
 
-def _excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
+def excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
     """Return the excuse that a fault's lasting effect gives. Without `nodes`, the whole system is silent."""
     is_whole_system = not nodes
     if not is_whole_system:

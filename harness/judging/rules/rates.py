@@ -23,8 +23,7 @@ unless it has an excuse, if it also outlasts the *patience*: the time for which 
 For example, 2 of 200 operations failed in the baseline, and 60 of 200 fail all through a window. That is a
 clear rise, and it is proved once the window is as long as the patience.
 
-Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly as long,
-or while they only hit clients that are slow to connect.
+Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly as long.
 
 A `SpanToServe` has three times. At `changed` a fault began or ended. From `start` on the system has had its
 time to recover, and must serve until `end`.
@@ -464,37 +463,7 @@ def _find_excuse(facts: Facts, rise: Rise) -> Excuse | None:
             Cause.DID_NOT_SERVE,
             ("the system may only have become slow; to fail a run for that, set a bound with --require"),
         )
-    if _are_slow_to_connect(facts, rise):
-        return Excuse(
-            Cause.DID_NOT_SERVE,
-            "only clients that had to connect first timed out, and some of them got through; raise "
-            "--operation-timeout, or lower --concurrency",
-        )
     return None
-
-
-def _are_slow_to_connect(facts: Facts, rise: Rise) -> bool:
-    """Return whether connected clients were served, while new ones timed out, but not all of them.
-
-    After a timeout a client connects again. If its library works hard for that, many such clients keep each
-    other timing out, however well the system does. A server that accepts no connection lets none through.
-    """
-    # After a timeout a client goes on as a new process, so a process's first operation has to connect.
-    first_invocations: dict[object, int] = {}
-    for attempt in facts.attempts.all.invoked_during(0, rise.window.end):
-        first_invocations.setdefault(attempt.process, attempt.invoked)
-    connecting = [
-        attempt for attempt in rise.attempts if attempt.invoked == first_invocations.get(attempt.process)
-    ]
-    connected = [
-        attempt for attempt in rise.attempts if attempt.invoked != first_invocations.get(attempt.process)
-    ]
-    return (
-        bool(connected)
-        and Share.among(connected).rate < MIN_RISE
-        and any(attempt.served for attempt in connecting)
-        and median(attempt.ended - attempt.invoked for attempt in rise.failures) >= MIN_WINDOW
-    )
 
 
 def _are_only_slow(attempts: Sequence[Attempt]) -> bool:
