@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from .idle.skipper import Skipper
     from .idle.skipping_waits import SkippingWaits
     from .maelstrom.deployment import launches_of_programs, setup_requests
-    from .maelstrom.measurements import judge_programs
+    from .maelstrom.measurements import check_replies, count_requests, judge_programs, replies
     from .maelstrom.simulated import MaelstromNode
     from .maelstrom.system import executable_of
     from .running import rules as running_rules
@@ -70,6 +70,9 @@ SEAMS = {
     "setup_requests": "maelstrom.deployment:setup_requests",
     "MaelstromNode": "maelstrom.simulated:MaelstromNode",
     "executable_of": "maelstrom.system:executable_of",
+    "replies": "maelstrom.measurements:replies",
+    "check_replies": "maelstrom.measurements:check_replies",
+    "count_requests": "maelstrom.measurements:count_requests",
     "judge_programs": "maelstrom.measurements:judge_programs",
     # Servers under `--skip-idle`.
     "judge_idle_time": "idle.remarks:judge_idle_time",

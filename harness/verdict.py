@@ -119,7 +119,7 @@ GATES = {
     "served-during-faults": "the system served again in time during the faults that it claims to tolerate",
     "served-after-faults": "the system served again in time after each fault",
     "served-while-healthy": "most operations were served while there was no fault",
-    "requests-answered": "every type of request succeeded once, and no reply was malformed",
+    "requests-answered": "every type of request succeeded once",
     "final-reads-answered": "every key was read at the end, and every node that serves answered a final read",
     "final-phase-completed": "the workload's final operations ran to their end",
     "harness-sound": "the harness itself had no error",
@@ -169,6 +169,8 @@ class Cause(StrEnum):
     """A node exited or stayed silent before it had ever worked."""
     SET_UP = "set-up"
     """An adapter, a model or a property has a mistake."""
+    MALFORMED_REPLY = "malformed-reply"
+    """A node gave a reply that its protocol doesn't allow, so the outcome of an operation is unknown."""
     HARNESS_ERROR = "harness-error"
     """splitbrain itself, or its machine, failed."""
     INTERRUPTED = "interrupted"

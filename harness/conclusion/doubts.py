@@ -1,8 +1,8 @@
 """The reasons why runs without a violation prove nothing.
 
 They prove nothing if they don't repeat, were cut short, were mostly undecided, or missed a seeded bug. Nor do
-they while an outage is neither proved nor cleared (`suspicions.py`), or while one mistake in a property or in
-splitbrain keeps run after run from being checked.
+they if a reply was malformed, while an outage is neither proved nor cleared (`suspicions.py`), or while one
+mistake in a property or in splitbrain keeps run after run from being checked.
 
 A store that refuses every read breaks no property, yet must not pass. One simulated run is too short and too
 rough to show that, so all runs together get the sanity check `operations-completed` of a real one.
@@ -42,6 +42,7 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
     """
     counted = f"{tally.runs} {unit}{'' if tally.runs == 1 else 's'}"
     yield from _unrepeatable(tally, counted)
+    yield from _malformed_replies(tally, counted)
     yield from _doubts_about_service(tally, counted)
     if tally.interrupted or not tally.runs:
         yield Doubt(Cause.INTERRUPTED, f"The search ended early, after {counted}.")
@@ -130,6 +131,16 @@ def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:
             Cause.SET_UP,
             f"Runs are not deterministic: the violation of seed {', '.join(map(str, seeds))} did not recur "
             f"when repeated. It was: {tally.unrepeated[seeds[0]]}",
+        )
+
+
+def _malformed_replies(tally: Tally, counted: str) -> Iterator[Doubt]:
+    """Unlike a check that ran out of time, even one such run shows a defect."""
+    if seeds := [seed for seed, why in tally.undecided.items() if Cause.MALFORMED_REPLY in why.causes]:
+        yield Doubt(
+            Cause.MALFORMED_REPLY,
+            f"{len(seeds):,} of {counted} had malformed replies. With seed {min(seeds)}: "
+            f"{tally.undecided[min(seeds)].reason}",
         )
 
 

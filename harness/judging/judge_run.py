@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from msgspec import UNSET
 
+from .. import parts
 from ..spec.run_spec import is_quick, settled_at
 from .checks import RecordedRun, check_clients, check_nodes
 from .closing import check_closing
@@ -39,7 +40,12 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     only_slow = (*run.second_run.only_slow, *run.second_run.not_asked)  # the checks whose outage is withdrawn
     checked += check_nodes(run.resolved, recorded)
     checked += without_slow_answers(check_total_stalls(facts, recorded, run.outcome.waits), only_slow)
+    gates = []
+    if run.resolved.uses_maelstrom and "requests-answered" not in facts.system.skipped_gates:
+        checked += parts.check_replies(run.history)
+        gates = parts.replies(run.history, run.resolved.workload)
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
+    judgement = replace(judgement, gates=[*judgement.gates, *gates])
     checks = with_doubts_of_repeat(without_slow_answers(judgement.checks, only_slow), run.second_run)
     # Elements that only one node was seen to lack are reported as missing, and not as lost. Runs from before
     # 0.8.0 have no `mix`. They keep the old kind of violation, so that their findings keep their IDs.

@@ -1,13 +1,15 @@
-"""Maelstrom's measurements of a run, and the sanity check of its replies."""
+"""Maelstrom's measurements of a run, and the checks of its replies."""
 
 from __future__ import annotations
 
+from collections import Counter
 from typing import TYPE_CHECKING
 
+from splitbrain.checkers.result import CheckResult
 from splitbrain.checkers.values import freeze
 from splitbrain.systems.contract import MILLISECOND
 
-from ..verdict import Gate
+from ..verdict import Cause, Gate
 from .clients import FINAL_READ, MALFORMED_REPLY
 from .workloads import Broadcast, GSet, MaelstromWorkload
 
@@ -81,22 +83,34 @@ def _as_set(elements: Sequence[object]) -> set[Hashable]:
         return set(map(freeze, elements))
 
 
+def count_requests(history: History, workload: type[Workload]) -> dict[str, tuple[int, int]]:
+    """Return how often each type of request was sent, and how often it succeeded."""
+    outcomes = Counter(workload.requests(history) if issubclass(workload, MaelstromWorkload) else ())
+    return {
+        kind: (outcomes[kind, True] + outcomes[kind, False], outcomes[kind, True]) for kind, _ in outcomes
+    }
+
+
 def replies(history: History, workload: type[Workload]) -> list[Gate]:
-    """Return the sanity check that every type of request succeeded once, and that no reply was malformed."""
+    """Return the sanity check that every type of request succeeded once."""
     if not issubclass(workload, MaelstromWorkload):
         return []
-    outcomes = set(workload.requests(history))
-    never = sorted(kind for kind, _ in outcomes if (kind, True) not in outcomes)
+    counts = count_requests(history, workload)
+    never = sorted(kind for kind, (_, successes) in counts.items() if not successes)
+    observed = {"never succeeded": never} if never else {"types": len(counts)}
+    return [Gate("requests-answered", not never, observed)]
+
+
+def check_replies(history: History) -> list[CheckResult]:
+    """Return an undecided check if a reply was malformed. It may have hidden a wrong answer."""
     malformed = [error for error in map(str, history.errors.values()) if MALFORMED_REPLY.match(error)]
-    observed: dict[str, object] = {"never succeeded": never} if never else {}
-    if malformed:
-        observed |= {"malformed replies": len(malformed), "first": malformed[0]}
-    return [
-        Gate("requests-answered", not observed, observed or {"types": len({kind for kind, _ in outcomes})})
-    ]
+    if not malformed:
+        return []
+    count = "A reply was malformed" if len(malformed) == 1 else f"{len(malformed):,} replies were malformed"
+    reason = f"{count}: {malformed[0].removesuffix('.')}."
+    return [CheckResult("replies", "unknown", "operations", reason, cause=Cause.MALFORMED_REPLY)]
 
 
 def judge_programs(run: StoredRun, draft: Draft) -> None:
-    """Add Maelstrom's measurements and sanity check to a verdict."""
+    """Add Maelstrom's measurements to a verdict."""
     draft.measurements |= measure_programs(run.history, run.notes, run.resolved.workload)
-    draft.gates += replies(run.history, run.resolved.workload)

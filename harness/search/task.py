@@ -140,10 +140,11 @@ class Task:
 
 
 def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
-    """Return the first result with a new violation, or else with an open outage, or with a known violation.
+    """Return the first result with a new violation, or else with a doubt, or with a known violation.
 
-    Otherwise one with a cleared outage, or `first`, stands for all. So it gets the longest of their excused
-    outages, and the fault `crash-stop`, which only further cases have.
+    Such a doubt is an open outage or a malformed reply. Otherwise one with a cleared outage, or `first`,
+    stands for all. So it gets the longest of their excused outages, and the fault `crash-stop`, which only
+    further cases have.
     """
     known = None
     suspicious = None
@@ -159,7 +160,7 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
             if not all(map(marks.is_known, run.findings)):
                 return run
             known = known or run
-        if has_outage(run):
+        if has_outage(run) or Cause.MALFORMED_REPLY in run.causes:
             suspicious = suspicious or run
         if run.cleared_outage:
             cleared = cleared or run

@@ -28,8 +28,8 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
     from .simulate import SimulatedOutcome
 
-POOLED_GATES = ("operations-completed",)
-"""A tiny case may have no write at all, so this is asked of all runs together."""
+POOLED_GATES = ("operations-completed", "requests-answered")
+"""A tiny case may have no write that succeeds, so these are asked of all runs together."""
 
 
 @dataclass(frozen=True)
@@ -58,10 +58,11 @@ class Assessment:
 
     @cached_property
     def outage(self) -> str:
-        """A sentence on an outage that was not proved. "" if there is none, or a violation explains it."""
+        """A sentence on an outage that was not proved. "" if there is none, or another defect explains it."""
         judgement = self.judgement
         has_its_violation = not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds)
-        if judgement is None or has_its_violation:
+        has_malformed_replies = any(check.cause == Cause.MALFORMED_REPLY for check in self.checks)
+        if judgement is None or has_its_violation or has_malformed_replies:
             return ""
         checks = [check for check in self.checks if check.valid is not False]
         if not has_outage(replace(judgement, checks=checks, gates=[*self.failed_gates]), interrupted=False):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from typing import TYPE_CHECKING
 
+from .. import parts
 from ..judging.gather import only_reads
 from ..runner.interpreter import NEMESIS
 from ..store.run_journals import RunResult
@@ -37,8 +38,15 @@ def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessm
         broken=broken,
         kinds=tuple(broken),
         outcomes=Counter(line["type"] for line in of_clients if line["type"] != "invoke"),
-        functions=functions_of(resolved, outcome),
+        functions=_requests_of(resolved, outcome) | functions_of(resolved, outcome),
     )
+
+
+def _requests_of(resolved: Resolved, outcome: SimulatedOutcome) -> dict[str, tuple[int, int]]:
+    """Return the counts of the sanity check `requests-answered`, which a search asks of all runs together."""
+    if not resolved.uses_maelstrom or "requests-answered" in resolved.system.skipped_gates:
+        return {}
+    return parts.count_requests(outcome.as_finished(resolved).history, resolved.workload)
 
 
 def functions_of(resolved: Resolved, outcome: SimulatedOutcome) -> dict[str, tuple[int, int]]:

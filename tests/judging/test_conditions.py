@@ -149,15 +149,15 @@ def three_or_two_of_five_are_served(_):
     return serving(3), serving(2)
 
 
-@says("requests-answered", "every type of request succeeded once, and no reply was malformed")
-def a_second_echo_times_out_or_is_malformed(_):
-    def second_ends_with(error):
+@says("requests-answered", "every type of request succeeded once")
+def one_echo_of_two_or_none_succeeds(_):
+    def first_ends_as(outcome):
         call = {"process": 0, "f": "echo", "value": "a"}
-        ends = ({"type": "ok"}, {"type": "info", "error": error})
+        ends = ({"type": outcome}, {"type": "info", "error": "timeout"})
         lines = [call | line for end in ends for line in ({"type": "invoke"}, end)]
         return replies(build_history(lines), Echo)
 
-    return second_ends_with("timeout"), second_ends_with("n1 answered `echo` with {}; expected echo_ok")
+    return first_ends_as("ok"), first_ends_as("fail")
 
 
 FINAL_READS = "every key was read at the end, and every node that serves answered a final read"

@@ -103,6 +103,38 @@ def test_it_fails_under_pytest(defect, tmp_path):
     assert set(failure.value.kinds) <= OUTAGES
 
 
+UNIQUE_IDS = """#!/usr/bin/env python3
+import json
+import sys
+import uuid
+
+for count, line in enumerate(sys.stdin):
+    request = json.loads(line)
+    body = {"type": request["body"]["type"] + "_ok", "in_reply_to": request["body"]["msg_id"]}
+    if request["body"]["type"] == "generate" and count != FORGOTTEN:
+        body["id"] = str(uuid.uuid4())
+    print(json.dumps({"src": request["dest"], "dest": request["src"], "body": body}), flush=True)
+"""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("forgotten", [3, None], ids=["one reply lacks its id", "its twin"])
+@pytest.mark.parametrize(
+    "command",
+    [("run", "--on", "sim", "--time-limit", 5), ("explore", "--runs", 3, "--jobs", 1)],
+    ids=["run", "explore"],
+)
+def test_a_malformed_reply_is_named_by_every_command(command, forgotten, tmp_path):
+    program = tmp_path / "ids.py"
+    program.write_text(UNIQUE_IDS.replace("FORGOTTEN", repr(forgotten)))
+    program.chmod(0o755)
+    options = ("--workload", "unique-ids", "--faults", "none", "--seed", 1)
+    ended = call((command[0], "./ids.py", *options, *command[1:]), cwd=tmp_path)
+    assert ("expected a field `id`" in ended.verdict["reason"]) is bool(forgotten)
+    if forgotten:
+        assert (ended.code, ended.verdict["causes"][0]) == (2, "malformed-reply")
+
+
 CHOICES = {
     "how": st.sampled_from(["refuses", "is silent"]),
     "kind": st.sampled_from(["read", "write"]),
