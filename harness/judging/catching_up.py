@@ -24,6 +24,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from splitbrain.checkers.protocols.notes import cited_notes
 from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.checkers.values import listed
 from splitbrain.systems import catching_up
 from splitbrain.systems.promise import of_kind
 
@@ -42,6 +43,7 @@ if TYPE_CHECKING:
 CHECK, KIND = "members-catch-up", "LAG"
 STEADY_PARTS = 5
 """A peer went on all the time if it noted a position in each of so many parts of a stall."""
+FAULTS_NAMED = 2
 
 
 class Standstill(NamedTuple):
@@ -87,12 +89,17 @@ def check_catching_up(
     if proven is None:
         reason = f"{_describe(stalls[0], fields)} A busy machine may be to blame; a simulated run could tell."
         return [CheckResult(CHECK, "unknown", "notes", reason, cause=Cause.DID_NOT_SERVE)]
-    summary = _describe(proven, fields)
+    summary = f"{_describe(proven, fields)}{_faults_before(run, proven)}"
     reached = proven.standstill.reached
     cited = [(proven.ahead, "its peer is this far")]
     if reached:
         cited.append((reached, "it gets no further"))
-    evidence = {"notes": cited_notes(cited), "time": proven.start + patience}
+    evidence = {
+        "notes": cited_notes(cited),
+        "nodes": [proven.standstill.node],
+        "from": proven.start,
+        "time": proven.start + patience,
+    }
     return [CheckResult(CHECK, False, "notes", summary, [Violation(KIND, summary, evidence)])]
 
 
@@ -124,7 +131,7 @@ def _disturbed_spans(run: Run) -> Iterator[tuple[int, int]]:
             yield state.time, run.ended if following is None else following.time
 
 
-def _position(note: NodeNote, fields: Mapping[str, str]) -> int:
+def position_in(note: NodeNote, fields: Mapping[str, str]) -> int:
     """Return the position that a note shows, or 0. The name of a field may be a dotted path."""
     value: object = note.fields
     for name in fields[note.kind].split("."):
@@ -166,8 +173,8 @@ def _standstills(
         if note.time - last_headway >= patience:
             yield from standstills_until(note.time)
         last_headway = note.time
-        if note.kind in fields and _position(note, fields) > position:
-            position = _position(note, fields)
+        if note.kind in fields and position_in(note, fields) > position:
+            position = position_in(note, fields)
             reached = note
     yield from standstills_until(run.ended)
 
@@ -178,7 +185,7 @@ def _as_stall(run: Run, standstill: Standstill, fields: Mapping[str, str], patie
     for peer, notes in run.notes.items():
         if peer == standstill.node or groups.get(peer) != groups.get(standstill.node):
             continue
-        higher = (note for note in of_kind(notes, *fields) if _position(note, fields) > standstill.position)
+        higher = (note for note in of_kind(notes, *fields) if position_in(note, fields) > standstill.position)
         ahead = next(higher, None)
         if ahead is None:
             continue
@@ -203,10 +210,20 @@ def _rules_out_busy_machine(run: Run, stall: Stall, fields: Mapping[str, str]) -
     return has_run and is_steady(of_kind(run.notes[stall.ahead.node], *fields))
 
 
+def _faults_before(run: Run, stall: Stall) -> str:
+    """Name the last faults before a stall, after a space. They are those of its node, if it had any."""
+    node = stall.standstill.node
+    earlier = [fault for fault in run.faults if fault.began <= stall.start]
+    own = [fault for fault in earlier if node in fault.nodes]
+    last = sorted(own or earlier, key=lambda fault: fault.ended or 0)[-FAULTS_NAMED:]
+    named = [f"{fault.id} (until {seconds(fault.ended or stall.start)})" for fault in last]
+    return f" Before that, {node if own else 'other nodes'} had {listed(named)}." if named else ""
+
+
 def _describe(stall: Stall, fields: Mapping[str, str]) -> str:
     standstill = stall.standstill
     return (
         f"{standstill.node} did not catch up: it stayed at position {standstill.position:,} from "
         f"{seconds(stall.start)} to {seconds(standstill.end)}, although {stall.ahead.node} had reached "
-        f"{_position(stall.ahead, fields):,} and no fault was on."
+        f"{position_in(stall.ahead, fields):,} and no fault was on."
     )

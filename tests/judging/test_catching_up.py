@@ -31,6 +31,21 @@ def test_a_member_that_stops_while_its_peers_go_on_is_a_violation(certain):
     assert verdict(applies("n3", 30), certain=certain) is True
 
 
+def test_the_violation_names_the_member_and_its_own_faults_before_the_stall():
+    faults = [
+        FaultSpan("kill-1", "kill", ("n3",), 2 * SECOND, 3 * SECOND),
+        FaultSpan("pause-2", "pause", ("n1",), 4 * SECOND, 5 * SECOND),
+        FaultSpan("kill-3", "kill", ("n3",), 25 * SECOND, 26 * SECOND),
+    ]
+    notes = {"n1": applies("n1", 30), "n2": applies("n2", 30), "n3": []}
+    run = Run(MultiPaxos.members(), (), notes, ended=30 * SECOND, faults=faults)
+    [result] = check_catching_up(MultiPaxos, run, (), certain=True)
+    [violation] = result.violations
+    assert violation.summary.startswith("n3 did not catch up")
+    assert violation.summary.endswith("Before that, n3 had kill-1 (until 3.0 s).")
+    assert (violation.evidence["nodes"], violation.evidence["from"]) == (["n3"], 5 * SECOND)
+
+
 def test_an_idle_cluster_is_not_behind():
     assert verdict(applies("n3", 2), peers_until=2) is True
 
