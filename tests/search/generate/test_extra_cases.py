@@ -4,7 +4,8 @@ import pytest
 
 from splitbrain.backends.sim.environment import Environment, Network, SlowLink
 from splitbrain.backends.sim.latency import Schedule
-from splitbrain.search.generate.cases import surveyed
+from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.search.generate.cases import draw, surveyed
 from splitbrain.search.generate.extra_cases import extra_cases
 from splitbrain.search.generate.space import Limits, open_space
 from splitbrain.search.task import summarise
@@ -79,3 +80,13 @@ def test_no_node_stays_dead_under_a_workload_that_ends_by_asking_for_all_data():
     cases = extra_cases(open_space("eventual-kv", (), Limits(workload="sessions")), 0)
     assert cases
     assert not any("crash-stop" in case.faults for case in cases)
+
+
+@pytest.mark.parametrize("system", ["raft", "two-phase-commit"])
+def test_each_node_has_a_client_in_every_case_and_none_is_less_patient_than_usual(system):
+    space = open_space(system, (), Limits())
+    usual = prepare(RunOptions(system, "sim")).spec.operation_timeout
+    for seed in range(50):
+        for case in (draw(space, seed), *extra_cases(space, seed)):
+            assert case.concurrency >= len(space.resolve(case).served(case))
+            assert case.operation_timeout >= usual
