@@ -50,7 +50,7 @@ from .contract import (
 from .errors import DEFINITE, TEMPORARILY_UNAVAILABLE, refusal
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping, Sequence
+    from collections.abc import Container, Mapping, Sequence
 
     from .contract import Body, Json
 
@@ -121,6 +121,9 @@ class SessionClient(Client):
 
     Settings: `attempt_timeout` in seconds.
     """
+
+    insists_on: Container[str] = ()
+    """The nodes that it leaves only if they redirect it. A run sets this to learn whether they serve."""
 
     def __init__(
         self,
@@ -241,6 +244,8 @@ class SessionClient(Client):
         if not self._pausing:
             self._error = f"{self._target} did not answer in time"
         self._asked = ()
+        if self._target in self.insists_on:
+            return self._attempt(self._target, now)
         return self._attempt(self.nodes[(self.nodes.index(self._target) + 1) % len(self.nodes)], now)
 
     # Attempts and pauses.

@@ -14,6 +14,7 @@ Other kinds of run supply their own phases or waits:
     trials      `sweep/trials/driver.py`, in place of the first two phases
     jobs        `job_drain.py`, in place of the final operations
     idle time   `idle/skipping_waits.py`, in place of the waits
+    stragglers  `simulation/stragglers.py`, as a further wait after the recovery
     scripts     `script_driver.py`, and for a test's scenario `scenario_driver.py`, in place of this driver
 """
 
@@ -73,7 +74,7 @@ class Driver:
                 break
             is_asking = not run.phases.interpreter.done
             question = partial(waiting.between_faults, since=healed, is_asking=is_asking)
-            step = self.waits.for_judge("main", question)
+            step = self.waits.for_recovery("main", question)
         if step is Next.STOP:
             run.give_up(healed)
         run.record(left_out=pacer.kinds_left_out)
@@ -83,6 +84,7 @@ class Driver:
         run = self.run
         self.waits.for_healing()
         Recovery(run, self.waits).wait(has_final_read=final.has_read)
+        self.waits.for_stragglers()
         run.phases.drain()
         final.send()
         final.read_back()

@@ -40,6 +40,8 @@ from .interpreter import Action, Interpreter, Recorder, Retire, SendRequest
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
+    from splitbrain.systems.contract import Client
+
     from ..backends.base import Backend
     from ..spec.resolve import Resolved
     from ..spec.run_spec import RunSpec
@@ -92,16 +94,27 @@ def paced_operations(spec: RunSpec, workload: Workload) -> Liftable:
 
 
 def interpreter_for(
-    spec: RunSpec, resolved: Resolved, operations: Liftable, journal: Recorder
+    spec: RunSpec,
+    resolved: Resolved,
+    operations: Liftable,
+    journal: Recorder,
+    on_new_client: Callable[[Client], object] = id,
 ) -> Interpreter:
+    """Return the interpreter of a run. `on_new_client` gets each client that it makes; `id` does nothing."""
     system = resolved.system
     served = system.served_by(resolved.members(spec))
     settings = {**system.settings, **spec.settings}
+
+    def make_client(name: str, preferred: str) -> Client:
+        client = system.client(name, served, preferred, settings)
+        on_new_client(client)
+        return client
+
     return Interpreter(
         operations,
         concurrency=spec.concurrency,
         nodes=served,
-        client=lambda name, preferred: system.client(name, served, preferred, settings),
+        client=make_client,
         journal=journal,
         timeout=round(spec.operation_timeout * SECOND),
         seed=spec.seed,

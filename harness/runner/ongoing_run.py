@@ -109,10 +109,11 @@ class OngoingRun:
             self.machine.measure(now)
 
     def look(self, now: int) -> bool:
-        """Look for exits, and measure the machine while a node is late. Return whether to stop the run."""
+        """Look for exits, and for nodes that are late or bypassed. Return whether to stop the run."""
         if now < self._next_watch or self.stopped:
             return bool(self.stopped)
         self._next_watch = now + WATCH_INTERVAL
+        self.recorder.bypassed.look(self.recent_facts)
         # A *life* is one process of a node, from its start to its end.
         lives = [life for node in self._faults.recent_lives(self.nodes).values() for life in node.lives]
         is_slow_to_start = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)

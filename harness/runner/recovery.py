@@ -68,7 +68,7 @@ class Recovery:
                     facts, since, stay_up=stay_up, is_asking=not phases.interpreter.done
                 )
 
-            step = self._waits.for_judge("recovery", question)
+            step = self._waits.for_recovery("recovery", question)
             if step is Next.STOP:
                 self._run.give_up(since)
             elif step is Next.GO_ON:

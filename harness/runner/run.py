@@ -54,6 +54,7 @@ from ..spec.record import Outcome, RunRecord, finish, write_record
 from ..spec.run_code import copy_code
 from ..store.directory import RunDirectory, create_run, withdraw
 from ..verdict import Cause
+from .asking_around import with_asking_around
 from .deployment import cluster_for, source_of_launches
 from .driver import Driver
 from .every_kind import with_every_kind
@@ -264,14 +265,17 @@ class _Session:
         resolved = self._resolved
         trials = self._trials
         # The wrappers vary the workload's operations: some go out in pairs, a node that hangs on reads also
-        # gets writes, and each kind of operation is sent during and after each fault.
+        # gets writes, and each kind of operation is sent to each node if it fails, and around each fault.
         stalled = StalledClients(spec, resolved, recorder.attempts)
         operations = stalled.with_writes(with_pairs(PAIR_PERIOD, paced_operations(spec, workload)))
+        if spec.operations is None and not trials:
+            operations = with_asking_around(operations, spec, resolved)
         interpreter = interpreter_for(
             spec,
             resolved,
             with_every_kind(operations, spec, resolved, lambda: run.phases.nemesis.status.last_change),
             trials.recording(recorder) if trials else recorder,
+            recorder.bypassed.enlist,
         )
         watch = stalled.watching(FreshClients(spec, resolved, recorder).watching(watch))
         run: OngoingRun = self._connect(interpreter, workload, recorder, watch)

@@ -65,6 +65,18 @@ class Waits:
         """Go on until the judge says anything but to wait, and return that."""
         return self._ask_judge(phase, question)
 
+    def for_recovery(self, phase: str, question: Callable[[Facts], Next]) -> Next:
+        """Do the same, but also wait for nodes that seem to serve only because their peers answer."""
+
+        def and_for_bypassed_nodes(facts: Facts) -> Next:
+            answer = question(facts)
+            is_asking = not self._run.phases.interpreter.done
+            if answer is Next.GO_ON and is_asking and self._run.recorder.bypassed.are_awaited(facts):
+                return Next.WAIT
+            return answer
+
+        return self.for_judge(phase, and_for_bypassed_nodes)
+
     def _ask_judge(
         self, phase: str, question: Callable[[Facts], Next], meanwhile: Callable[[], object] = _nothing
     ) -> Next:
@@ -123,6 +135,9 @@ class Waits:
 
         self._run.phases.heal(HEAL_TIMEOUT_NS + restart_allowance(self._run.phases.backend), turn)
         interpreter.is_held = False
+
+    def for_stragglers(self) -> None:
+        """Wait for members that are behind their peers: here not at all, since their notes come later."""
 
     def before_final(self, send: Send) -> None:
         """Wait for whatever has to precede the final operations: here nothing. `send` runs operations."""

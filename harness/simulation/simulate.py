@@ -35,6 +35,7 @@ from ..faults.targets import split_aim
 from ..judging.finished_run import FinishedRun
 from ..judging.gather import history_of_workload
 from ..plugins.source_files import is_ours
+from ..runner.asking_around import with_asking_around
 from ..runner.driver import Driver
 from ..runner.every_kind import with_every_kind
 from ..runner.fact_recorder import FactRecorder
@@ -53,6 +54,7 @@ from ..spec.run_spec import RunSpec, settled_at
 from .load import Load, excuse_for_silence
 from .mishaps import mishaps_of
 from .programs import refusals_as_usage_errors, simulated_classes
+from .stragglers import WaitsForStragglers
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
@@ -316,8 +318,10 @@ class Session:
             )
             if case.closing:
                 driver: Driver = self._scenario_driver()
+            elif case.operations is None:
+                driver = Driver(run, WaitsForStragglers(run, world.notes))
             else:
-                driver = (Driver if case.operations is None else ScriptDriver)(run, Waits(run))
+                driver = ScriptDriver(run, Waits(run))
             self._ending = driver.drive()
         self._course = phases.course()
 
@@ -344,8 +348,15 @@ class Session:
             # The nemesis begins without faults. The driver hands them over when their time has come.
             planned = replace(case, plan=replace(case.plan, faults=()))
         if case.operations is None:  # a workload is asked for each kind of operation under each fault
+            operations = with_asking_around(operations, case, resolved)
             operations = with_every_kind(operations, case, resolved, lambda: nemesis.status.last_change)
-        interpreter = interpreter_for(case, with_tied_clients(resolved, case), operations, self._recorder)
+        interpreter = interpreter_for(
+            case,
+            with_tied_clients(resolved, case),
+            operations,
+            self._recorder,
+            self._recorder.bypassed.enlist,
+        )
         # Tell the checkers if even a correct system may leave requests unanswered, as on a lossy network.
         if excuse := excuse_for_silence(case, resolved):
             interpreter.record_nemesis("environment", excuse, world.now())

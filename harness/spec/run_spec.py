@@ -109,6 +109,10 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Whether clients ask anew in a recovery, and get patient with a slow system
     (`runner/fresh_clients.py`, `stalled_clients.py`). A simulated case from before 0.12.0 does less of that,
     and so keeps its trace."""
+    checks_each_node: bool | UnsetType = UNSET
+    """Whether the run gets evidence about single nodes: one that is late, one whose peers answer for it, and
+    one that is behind (`runner/stalled_clients.py`, `bypassed_nodes.py`, `simulation/stragglers.py`). A case
+    from before 0.13.0 doesn't, and so keeps its trace."""
     patience: Annotated[float, Meta(ge=0, le=3600)] = 9.0
     seed: Count = 0
     promises: tuple[str, ...] = ()

@@ -81,7 +81,14 @@ def with_mix(spec: RunSpec, system: type[System], workload: type[Workload]) -> R
         raise UsageError(f"The workload option {MIX} must be a number from 1 to {NEWEST}, not {version!r}.")
     takes = kinds_in(asked[TAKES], f"The workload option {TAKES}") if TAKES in asked else declared_by(system)
     mix = Mix(version, takes if version > 1 else ())
-    return replace(spec, workload_options=options, mix=mix, real_phases=True, adaptive_clients=True)
+    return replace(
+        spec,
+        workload_options=options,
+        mix=mix,
+        real_phases=True,
+        adaptive_clients=True,
+        checks_each_node=True,
+    )
 
 
 def declared_by(system: type[System]) -> tuple[str, ...]:

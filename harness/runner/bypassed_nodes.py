@@ -1,0 +1,139 @@
+"""Asks a node itself, if only its peers have answered its clients since the last fault.
+
+Our own clients go on to the next node when theirs is silent, or says to try again. The operation then
+succeeds, and counts for the client's own node. So a node that never comes back would pass. But the history
+can't tell such a node from one that is only slow, or that redirects its clients.
+
+A node is *bypassed* for a kind of operation if a peer has answered the last one. Say that n2 is from 6 s on,
+and that the judge's patience with it is 6 s:
+
+    until 12 s   nothing changes, but the run doesn't end or begin its next paced fault
+    from 12 s    the clients of n2 *insist*: they still follow a redirection, but don't move on by themselves
+    by 18 s      n2 has served or redirected them, or the judge has the failures that prove its outage
+
+This applies only to the kinds that each node answered itself before the faults. For any other, a node may be
+a standby that leaves its clients to find the leader. Times are nanoseconds.
+"""
+
+from __future__ import annotations
+
+from collections import Counter
+from typing import TYPE_CHECKING, TypeAlias
+
+from splitbrain.systems.client import SessionClient
+
+from ..judging.rules.attempts import FOREVER
+from ..judging.rules.excuses import excuse_of_faults
+from ..judging.rules.thresholds import MIN_REFUSALS, MIN_RISE, WAIT_FACTOR
+from ..judging.rules.timeline import must_serve
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from splitbrain.systems.contract import Client
+    from splitbrain.systems.system import System
+
+    from ..judging.rules.attempts import Attempt
+    from ..judging.rules.facts import Facts
+    from ..spec.run_spec import RunSpec
+
+NodeAndKind: TypeAlias = tuple[str, str]
+
+
+class BypassedNodes:
+    """Those of one run. It gets each client when that is made, and each attempt when that has ended."""
+
+    def __init__(self, spec: RunSpec, system: type[System]) -> None:
+        has_usual_load = spec.operations is None and not (spec.scenario or spec.plan.trials)
+        self._applies = bool(spec.checks_each_node) and has_usual_load and not system.redirects_clients
+        self._kinds: set[str] | None = None
+        """Those that each node answers itself. That is known once the faults have begun."""
+        self._early_bypasses: list[Attempt] = []
+        self._last_bypass: dict[NodeAndKind, int] = {}
+        """When the last operation began that a peer answered, unless the node has answered one since."""
+        self._quiet_since = 0
+        self._noticed: dict[NodeAndKind, int] = {}
+        self._insisting_since: dict[NodeAndKind, int] = {}
+        self._cleared: set[NodeAndKind] = set()
+        """What insisting clients were served since the last fault."""
+        self._insisted_on: set[str] = set()
+        """The nodes whose clients insist. All clients share this set."""
+
+    def enlist(self, client: Client) -> None:
+        """Let a new client insist when that is due. A client that the user wrote can't."""
+        if isinstance(client, SessionClient):
+            client.insists_on = self._insisted_on
+        else:
+            self._applies = False
+
+    def take_note(self, attempt: Attempt, answered_by: str) -> None:
+        """Record which node has served an attempt."""
+        if not (self._applies and attempt.served):
+            return
+        asked = attempt.node, attempt.kind
+        if attempt.invoked >= self._insisting_since.get(asked, FOREVER):
+            self._cleared.add(asked)
+        if answered_by == attempt.node:
+            self._last_bypass.pop(asked, None)
+        else:
+            self._last_bypass[asked] = attempt.invoked
+            if self._kinds is None:
+                self._early_bypasses.append(attempt)
+
+    def look(self, get_facts: Callable[[], Facts]) -> None:
+        """Tell the clients on which nodes to insist now."""
+        if not (self._applies and (self._last_bypass or self._noticed)):
+            return
+        facts = get_facts()
+        if self._kinds is None and facts.had_faults:
+            self._kinds = _kinds_that_all_answered(facts, self._early_bypasses)
+            self._applies = bool(self._kinds)
+        self._noticed = {asked: self._noticed.get(asked, facts.now) for asked in self._bypassed(facts)}
+        self._insisting_since = {
+            (node, kind): self._insisting_since.get((node, kind), facts.now)
+            for (node, kind), noticed in self._noticed.items()
+            if facts.now >= max(noticed, facts.horizon) + facts.patience_with(node)
+        }
+        self._insisted_on.clear()
+        self._insisted_on.update(node for node, _ in self._insisting_since)
+
+    def are_awaited(self, facts: Facts) -> bool:
+        """Return whether a run should wait, because a node has yet to show that it is back."""
+        self.look(lambda: facts)
+        return bool(self._noticed) and facts.now < facts.horizon + WAIT_FACTOR * facts.longest_patience
+
+    def _bypassed(self, facts: Facts) -> list[NodeAndKind]:
+        """Return what has been bypassed since the last fault, unless a fault lets its node refuse."""
+        quiet = facts.after_faults
+        if quiet is None or not (self._kinds and must_serve(facts)):
+            return []
+        if quiet.start != self._quiet_since:
+            self._quiet_since = quiet.start
+            self._noticed.clear()
+            self._insisting_since.clear()
+            self._cleared.clear()
+        gone = facts.gone()
+        return [
+            (node, kind)
+            for (node, kind), invoked in self._last_bypass.items()
+            if invoked >= quiet.start and kind in self._kinds and (node, kind) not in self._cleared
+            if node not in gone and excuse_of_faults(facts, 0, [node]) is None
+        ]
+
+
+def _kinds_that_all_answered(facts: Facts, bypasses: Iterable[Attempt]) -> set[str]:
+    """Return the kinds that each node answered itself before the faults, apart from a rare hiccup."""
+    span = facts.before_faults
+    nodes = facts.system.served_by(facts.members)
+    served = Counter((one.node, one.kind) for one in facts.attempts.all.within(*span) if one.served)
+    by_peers = Counter((one.node, one.kind) for one in bypasses if one.ended <= span.end)
+    own = served - by_peers
+    if any(sum(own[node, kind] for kind in facts.tracks) < MIN_REFUSALS for node in nodes):
+        return set()
+
+    def did_all_answer(kind: str) -> bool:
+        hiccups = sum(by_peers[node, kind] for node in nodes)
+        answers = [own[node, kind] for node in nodes]
+        return all(answers) and hiccups <= MIN_RISE * sum(answers)
+
+    return set(filter(did_all_answer, facts.tracks))
