@@ -102,7 +102,7 @@ def kind_in_words(kind: str, summary: str = "") -> str:
     return f"{kind} ({words})" if words and words not in summary else kind
 
 
-GATES = {
+SANITY_CHECKS = {
     "operations-completed": (
         "each kind of operation that was tried succeeded, bad luck aside, "
         "and a write did if the workload has any"
@@ -177,7 +177,7 @@ class Cause(StrEnum):
     """The run was cut short."""
 
 
-GATE_CAUSES = {
+SANITY_CHECK_CAUSES = {
     "operations-overlapped": Cause.TESTED_TOO_LITTLE,
     "protocol-moved": Cause.TESTED_TOO_LITTLE,
     "faults-took-effect": Cause.TESTED_TOO_LITTLE,
@@ -194,15 +194,19 @@ GATE_CAUSES = {
 """The cause that a failed sanity check stands for. Any other says that the system did not serve."""
 
 
-def causes_of(checks: Sequence[CheckResult], gates: Sequence[Gate] = ()) -> tuple[Cause, ...]:
+def causes_of(checks: Sequence[CheckResult], gates: Sequence[SanityCheck] = ()) -> tuple[Cause, ...]:
     """Return each cause for which some checks are unknown, or some sanity checks failed."""
     causes = {Cause(check.cause or Cause.NOT_CHECKED) for check in checks if check.valid == "unknown"}
-    causes |= {GATE_CAUSES.get(gate.gate, Cause.DID_NOT_SERVE) for gate in gates if not gate.held}
+    causes |= {
+        SANITY_CHECK_CAUSES.get(sanity_check.gate, Cause.DID_NOT_SERVE)
+        for sanity_check in gates
+        if not sanity_check.held
+    }
     return tuple(sorted(causes))
 
 
 @dataclass(frozen=True)
-class Gate:
+class SanityCheck:
     """A sanity check: a condition without which "valid" would be vacuous. `observed` is JSON."""
 
     gate: str
@@ -211,7 +215,7 @@ class Gate:
 
 
 BY_CHANCE = "missing by chance"
-"""The field of `Gate.observed` with the kinds of operation that were excused (`judging/rules/gaps.py`)."""
+"""The field of `SanityCheck.observed` with the excused kinds of operation (`judging/rules/gaps.py`)."""
 
 
 @dataclass(frozen=True)
@@ -236,7 +240,7 @@ class Verdict:
     checks: Sequence[CheckResult] = ()
     certificates: Mapping[str, str] = field(default_factory=dict)
     """Where the certificate of each checker is, if one was written."""
-    gates: Sequence[Gate] = ()
+    gates: Sequence[SanityCheck] = ()
     requirements: Sequence[Requirement] = ()
     measurements: Mapping[str, Any] = field(default_factory=dict)
     sensitivity: Mapping[str, Any] | None = None
@@ -324,7 +328,7 @@ class Verdict:
             remarks=remarks_of(document),
             checks=checks,
             certificates={c["checker"]: c["certificate"] for c in document["checks"] if c.get("certificate")},
-            gates=[Gate(**gate) for gate in document["gates"]],
+            gates=[SanityCheck(**sanity_check) for sanity_check in document["gates"]],
             requirements=[Requirement(**requirement) for requirement in document["requirements"]],
         )
 
@@ -359,7 +363,7 @@ class Verdict:
                 for check in self.checks
             ],
             "violations": [violation.to_json() for violation in self.violations],
-            "gates": [vars(gate) for gate in self.gates],
+            "gates": [vars(sanity_check) for sanity_check in self.gates],
             "requirements": [vars(requirement) for requirement in self.requirements],
             "measurements": dict(self.measurements),
             "sensitivity": self.sensitivity,
@@ -387,7 +391,7 @@ def failed(sentence: str, code: int, file: str | None = None) -> Verdict:
 def conclude(
     checks: Sequence[CheckResult],
     *,
-    gates: Sequence[Gate] = (),
+    gates: Sequence[SanityCheck] = (),
     requirements: Sequence[Requirement] = (),
     cut_short: str = "",
     not_promised: str = "",
@@ -399,7 +403,7 @@ def conclude(
     doesn't claim to survive.
     """
     valid = worst([check.valid for check in checks])
-    if valid is True and not all(gate.held for gate in gates):
+    if valid is True and not all(sanity_check.held for sanity_check in gates):
         valid = "unknown"
     checks = _with_clearest_first(checks, is_of_file=more.get("history") is not None)
     reason = _reason(valid, checks, gates, requirements)
@@ -465,7 +469,10 @@ def _before_any_fault(
 
 
 def _reason(
-    valid: Valid, checks: Sequence[CheckResult], gates: Sequence[Gate], requirements: Sequence[Requirement]
+    valid: Valid,
+    checks: Sequence[CheckResult],
+    gates: Sequence[SanityCheck],
+    requirements: Sequence[Requirement],
 ) -> str:
     """Return the reasons of all checks for a pass, and otherwise that of the first check with this result.
 
@@ -479,8 +486,8 @@ def _reason(
     for check in _put_leading_check_first(checks):
         if check.valid == valid:
             return check.reason
-    failed = [gate.gate for gate in gates if not gate.held]
-    unproved = GATES.get(failed[0], "the test was sound")
+    failed = [sanity_check.gate for sanity_check in gates if not sanity_check.held]
+    unproved = SANITY_CHECKS.get(failed[0], "the test was sound")
     return (
         f"No violation was found, but the run proves nothing. It does not show that {unproved} "
         f"(sanity {'check' if len(failed) == 1 else 'checks'} {', '.join(failed)})."

@@ -7,7 +7,7 @@ Without them, compiled code is hardly faster than the interpreter. The source it
 - A parameter, variable or attribute is typed if it is annotated as such a class of the same package. An
   attribute also takes the type of the parameter or constructor that it is set from.
 - Variables and attributes that are annotated as `dict` or `list` must be exactly that, or None.
-- `Word` is an unsigned number of 64 bits. Every other number stays a Python object, so nothing overflows.
+- `UInt64` is an unsigned number of 64 bits. Every other number stays a Python object, so nothing overflows.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-WORD = {"Word": "cython.ulonglong"}
+UINT64 = {"UInt64": "cython.ulonglong"}
 CONTAINERS = {"dict": "dict", "list": "list"}
 CLOSURES = (ast.Lambda, ast.GeneratorExp, ast.FunctionDef, ast.Yield, ast.YieldFrom)
 
@@ -36,7 +36,7 @@ def _is_plain(node: ast.stmt) -> bool:
 
 def _module(tree: ast.Module, classes: Mapping[str, list[str]]) -> Iterator[str]:
     yield "cimport cython"
-    types = WORD | {each.name: each.name for each in tree.body if _is_plain(each)}
+    types = UINT64 | {each.name: each.name for each in tree.body if _is_plain(each)}
     for node in ast.walk(tree):
         if isinstance(node, ast.ImportFrom) and node.level == 1:
             for name in (each.name for each in node.names if each.name in classes.get(node.module, ())):
@@ -48,7 +48,7 @@ def _module(tree: ast.Module, classes: Mapping[str, list[str]]) -> Iterator[str]
         elif _is_plain(node):
             yield f"cdef class {node.name}:"
             yield from (f"    {line}" for line in _class(node, types))
-        elif isinstance(node, ast.AnnAssign) and (word := _type(node.annotation, WORD)):
+        elif isinstance(node, ast.AnnAssign) and (word := _type(node.annotation, UINT64)):
             yield f"cdef {word} {ast.unparse(node.target)}"  # other modules can't import it
 
 

@@ -47,19 +47,24 @@ from .client import Requests
 from .contract import Client, Complete, Json
 from .errors import ABORT, KEY_DOES_NOT_EXIST, PRECONDITION_FAILED, TEMPORARILY_UNAVAILABLE
 from .heartbeats import Heartbeats
+from .invariant import Invariant, Outgoing
 from .key_value import KeyValueMachine, KeyValueRequests
 from .node import Node, Request
 from .program import Program
-from .promise import Broken, Promise, Run
+from .properties import Broken, Property, Run
 from .system import Bug, Leader, NotePattern, System
 from .topology import Role, Up, is_majority
 from .transactions import Transactions, act, fits
-from .word import Said, Word
 
 if TYPE_CHECKING:
     from .library import Library
     from .lockstep import Lockstep
     from .service import Service
+
+# The manual once taught these names.
+Promise = Property
+Said = Outgoing
+Word = Invariant
 
 __all__ = [
     "ABORT",
@@ -71,6 +76,7 @@ __all__ = [
     "Client",
     "Complete",
     "Heartbeats",
+    "Invariant",
     "Json",
     "KeyValueMachine",
     "KeyValueRequests",
@@ -79,8 +85,10 @@ __all__ = [
     "Lockstep",
     "Node",
     "NotePattern",
+    "Outgoing",
     "Program",
     "Promise",
+    "Property",
     "Request",
     "Requests",
     "Role",

@@ -56,6 +56,7 @@ from .contract import (
     Started,
     TimerFired,
 )
+from .earlier_names import EarlierName
 from .errors import MALFORMED_REQUEST, NOT_SUPPORTED, TEMPORARILY_UNAVAILABLE, error_body
 from .fields import RESERVED, Handler, body_of, handlers_of, plain
 from .json_text import encode, reread
@@ -65,7 +66,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 
     from .contract import Body, Effect, Event, Json, Member
-    from .word import Word
+    from .invariant import Invariant
 
 
 class _Newest:
@@ -119,8 +120,9 @@ class Node(contract.BaseNode):
     once = True
     """Whether a retried request gets the cached answer instead of being served again."""
 
-    kept_words: ClassVar[Sequence[type[Word]]] = ()
-    """The rules on what its messages vouch for, which the simulator checks. See `Word`."""
+    checked_invariants: ClassVar[Sequence[type[Invariant]]] = ()
+    """The rules on what its messages vouch for, which the simulator checks. See `Invariant`."""
+    kept_words: ClassVar[Any] = EarlierName("checked_invariants")
 
     def __init__(self, me: Member, members: Sequence[Member]) -> None:
         super().__init__(me, members)

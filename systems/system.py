@@ -9,9 +9,10 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
-from typing import TYPE_CHECKING, ClassVar, TypeVar
+from typing import TYPE_CHECKING, Any, ClassVar, TypeVar
 
 from .claims import settle_inherited_claims
+from .earlier_names import EarlierName, attribute_of
 from .external import External
 from .key_value import REQUESTS, KeyValueRequests
 from .node import serves_clients
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 
     from .client import Requests
     from .contract import BaseNode, Client, Json, Member
-    from .promise import Promise
+    from .properties import Property
 
 NodeClass = TypeVar("NodeClass", bound="type[BaseNode]")
 
@@ -133,8 +134,9 @@ class System:
     """The unusual values that workloads may send it, such as `("int64", "unicode")`, or "all"."""
     settings: ClassVar[Mapping[str, Json]] = {}
     """Defaults of the nodes' and clients' settings, such as timeouts."""
-    promises: ClassVar[tuple[str | type[Promise], ...]] = ("linearizable",)
+    checked_properties: ClassVar[tuple[str | type[Property], ...]] = ("linearizable",)
     """The properties that it claims: their names, their classes, or `./promises.py:Class` next to it."""
+    promises: ClassVar[Any] = EarlierName("checked_properties")
     recovery: ClassVar[float] = 3.0
     """Seconds within which it claims to serve again after a fault began or ended."""
     tolerates_outsiders: ClassVar[bool] = False
@@ -202,10 +204,11 @@ class System:
         return cls
 
     @classmethod
-    def promised(cls, workload: str, settings: Mapping[str, Json]) -> tuple[str | type[Promise], ...]:
+    def promised(cls, workload: str, settings: Mapping[str, Json]) -> tuple[str | type[Property], ...]:
         """Return the properties to check. Override this if they depend on the workload or the settings."""
         del workload, settings
-        return cls.promises
+        claimed: tuple[str | type[Property], ...] = attribute_of(cls, "checked_properties")
+        return claimed
 
     @classmethod
     def tolerated(cls) -> tuple[str, ...]:

@@ -17,11 +17,11 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Literal
 
 from splitbrain.histories.history import OK, History
-from splitbrain.systems.promise import Run
+from splitbrain.systems.properties import Run
 
 from ..models.base import ModelMismatch
 from ..models.transactions import RwRegister
-from ..protocols.promises import decide
+from ..protocols.properties import decide
 from ..protocols.session_guarantees import SessionGuarantees
 from ..values import freeze, same
 from .check import check_isolation
@@ -158,12 +158,12 @@ def _swapped(value: Any, start: Any) -> Any:
 
 
 def _session_guarantees(history: History) -> CheckResult:
-    promise = SessionGuarantees()
+    prop = SessionGuarantees()
     run = Run(members=(), operations=history, notes={})
-    result = decide(promise, run)
+    result = decide(prop, run)
     if result.valid is False:
         return replace(result, operations=len(history))
-    missing = promise.untested(run) and f"{promise.untested(run)}, so nothing was tested."
+    missing = prop.untested(run) and f"{prop.untested(run)}, so nothing was tested."
     if other := next((each for each in history if each.f not in (*READS, *WRITES)), None):
         missing = (
             f"Session guarantees can only be checked on reads and writes, but position {other.invoke} has a "
@@ -173,7 +173,7 @@ def _session_guarantees(history: History) -> CheckResult:
         result,
         valid="unknown" if missing else True,
         reason=missing or "No session read a value older than one that it had already written or read.",
-        certificate=None if missing else {"kind": "promise-kept", "promise": promise.name, "notes": {}},
+        certificate=None if missing else {"kind": "promise-kept", "promise": prop.name, "notes": {}},
         operations=len(history),
     )
 

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from splitbrain.systems.contract import Json
-    from splitbrain.systems.promise import ClientOperation
+    from splitbrain.systems.properties import ClientOperation
 
 READS = frozenset({"read", "get"})
 WRITES = frozenset({"write", "put", "delete"})

@@ -9,7 +9,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise, all_of_kind
+from splitbrain.systems.properties import Broken, Property, all_of_kind
 
 from ..values import show
 from .reading import check_no_bad_event
@@ -17,14 +17,14 @@ from .reading import check_no_bad_event
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote, Reads, Run
+    from splitbrain.systems.properties import NodeNote, Reads, Run
 
 ASSERTION = "assertion"
 ALWAYS = ("always", "always-or-unreachable")
 TO_COVER = ("always", "sometimes", "reachable")
 
 
-class Assertions(Promise):
+class Assertions(Property):
     """No assertion of a node fails. It is checked in every run in which one was reached."""
 
     name: ClassVar[str] = "assertions"

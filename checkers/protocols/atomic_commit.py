@@ -22,19 +22,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise, all_of_kind
+from splitbrain.systems.properties import Broken, Property, all_of_kind
 
 from .subjects import Claims
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
-    from splitbrain.systems.promise import NodeNote, Reads, Run
+    from splitbrain.systems.properties import NodeNote, Reads, Run
 
 KIND = "ATOM"
 
 
-class AtomicCommitment(Promise):
+class AtomicCommitment(Property):
     """The safety rules of atomic commitment, over the notes of all nodes."""
 
     name: ClassVar[str] = "atomic-commitment"

@@ -16,14 +16,14 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, ClassVar
 
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.properties import Broken, Property
 
 from .reading import check_no_bad_event
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import ClientOperation, NodeNote, Reads, Run
+    from splitbrain.systems.properties import ClientOperation, NodeNote, Reads, Run
 
 START, END = "job-start", "job-end"
 DRAIN, LAST, READY = "drain-", "last", "ready"
@@ -71,7 +71,7 @@ class _Jobs:
         return (max(times) - min(times)) / SECOND
 
 
-class _JobPromise(Promise):
+class _JobProperty(Property):
     reads: ClassVar[Reads] = {END: {"job": str}, START: {"job": str}}
 
     def untested(self, run: Run) -> str:
@@ -81,7 +81,7 @@ class _JobPromise(Promise):
         return "" if is_tested else f"No worker reported the events {START!r} and {END!r} for a job"
 
 
-class JobsEnd(_JobPromise):
+class JobsEnd(_JobProperty):
     """Each accepted job ends at least once."""
 
     name: ClassVar[str] = "jobs-end"
@@ -94,7 +94,7 @@ class JobsEnd(_JobPromise):
         if missing:
             check_no_bad_event(run, "job-")
         # Workers that never note an end were not taught to, which is no fault of the queue.
-        if jobs.submitted.keys().isdisjoint((LAST, VERY_LAST)) or _JobPromise.untested(self, run):
+        if jobs.submitted.keys().isdisjoint((LAST, VERY_LAST)) or _JobProperty.untested(self, run):
             return
         later = f"{len(jobs.drained):,} later jobs ended" if jobs.drained else "no later job ended either"
         for job in missing[:MOST_WITNESSES]:
@@ -122,7 +122,7 @@ class JobsEnd(_JobPromise):
         return f"All {ended:,} accepted jobs ended."
 
 
-class JobsWereSubmitted(_JobPromise):
+class JobsWereSubmitted(_JobProperty):
     """No job runs that nobody submitted, or whose submission certainly failed."""
 
     name: ClassVar[str] = "jobs-were-submitted"
@@ -143,7 +143,7 @@ class JobsWereSubmitted(_JobPromise):
         return "Only submitted jobs ran."
 
 
-class JobsRunOnce(_JobPromise):
+class JobsRunOnce(_JobProperty):
     """No job starts twice."""
 
     name: ClassVar[str] = "jobs-run-once"
@@ -168,7 +168,7 @@ class JobsRunOnce(_JobPromise):
         return "No job started twice."
 
 
-class JobsExclusive(_JobPromise):
+class JobsExclusive(_JobProperty):
     """Jobs whose `job-start` names the same `lock` run one at a time."""
 
     name: ClassVar[str] = "jobs-exclusive"
@@ -225,7 +225,7 @@ def _executions(run: Run) -> dict[str, list[tuple[NodeNote, NodeNote]]]:
     return {lock: sorted(pairs, key=lambda pair: pair[0].time) for lock, pairs in executions.items()}
 
 
-class WorkersRecover(_JobPromise):
+class WorkersRecover(_JobProperty):
     """Each node that ever ended a job does so again after the faults."""
 
     name: ClassVar[str] = "workers-recover"

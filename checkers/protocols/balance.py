@@ -20,14 +20,14 @@ from collections import Counter
 from typing import TYPE_CHECKING, ClassVar
 
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.properties import Broken, Property
 
 from .reading import UnreadableError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from splitbrain.systems.promise import NodeNote, Reads, Run
+    from splitbrain.systems.properties import NodeNote, Reads, Run
 
 MIN_EXPECTED_REQUESTS = 25
 """Servers with a lower expected count are left out, because the approximation is poor for them."""
@@ -36,7 +36,7 @@ SIGNIFICANCE_LEVEL = 1e-12
 """The p-value below which the counts are a violation."""
 
 
-class Balance(Promise):
+class Balance(Property):
     """The requests that each server got, against its share."""
 
     name: ClassVar[str] = "balance"

@@ -26,7 +26,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.properties import Broken, Property
 
 from ..values import freeze, show
 from .subjects import Claims
@@ -34,10 +34,10 @@ from .subjects import Claims
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator
 
-    from splitbrain.systems.promise import NodeNote, Reads, Run
+    from splitbrain.systems.properties import NodeNote, Reads, Run
 
 
-class Consensus(Promise):
+class Consensus(Property):
     """The safety rules of consensus, for each key or slot, over the notes of all nodes."""
 
     name: ClassVar[str] = "consensus"

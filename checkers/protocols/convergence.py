@@ -16,7 +16,7 @@ from collections import defaultdict
 from typing import TYPE_CHECKING, Any, ClassVar
 
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.promise import Broken, ClientOperation, Promise, Run
+from splitbrain.systems.properties import Broken, ClientOperation, Property, Run
 
 from ..values import freeze, name_of_key, show
 from .accesses import READS, WRITES, accesses, written
@@ -31,7 +31,7 @@ CONVERGENCE_NS = 3 * SECOND
 """How long replicas may take to agree once nothing changes any more."""
 
 
-class Convergence(Promise):
+class Convergence(Property):
     """All replicas end with the newest value of each key."""
 
     name: ClassVar[str] = "convergence"

@@ -16,15 +16,15 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.properties import Broken, Property
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import ClientOperation, NodeNote, Reads, Run
+    from splitbrain.systems.properties import ClientOperation, NodeNote, Reads, Run
 
 
-class ExactlyOnce(Promise):
+class ExactlyOnce(Property):
     """No request is lost, and none is repeated."""
 
     name: ClassVar[str] = "exactly-once"

@@ -16,13 +16,13 @@ import json
 from collections import Counter
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from splitbrain.systems.promise import Broken, ClientOperation, Promise, Run
+from splitbrain.systems.properties import Broken, ClientOperation, Property, Run
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
 
-class Jobs(Promise):
+class Jobs(Property):
     """The output of each job matches its input."""
 
     name: ClassVar[str] = "jobs"

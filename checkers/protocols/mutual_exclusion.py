@@ -20,17 +20,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.properties import Broken, Property
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import NodeNote, Reads, Run
+    from splitbrain.systems.properties import NodeNote, Reads, Run
 
 KIND = "MUTEX"
 
 
-class MutualExclusion(Promise):
+class MutualExclusion(Property):
     """A lock has one holder at a time, and only that one changes what it guards."""
 
     name: ClassVar[str] = "mutual-exclusion"

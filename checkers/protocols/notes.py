@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING, Any, NamedTuple, overload
 
 import msgspec
 
-from splitbrain.systems.promise import IndexedNotes, NodeNote
+from splitbrain.systems.properties import IndexedNotes, NodeNote
 
 from ..result import Violation
 

@@ -17,7 +17,7 @@ from bisect import bisect_right
 from itertools import chain, islice
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
-from splitbrain.systems.promise import Broken, ClientOperation, Promise, Run
+from splitbrain.systems.properties import Broken, ClientOperation, Property, Run
 
 from ..values import freeze
 
@@ -33,7 +33,7 @@ class Section(NamedTuple):
     write: ClientOperation
 
 
-class OneHolder(Promise):
+class OneHolder(Property):
     """No other client writes the guarded value between a holder's read and its write."""
 
     name: ClassVar[str] = "one-holder"

@@ -12,19 +12,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.properties import Broken, Property
 
 from .reading import UnreadableError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from splitbrain.systems.promise import Reads, Run
+    from splitbrain.systems.properties import Reads, Run
 
 KIND = "BALANCE"
 
 
-class Placement(Promise):
+class Placement(Property):
     """Balance and minimal movement, placement by placement."""
 
     name: ClassVar[str] = "placement"

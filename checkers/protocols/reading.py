@@ -1,4 +1,4 @@
-"""Validates a run's notes against the kinds and fields that a property declares (`Promise.reads`).
+"""Validates a run's notes against the kinds and fields that a property declares (`Property.reads`).
 
 A note with a misspelt field can't be skipped. It may be the one that violates the property, so that the run
 would wrongly pass, or one that excuses another, so that the run would wrongly fail. The property is then
@@ -14,12 +14,12 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.promise import all_of_kind
+from splitbrain.systems.properties import all_of_kind
 
 from ..values import show
 
 if TYPE_CHECKING:
-    from splitbrain.systems.promise import Field, NodeNote, Promise, Run
+    from splitbrain.systems.properties import Field, NodeNote, Property, Run
 
 WORDS = {str: "a text", int: "a whole number", bool: "true or false", list: "a list", dict: "an object"}
 ALIKE: Mapping[type, type] = {list: tuple, dict: Mapping, float: int}
@@ -32,13 +32,13 @@ class UnreadableError(Exception):
         super().__init__(f"{note.node} noted {note.kind!r} {flaw}")
 
 
-def readable(promise: Promise, run: Run) -> Run:
+def readable(prop: Property, run: Run) -> Run:
     """Return the run without other protocols' notes of the kinds that a property reads.
 
     Raises:
         UnreadableError: one of the property's own notes has a missing or invalid field.
     """
-    reads = promise.reads
+    reads = prop.reads
     seen = set()
     foreign: dict[tuple[str, int], NodeNote] = {}
     if reads:

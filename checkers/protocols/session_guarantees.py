@@ -26,7 +26,7 @@ from bisect import bisect_right
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple, TypeAlias
 
-from splitbrain.systems.promise import Broken, ClientOperation, Promise, Run
+from splitbrain.systems.properties import Broken, ClientOperation, Property, Run
 
 from ..values import freeze, name_of_key, show
 from .accesses import READS, WRITES, accesses, written
@@ -121,7 +121,7 @@ class Key:
                 )
 
 
-class SessionGuarantees(Promise):
+class SessionGuarantees(Property):
     """The four guarantees, over what clients wrote and read."""
 
     name: ClassVar[str] = "session-guarantees"

@@ -14,17 +14,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.properties import Broken, Property
 
 from .reading import UnreadableError
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from splitbrain.systems.promise import NodeNote, Reads, Run
+    from splitbrain.systems.properties import NodeNote, Reads, Run
 
 
-class ShardOwnership(Promise):
+class ShardOwnership(Property):
     """Mutual exclusion of the groups, shard by shard and operation by operation."""
 
     name: ClassVar[str] = "shard-ownership"

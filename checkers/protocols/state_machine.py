@@ -18,7 +18,7 @@ from __future__ import annotations
 from itertools import islice
 from typing import TYPE_CHECKING, ClassVar
 
-from splitbrain.systems.promise import Broken, Promise, of_kind
+from splitbrain.systems.properties import Broken, Property, of_kind
 from splitbrain.systems.repeated_notes import OMITTED
 
 from ..values import freeze, show
@@ -27,13 +27,13 @@ from .subjects import Claims
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from splitbrain.systems.promise import NodeNote, Reads, Run
+    from splitbrain.systems.properties import NodeNote, Reads, Run
 
 KIND = "SMS"
 INSTALLED = "snapshot-installed"
 
 
-class StateMachineSafety(Promise):
+class StateMachineSafety(Property):
     """No replica carries out another sequence of commands than the others.
 
     A replica that catches up from a snapshot notes `snapshot-installed`, with the snapshot's last `slot`.

@@ -23,7 +23,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Callable, Hashable, Iterable, Iterator
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 BUCKETS = 61
 """The hashes are compared a bucket at a time, since a set takes ten times the memory of an array."""

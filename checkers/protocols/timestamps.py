@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
 
-from splitbrain.systems.promise import Broken, ClientOperation, Promise, Run
+from splitbrain.systems.properties import Broken, ClientOperation, Property, Run
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -36,7 +36,7 @@ class _Given(NamedTuple):
     operation: ClientOperation
 
 
-class Timestamps(Promise):
+class Timestamps(Property):
     """Timestamps are monotonic, causal and within their error bounds, and ids are unique."""
 
     name: ClassVar[str] = "timestamps"

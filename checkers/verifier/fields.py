@@ -11,7 +11,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Mapping, Sequence
 
     from splitbrain.histories.history import Operation
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 
 def word(certificate: Mapping[str, Any], name: str, known: Collection[str]) -> str:

@@ -35,7 +35,7 @@ from .fields import cited_notes, require_counts, word
 from .models.steps import show
 
 if TYPE_CHECKING:
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ..budget import Budget
 

@@ -26,8 +26,8 @@ from .isolation.no_order import verify_no_order
 from .linearizations import verify_linearizations
 from .liveness import verify_progress, verify_stall
 from .models.steps import show
-from .promises.check import verify_broken, verify_kept
-from .promises.rule import RunEvidence
+from .properties.check import verify_broken, verify_kept
+from .properties.rule import RunEvidence
 from .raft_notes import verify_held, verify_violation
 from .refutations import verify_refutation
 from .shortfalls import verify_shortfall
@@ -35,7 +35,7 @@ from .workloads.check import verify_workload_anomaly, verify_workload_valid
 
 if TYPE_CHECKING:
     from splitbrain.histories.history import History, Operation
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 OF_HISTORIES = {
     "linearizations": verify_linearizations,

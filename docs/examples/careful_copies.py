@@ -2,10 +2,10 @@
 
 from copies import Copies, Copy
 
-from splitbrain.systems import Role, Word
+from splitbrain.systems import Invariant, Role
 
 
-class CopiedToDisk(Word):
+class CopiedToDisk(Invariant):
     """A follower confirms only entries that are on its disk."""
 
     about = "send copied"
@@ -20,7 +20,7 @@ class CopiedToDisk(Word):
 class CarefulCopy(Copy):
     """The same node, with that rule."""
 
-    kept_words = (CopiedToDisk,)
+    checked_invariants = (CopiedToDisk,)
 
 
 class Careful(Copies):

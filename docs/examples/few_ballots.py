@@ -5,12 +5,12 @@ splitbrain run paxos --promise docs/examples/few_ballots.py:FewBallots --faults 
 
 from collections import defaultdict
 
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 
 MOST = 20
 
 
-class FewBallots(Promise):
+class FewBallots(Property):
     """Proposers may get in each other's way, but each needs only a few ballots for a decision."""
 
     name, summary = "few-ballots", f"no proposer is refused {MOST} times for one decision"

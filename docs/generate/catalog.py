@@ -16,11 +16,12 @@ from splitbrain.checkers.models import BUILT_IN, WORKLOADS
 from splitbrain.cli.lists import CONSISTENCY_MODELS
 from splitbrain.faults.base import parameters
 from splitbrain.judging import administration, catching_up, log_growth
-from splitbrain.judging.rules.thresholds import PATIENCE_FACTOR
+from splitbrain.judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR
 from splitbrain.plugins import registry
 from splitbrain.servers.faults.lookup import faults_of_servers
 from splitbrain.spec.resolve import CONSISTENCY
 from splitbrain.spec.workload_options import defaults_of
+from splitbrain.systems.earlier_names import attribute_of
 from splitbrain.workloads import values
 
 from .environment import variables
@@ -96,7 +97,8 @@ def _systems() -> str:
         paragraph(
             f"""Each section ends with what its runs check. A system that takes longer to serve again
             than it claims makes a run UNKNOWN. A simulated run is INVALID once an outage has lasted
-            {PATIENCE_FACTOR} times as long, unless links are slow or lossy, or members are being changed."""
+            {LIVENESS_TIMEOUT_FACTOR} times as long, unless links are slow or lossy, or members are being
+            changed."""
         ),
         table(
             ("system", "what it is"), [(f"[{name}](#{name})", each.summary) for name, each in systems.items()]
@@ -109,7 +111,7 @@ def _claims(system: Any) -> str:
     """Return what a system claims, from the attributes that the judge reads."""
     properties = [
         name if name in CONSISTENCY else registry.find("promises", name, beside=system).value.name
-        for name in system.promises
+        for name in attribute_of(system, "checked_properties")
     ]
     if system.membership or system.placement:
         properties.append(administration.CHECK)
@@ -181,7 +183,7 @@ def _workloads() -> str:
         facts = {
             "operations": code((*workload.functions, *workload.other_functions)),
             "model": f"[`{workload.model}`](models.md)" if workload.model else "",
-            "properties": code((*workload.promises, *workload.usual_promises)),
+            "properties": code((*attribute_of(workload, "checked_properties"), *workload.usual_promises)),
             "what it can't show": workload.cannot_show,
             "options": _defaults(defaults_of(workload)),
             "details": workload.__doc__,
@@ -288,8 +290,8 @@ def _properties() -> str:
         "Properties",
         paragraph(
             """A property is something that must hold in every run. A system lists its properties in the
-            attribute `promises`, and `--property NAME` adds one. If a run gives a property nothing to check,
-            the verdict is UNKNOWN."""
+            attribute `checked_properties`, and `--property NAME` adds one. If a run gives a property nothing
+            to check, the verdict is UNKNOWN."""
         ),
         "## Consistency",
         table(
@@ -376,7 +378,9 @@ def _verdicts() -> str:
             The faults of a `dense` plan count as one kind, and their triggers need not fire. In a long run,
             one recovery in a hundred may be late."""
         ),
-        table(("check", "it passes if"), [(f"`{name}`", said) for name, said in verdict.GATES.items()]),
+        table(
+            ("check", "it passes if"), [(f"`{name}`", said) for name, said in verdict.SANITY_CHECKS.items()]
+        ),
         "## Causes of UNKNOWN",
         "With `--json`, an UNKNOWN verdict has one or more of these words in its field `causes`:",
         table(("cause", "meaning"), causes),

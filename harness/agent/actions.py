@@ -27,7 +27,7 @@ from . import process_tree
 from .clock.readings import ClockReadings
 from .disk.crash_points import is_disk_effect
 from .hostile import HostileClient
-from .network.lapses import LAPSED
+from .network.removed_rules import ENDED_EARLY
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -58,7 +58,7 @@ class Actions:
         """
         self._paused: dict[str, list[int]] = {}
         """The processes of each paused node that were seen stopped."""
-        self._lapses: dict[int, str] = {}
+        self._early_ends: dict[int, str] = {}
         """By ticket: why the fault that this action ends had ended already."""
         self._hostile: dict[str, HostileClient] = {}
         self.clocks = ClockReadings(supervisor.loop, self._complete)
@@ -137,8 +137,8 @@ class Actions:
         raise ValueError(f"Unknown action {command}")
 
     def _complete(self, ticket: int, outcome: dict[str, Any], error: str | None = None) -> None:
-        if ticket in self._lapses:
-            outcome = {**outcome, LAPSED: [self._lapses.pop(ticket)]}
+        if ticket in self._early_ends:
+            outcome = {**outcome, ENDED_EARLY: [self._early_ends.pop(ticket)]}
         self._supervisor.pipe.write({"done": {"ticket": ticket, "outcome": outcome, "error": error}})
 
     def _kill(self, ticket: int, node: NodeProcess, how: str, power_cut: dict[str, Any] | None) -> None:
@@ -208,7 +208,7 @@ class Actions:
         paused = self._paused.pop(node.name, ())
         is_being_killed = node.incarnation is None or node.incarnation.ending is not None
         if not is_being_killed and any(map(process_tree.is_running, paused)):
-            self._lapses[ticket] = f"something else let {node.name} continue (SIGCONT)"
+            self._early_ends[ticket] = f"something else let {node.name} continue (SIGCONT)"
 
     def advance_pauses(self, node: NodeProcess) -> None:
         """Complete the pauses and resumes that the last observed state satisfies; begin the next."""

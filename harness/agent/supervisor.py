@@ -14,7 +14,7 @@ It reads commands as JSON lines from its standard input and writes events to its
     end of file                         the controller is gone: everything is killed at once
 
 and without being asked: {"started": {node, pid}}, {"up": {node, pid, client}}, {"down": {node}},
-{"ended": {node, fields of `backends.lives.Life`}}, {"noted": {node, kind, fields}},
+{"ended": {node, fields of `backends.lives.IncarnationRecord`}}, {"noted": {node, kind, fields}},
 {"triggered": {node, trigger, effect}}, {"points": {node, seen}},
 {"program": {node, path, image, version}}, {"aborted": {sentence, log}}.
 

@@ -55,7 +55,7 @@ from .events import (
     add_program,
 )
 from .hosts.failures import check_setup_factor
-from .lives import ChildCrash, NodeRecord
+from .incarnations import ChildCrash, NodeRecord
 from .orders import Orders
 from .parts import Placement, Setup
 from .probes import Probes
@@ -510,11 +510,13 @@ class ProcessCluster:
 
     def _record_exit(self, node: str, how: Mapping[str, Any]) -> None:
         """Record how a process ended. If its restart policy covers that, it is only noted."""
-        life = self.records[node].update({**how, "ended": self.now()})
-        if life is not None and life.restarts:
-            self.note(node, RESTARTED, {"status": life.status, "reason": exits.reason(life.log)})
-        elif life is not None and life.left_node_down:
-            self.events.append(NodeExited(node, life.status, life.log, life.error))
+        incarnation = self.records[node].update({**how, "ended": self.now()})
+        if incarnation is not None and incarnation.restarts:
+            self.note(
+                node, RESTARTED, {"status": incarnation.status, "reason": exits.reason(incarnation.log)}
+            )
+        elif incarnation is not None and incarnation.left_node_down:
+            self.events.append(NodeExited(node, incarnation.status, incarnation.log, incarnation.error))
             self.clients.exited(node)
 
     def _record_failure(self, host: str, fields: Mapping[str, str]) -> None:

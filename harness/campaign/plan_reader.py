@@ -18,7 +18,7 @@ from ..errors import UsageError, meant
 from ..limits import TESTS
 from ..plugins import registry
 from ..plugins.source_files import is_path
-from ..runner.prepare import find_promises, named_bugs
+from ..runner.prepare import find_properties, named_bugs
 from ..servers.endpoints import refuse_secrets
 from ..spec.members import as_typed
 from ..spec.options import flag_of, with_settings
@@ -260,7 +260,7 @@ class _Reader:
                 raise self.mistake(sentence, ("tests", number, "on", *at))
         with self._at("tests", number, "property" if entry.properties else "promise"):
             names = (*_several(entry.promise), *_several(entry.properties))
-            promises = find_promises([self._beside(name) for name in names])
+            promises = find_properties([self._beside(name) for name in names])
         with self._at("tests", number, "hosts"):
             hosts = tuple(host for each in _several(entry.hosts) for host in self._hosts(each))
         with self._at("tests", number, "bounds"):

@@ -22,7 +22,7 @@ from ..plugins.revisions import revision_of
 from ..replay.file import read_replay
 from ..replay.simulated_run import REPLAY, keep_case
 from ..report.explore import ExplorationLine, render_campaign, render_crashes
-from ..runner.prepare import find_promises, named_bugs
+from ..runner.prepare import find_properties, named_bugs
 from ..search.crash_points import crash_everywhere, scenario
 from ..search.explore import STARTUP_SECONDS, search_task, within
 from ..search.explore import explore as run_seeds
@@ -194,7 +194,7 @@ def explore(store: Path, *, json_output: bool, **options: Any) -> int:
     if options["shrink"] is not None:
         raise UsageError("--shrink is for runs on processes; use `splitbrain shrink` on a simulated failure.")
     options["bugs"] = tuple(bug.name for bug in named_bugs(system, options["bugs"]))
-    promises = find_promises(options["promises"])
+    promises = find_properties(options["promises"])
     limits = Limits(
         options["nodes"],
         options["workload"],

@@ -7,6 +7,8 @@ from typing import TYPE_CHECKING, Any
 
 import click
 
+from splitbrain.systems.earlier_names import attribute_of
+
 from ..backends.capabilities import BACKENDS, SIM, STEPS, backends_with, can
 from ..errors import UsageError
 from ..faults.base import Fault, check_usable, parameters
@@ -45,7 +47,7 @@ def systems(systems: tuple[str, ...], *, json_output: bool) -> None:
                 "settings": as_typed(system.settings),
                 "workloads": ", ".join(system.workloads),
                 "promises" if json_output else "properties": ", ".join(
-                    _promise(system, claimed) for claimed in system.promises
+                    _promise(system, claimed) for claimed in attribute_of(system, "checked_properties")
                 ),
                 "tolerates": ", ".join(system.tolerated()),
                 "bugs": ", ".join(bug.name for bug in system.bugs),
@@ -69,7 +71,7 @@ def _members(name: str, role: Role) -> str:
 def _promise(system: type[System], claimed: str | type) -> str:
     """Return the name of a property, also if it is given as a class or as `file.py:Class`."""
     is_name = isinstance(claimed, str) and ":" not in claimed
-    return str(claimed) if is_name else registry.find_promise(claimed, beside=system).name
+    return str(claimed) if is_name else registry.find_property(claimed, beside=system).name
 
 
 @click.command()

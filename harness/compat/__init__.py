@@ -37,7 +37,7 @@ Some forms of the early 0.1.0, and what has replaced them (`moved.py` has the mo
     System.roles (who leads), availability
         `leaders`, `serves`
     System.invariants and checkers of notes
-        `promises` and subclasses of `Promise`
+        `checked_properties` and subclasses of `Property`
     System.bears, one_sided
         `tolerates`, `tolerates_outsiders`
     Bug(node=...)

@@ -17,7 +17,7 @@ from operator import attrgetter
 from types import FunctionType, ModuleType
 from typing import TYPE_CHECKING, Any
 
-from .moved import AMENDED, INSTEAD, MEMBERS, MODULES, NAMES, PACKAGES
+from .moved import AMENDED, INSTEAD, MEMBERS, MODULES, NAMES, PACKAGES, TAUGHT
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -105,7 +105,8 @@ class _Loader:
             if place is None:
                 raise AttributeError(f"module {module.__name__!r} has no attribute {name!r}")
             home, _, attribute = place.partition(":")
-            deprecated(f"{module.__name__}.{name}", INSTEAD.get(place, f"{home}.{attribute}"))
+            if module.__name__ not in TAUGHT:
+                deprecated(f"{module.__name__}.{name}", INSTEAD.get(place, f"{home}.{attribute}"))
             vars(module)[name] = value = getattr(import_module(home), attribute)
             return value
 

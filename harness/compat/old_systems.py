@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from splitbrain.systems import system as current
 from splitbrain.systems import topology
-from splitbrain.systems.promise import Broken, Promise, Run
+from splitbrain.systems.properties import Broken, Property, Run
 
 from .forwarding import deprecated
 
@@ -31,7 +31,7 @@ REPLACED = {
     **RENAMED,
     **dict.fromkeys(("node", "nodes", "smallest"), "roles"),
     "availability": "serves",
-    "invariants": "promises",
+    "invariants": "checked_properties",
 }
 """Today's attribute for each old one. Those in `RENAMED` also keep their values."""
 
@@ -118,7 +118,7 @@ def take_old_attributes(cls: Any) -> None:
     if "availability" in stated:
         cls.serves = staticmethod(attrgetter(f"members.{cls.availability}"))
     if "invariants" in stated:
-        cls.promises = (cls.consistency, *cls.invariants)
+        cls.checked_properties = (cls.consistency, *cls.invariants)
     if hasattr(cls, "node") and any(REPLACED[old] == "roles" for old in stated):
         # A subclass changes only what it states of the role that it inherits.
         role = cls.roles.get(ROLE) or topology.Role(cls.node, cls.nodes)
@@ -132,7 +132,7 @@ def mutated(system: type[current.System], names: tuple[str, ...]) -> type[BaseNo
     return current.node_classes(system, names)[ROLE]
 
 
-def as_promise(checker: Any) -> Any:
+def as_property(checker: Any) -> Any:
     """Wrap a checker of notes in a promise. Other classes are returned unchanged."""
     ours = any(base.__module__.startswith("splitbrain.") for base in checker.__mro__)
     if ours or not hasattr(checker, "name") or not callable(getattr(checker, "check", None)):
@@ -146,10 +146,10 @@ def as_promise(checker: Any) -> Any:
         "summary": (checker.__doc__ or checker.name).strip().partition("\n")[0],
         "checker": checker,
     }
-    return type(checker.__name__, (_NotesPromise,), attributes)
+    return type(checker.__name__, (_NotesProperty,), attributes)
 
 
-class _NotesPromise(Promise):
+class _NotesProperty(Property):
     """Calls an old checker of notes, and turns its result into violations that cite those notes."""
 
     checker: ClassVar[Any]

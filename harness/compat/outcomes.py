@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING
 from msgspec.structs import replace
 
 from ..backends.capabilities import OWN_CLIENT, can
-from ..backends.lives import OWN_PROTOCOL, STEPS_PROTOCOL, Life, NodeRecord
+from ..backends.incarnations import OWN_PROTOCOL, STEPS_PROTOCOL, IncarnationRecord, NodeRecord
 from ..judging.rules.facts import Timing
-from ..judging.rules.thresholds import real_patience
+from ..judging.rules.thresholds import real_liveness_timeout
 from ..spec.ending import Ending
 
 if TYPE_CHECKING:
@@ -34,7 +34,7 @@ The *patience* is how long a system may fail to serve after the faults. Before 0
 fixed time, whether or not they had been served.
 """
 ASKED_BY_THE_CLOCK = Timing(
-    is_exact=False, patience=lambda recovery: round(ASKED_SHARE * real_patience(recovery))
+    is_exact=False, liveness_timeout=lambda recovery: round(ASKED_SHARE * real_liveness_timeout(recovery))
 )
 
 
@@ -73,14 +73,16 @@ def _with_effect(fault: FaultRecord, outcome: Outcome) -> FaultRecord:
     return replace(fault, silent=tuple(silent), impaired=tuple(impaired), strained=tuple(strained))
 
 
-def _lives(node: str, outcome: Outcome) -> list[Life]:
+def _lives(node: str, outcome: Outcome) -> list[IncarnationRecord]:
     """Return a life for each crash of a node. Kills need none, since no rule objects to one."""
     crashes = [
-        Life(started=0, up=0, ended=exited.time or outcome.ended, status=exited.status, log=exited.log)
+        IncarnationRecord(
+            started=0, up=0, ended=exited.time or outcome.ended, status=exited.status, log=exited.log
+        )
         for exited in outcome.exits
         if exited.node == node
     ]
-    return crashes or [Life(started=0, up=0)]
+    return crashes or [IncarnationRecord(started=0, up=0)]
 
 
 def _time_of_healing(outcome: Outcome) -> int | None:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
     from pathlib import Path
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 TEST = "test.json"
 SPEC = ("on", "system", "workload", "rate", "concurrency", "operation_timeout", "seed", "bugs", "settings")

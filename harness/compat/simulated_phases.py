@@ -25,7 +25,7 @@ from splitbrain.systems.contract import SECOND
 
 from .. import generators as gen
 from ..judging.gather import claims_of
-from ..judging.rules.thresholds import WAIT_FACTOR, simulated_patience
+from ..judging.rules.thresholds import WAIT_FACTOR, simulated_liveness_timeout
 from ..runner.loop import HEAL_TIMEOUT_NS
 from ..runner.read_back import Round, visit_keys
 from ..runner.script import script
@@ -128,7 +128,7 @@ class OldPhases:
         visits = Round(
             lambda key: self.workload.read_back(key, options) or {},
             control=readable[-1],
-            patience=simulated_patience(self.resolved.system.recovery),
+            patience=simulated_liveness_timeout(self.resolved.system.recovery),
             must_serve_kind=lambda: False,
             is_divided=False,
             needs_ok=True,
@@ -153,8 +153,8 @@ class OldPhases:
         """Return the nanoseconds that final operations may take. They may wait for jobs, or for a key."""
         if self.case.mix is UNSET:
             return FINAL_PHASE_TIMEOUT_NS
-        for_jobs: int = claims_of(self.case, self.resolved).get("job_patience", 0)
-        for_a_key = simulated_patience(self.resolved.system.recovery)
+        for_jobs: int = claims_of(self.case, self.resolved).get("job_timeout", 0)
+        for_a_key = simulated_liveness_timeout(self.resolved.system.recovery)
         return FINAL_PHASE_TIMEOUT_NS + WAIT_FACTOR * max(for_jobs, for_a_key)
 
 

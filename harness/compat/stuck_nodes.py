@@ -22,9 +22,9 @@ from splitbrain.histories import build_history
 from ..judging.gather import only_reads
 from ..judging.rules.attempts import FOREVER, NEVER_REFUSED, Attempt, Attempts
 from ..judging.rules.facts import Span
-from ..judging.rules.lapses import has_lasted
+from ..judging.rules.outages import has_lasted
 from ..judging.rules.roles import most_at_once
-from ..judging.rules.thresholds import MIN_REFUSALS, simulated_patience
+from ..judging.rules.thresholds import MIN_REFUSALS, simulated_liveness_timeout
 from ..spec.reach import Reach
 
 if TYPE_CHECKING:
@@ -45,7 +45,7 @@ class StuckNodes:
     def __init__(self, case: RunSpec, resolved: Resolved, lines: Sequence[Mapping[str, Any]]) -> None:
         self._lines = lines
         self._node_of_thread = list(islice(cycle(resolved.served(case)), case.concurrency))
-        self._patience = simulated_patience(resolved.system.recovery)
+        self._patience = simulated_liveness_timeout(resolved.system.recovery)
         self._next_look = 0
         # Right after the faults, a few failures mean nothing.
         self._least_failures = 1 if case.plan.recovery >= resolved.system.recovery else MIN_REFUSALS

@@ -20,7 +20,7 @@ WORDS = {
 }
 """The fields of `coverage.vacuity`, and their names in `sensitivity`."""
 EVIDENCE = {"story": "explanation", "calm": "span"}
-GATES = {
+SANITY_CHECKS = {
     "faults-bit": "faults-took-effect",
     "faults-healed": "faults-ended",
     "served-after-heals": "served-after-faults",
@@ -48,7 +48,8 @@ def current_verdict(document: dict[str, Any], what: object) -> dict[str, Any]:
             for each in document.get("violations", ())
         ],
         "gates": [
-            {**each, "gate": GATES.get(each["gate"], each["gate"])} for each in document.get("gates", ())
+            {**each, "gate": SANITY_CHECKS.get(each["gate"], each["gate"])}
+            for each in document.get("gates", ())
         ],
         "sensitivity": _renamed(document["coverage"].get("vacuity"), WORDS),
     }

@@ -30,7 +30,7 @@ once the nemesis has settled, but for the nodes that a fault has left dead on pu
 Evidence is gathered during a fault and after its end (`observation.Watch`), as by *probes*: test messages
 over the links that it cuts. Whether it took effect is judged once more at the very end, since some evidence
 appears only then, such as the new pid of a killed process.
-The actions that end a fault also report whether it was still in place (`FaultRecord.lapsed`).
+The actions that end a fault also report whether it was still in place (`FaultRecord.ended_early`).
 """
 
 from __future__ import annotations
@@ -512,9 +512,9 @@ class Nemesis:
         occurrence.has_ended = has_ended
         occurrence.phase = Phase.OVER
         record = occurrence.record()
-        if record.lapsed:  # a sentence, if the fault was no longer in place when it was ended
+        if record.ended_early:  # a sentence, if the fault was no longer in place when it was ended
             occurrence.took_effect = False
-            occurrence.error = occurrence.error or record.lapsed
+            occurrence.error = occurrence.error or record.ended_early
             record = occurrence.record()
         seen = {"took_effect": record.took_effect, "has_ended": has_ended, "evidence": list(record.evidence)}
         self._log(occurrence, "observed", now, **seen)

@@ -11,7 +11,7 @@ from msgspec import Struct
 
 from splitbrain.systems.contract import SECOND
 
-from ..agent.network.lapses import LAPSED
+from ..agent.network.removed_rules import ENDED_EARLY
 from ..backends.base import Kill, Pause, PowerCut, SetDisk, SetLinks
 from .evidence import Link, Observation, observation_to_json
 
@@ -51,12 +51,14 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
     dead: tuple[str, ...] = ()
 
     @property
-    def lapsed(self) -> str:
+    def ended_early(self) -> str:
         """Why it ended before `ended`, as a sentence, or "". Then `took_effect` is false.
 
         Nobody knows when such a fault was on, so its run can't be valid.
         """
-        reasons = [reason for seen in self.evidence for reason in seen.get("outcome", {}).get(LAPSED, ())]
+        reasons = [
+            reason for seen in self.evidence for reason in seen.get("outcome", {}).get(ENDED_EARLY, ())
+        ]
         if not reasons:
             return ""
         return f"It did not hold until its end: {'; '.join(sorted(reasons))}."

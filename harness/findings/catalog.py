@@ -36,7 +36,7 @@ from .fingerprint import broader_ids, fingerprints
 from .fixes import nights_of_this_branch, reopens
 from .grouping import Grouping
 from .index import Index
-from .known import has_lapsed
+from .known import has_expired
 from .marks import Remark, change_remark, read_remarks
 from .nights import Change, Night, last_gone
 from .outages import KIND, TITLE, is_outage_id
@@ -529,7 +529,7 @@ def _decide_state(
 
 def _open_state(remark: Remark, seen: Sequence[_Count], gone: Night | None, today: dt.date) -> str:
     """Return the state of a finding without a fix, that was seen since it was `gone`, if it ever was."""
-    if remark.known_until and has_lapsed(remark, gone):
+    if remark.known_until and has_expired(remark, gone):
         return "returned"
     if remark.known_until is not None:
         return "known" if today <= remark.known_until else "overdue"

@@ -73,7 +73,7 @@ class Marks:
         if mark.same_as:
             finding = mark.same_as
             mark = self.mark_of(finding)
-        if has_lapsed(mark, self.gone.get(finding)):
+        if has_expired(mark, self.gone.get(finding)):
             return False
         return not mark.fixed_by and mark.known_until is not None and self.today <= mark.known_until
 
@@ -140,7 +140,7 @@ class Marks:
 NO_MARKS = Marks()
 
 
-def has_lapsed(mark: Remark, gone: Night | None) -> bool:
+def has_expired(mark: Remark, gone: Night | None) -> bool:
     """Return whether a finding was `gone` after it was declared known, which ends its being known."""
     if gone is None or mark.known_at is None:
         return gone is not None

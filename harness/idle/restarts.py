@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 from splitbrain.systems.contract import SECOND
 
 if TYPE_CHECKING:
-    from ..backends.lives import NodeRecord
+    from ..backends.incarnations import NodeRecord
 
 TRUE_SHARE_OF_STARTUP = 2 / 3
 """An ordinary start is over by then, and the rest lets open operations end before the node is overdue."""
@@ -31,7 +31,10 @@ def needs_true_time(node: NodeRecord, now: int) -> bool:
     """Return whether a node is in an ordinary start, or its restart policy is about to begin one."""
     if node.lives and node.lives[-1].restarts:
         last = node.lives[-EXITS_OF_A_LOOP:]
-        failed = [life for life in last if life.restarts and not life.obeyed]
-        return sum(life.end - life.started < SHORT_LIFE for life in failed) < EXITS_OF_A_LOOP
+        failed = [incarnation for incarnation in last if incarnation.restarts and not incarnation.obeyed]
+        return (
+            sum(incarnation.end - incarnation.started < SHORT_LIFE for incarnation in failed)
+            < EXITS_OF_A_LOOP
+        )
     late = late_from(node)
     return late is not None and now < late

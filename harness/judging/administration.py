@@ -22,7 +22,7 @@ from .rules.objections import seconds
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.properties import NodeNote, Run
 
     from ..faults.occurrence import FaultRecord
 

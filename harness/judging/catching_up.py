@@ -26,16 +26,16 @@ from splitbrain.checkers.protocols.notes import cited_notes
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.values import listed
 from splitbrain.systems import catching_up
-from splitbrain.systems.promise import of_kind
+from splitbrain.systems.properties import of_kind
 
 from ..verdict import Cause
 from .rules.objections import seconds
-from .rules.thresholds import real_patience, simulated_patience
+from .rules.thresholds import real_liveness_timeout, simulated_liveness_timeout
 
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.properties import NodeNote, Run
     from splitbrain.systems.system import System
 
     from ..faults.occurrence import FaultRecord
@@ -72,17 +72,23 @@ def check_catching_up(
     `absent` nodes are not judged. `certain` says that the run was simulated, so no machine can be to blame.
     """
     fields = system.catches_up
-    patience = simulated_patience(system.recovery) if certain else real_patience(system.recovery)
-    if not fields or run.ended < patience:
+    liveness_timeout = (
+        simulated_liveness_timeout(system.recovery) if certain else real_liveness_timeout(system.recovery)
+    )
+    if not fields or run.ended < liveness_timeout:
         return []
-    calm = [(start, end) for start, end in _calm_spans(run) if end - start >= patience]
+    calm = [(start, end) for start, end in _calm_spans(run) if end - start >= liveness_timeout]
     if not calm:
         return []
     present = [node for node in run.notes if node not in absent]
     standstills = [
-        standstill for node in present for standstill in _standstills(run, node, fields, calm, patience)
+        standstill
+        for node in present
+        for standstill in _standstills(run, node, fields, calm, liveness_timeout)
     ]
-    stalls = [stall for standstill in standstills if (stall := _as_stall(run, standstill, fields, patience))]
+    stalls = [
+        stall for standstill in standstills if (stall := _as_stall(run, standstill, fields, liveness_timeout))
+    ]
     if not stalls:
         return [CheckResult(CHECK, True, "notes", "No member was seen to stay behind its peers.")]
     proven = next((stall for stall in stalls if certain or _rules_out_busy_machine(run, stall, fields)), None)
@@ -98,7 +104,7 @@ def check_catching_up(
         "notes": cited_notes(cited),
         "nodes": [proven.standstill.node],
         "from": proven.start,
-        "time": proven.start + patience,
+        "time": proven.start + liveness_timeout,
     }
     return [CheckResult(CHECK, False, "notes", summary, [Violation(KIND, summary, evidence)])]
 
@@ -140,9 +146,9 @@ def position_in(note: NodeNote, fields: Mapping[str, str]) -> int:
 
 
 def _standstills(
-    run: Run, node: str, fields: Mapping[str, str], calm: Sequence[tuple[int, int]], patience: int
+    run: Run, node: str, fields: Mapping[str, str], calm: Sequence[tuple[int, int]], liveness_timeout: int
 ) -> Iterator[Standstill]:
-    """Yield the calm spans of at least `patience` in which a node made no headway."""
+    """Yield the calm spans of at least `liveness_timeout` in which a node made no headway."""
     last_headway = 0
     position = 0
     reached = None
@@ -153,7 +159,7 @@ def _standstills(
         for calm_start, calm_end in calm:
             start = max(calm_start, last_headway)
             end = min(calm_end, time)
-            if end - start >= patience:
+            if end - start >= liveness_timeout:
                 yield Standstill(node, start, end, position, reached)
 
     for note in of_kind(run.notes[node], *fields, catching_up.NOTE):
@@ -170,7 +176,7 @@ def _standstills(
         else:
             most_received = 0
         # The note is headway, so it ends any standstill.
-        if note.time - last_headway >= patience:
+        if note.time - last_headway >= liveness_timeout:
             yield from standstills_until(note.time)
         last_headway = note.time
         if note.kind in fields and position_in(note, fields) > position:
@@ -179,7 +185,9 @@ def _standstills(
     yield from standstills_until(run.ended)
 
 
-def _as_stall(run: Run, standstill: Standstill, fields: Mapping[str, str], patience: int) -> Stall | None:
+def _as_stall(
+    run: Run, standstill: Standstill, fields: Mapping[str, str], liveness_timeout: int
+) -> Stall | None:
     """Return the stall if a peer was ahead for long enough during a standstill."""
     groups = {member.name: (member.role, member.group) for member in run.members}
     for peer, notes in run.notes.items():
@@ -190,7 +198,7 @@ def _as_stall(run: Run, standstill: Standstill, fields: Mapping[str, str], patie
         if ahead is None:
             continue
         behind_since = max(standstill.start, ahead.time)
-        if standstill.end - behind_since >= patience:
+        if standstill.end - behind_since >= liveness_timeout:
             return Stall(standstill, behind_since, ahead)
     return None
 

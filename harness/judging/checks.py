@@ -1,8 +1,8 @@
 """Runs the checkers on what a run has recorded: the clients' history and the nodes' notes.
 
 `check_run` returns one result for each consistency level that the system claims, for each of its properties
-(a `Promise`), and for the general claims on elections, administration, log growth and catching up. Models and
-properties may be user code, so one that raises leaves only its own check undecided.
+(a `Property`), and for the general claims on elections, administration, log growth and catching up. Models
+and properties may be user code, so one that raises leaves only its own check undecided.
 
 A *note* is an event that a node records for the checkers. `Resolved` holds what a run's names stand for: its
 system, workload, model, consistency levels (`of_history`) and properties (`promises`).
@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.models import ModelError, ModelMismatch
 from splitbrain.checkers.protocols.assertions import Assertions, has_assertions
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.result import CheckResult
-from splitbrain.systems.promise import Disturbance, Exit, FaultSpan, NodeNote, Promise, Run
+from splitbrain.systems.properties import Disturbance, Exit, FaultSpan, NodeNote, Property, Run
 
 from ..errors import UsageError
 from ..plugins import registry
@@ -110,7 +110,7 @@ def check_clients(
 def check_nodes(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
     """Check the properties that also read what the nodes have noted, or what the faults did."""
     run = as_run(recorded)
-    results = [_check_property(promise, run, certain=recorded.certain) for promise in resolved.promises]
+    results = [_check_property(prop, run, certain=recorded.certain) for prop in resolved.promises]
     if has_assertions(run.notes) and all(result.checker != Assertions.name for result in results):
         results.append(_check_property(Assertions(), run, certain=recorded.certain))
     results += check_elections(resolved.system, recorded.members, recorded.notes)
@@ -168,8 +168,8 @@ def check_consistency(
     return replace(result, checker=promised)
 
 
-def _check_property(promise: Promise, run: Run, *, certain: bool) -> CheckResult:
-    result = _run_guarded(type(promise), promise.name, lambda: decide(promise, run))
+def _check_property(prop: Property, run: Run, *, certain: bool) -> CheckResult:
+    result = _run_guarded(type(prop), prop.name, lambda: decide(prop, run))
     is_only_liveness = all(violation.kind == "LIVE" for violation in result.violations)
     if certain or result.valid is not False or not is_only_liveness:
         return result

@@ -26,8 +26,8 @@ from ..verdict import Cause
 from .rules.attempts import FOREVER, commonest_errors
 from .rules.excuses import excuse_for_errors, starvation
 from .rules.keys import FINAL_READS, judge_keys
-from .rules.lapses import has_lasted
 from .rules.objections import Doubt, Objection, seconds, unless
+from .rules.outages import has_lasted
 from .rules.roles import serving_at_once
 from .rules.service import objection_to, outages
 from .rules.timeline import must_serve
@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
     from .rules.attempts import Attempt
     from .rules.facts import Facts
-    from .rules.service import Outage
+    from .rules.service import FailingNodes
 
 CLOSING = "closing"
 """The name of the check."""
@@ -103,9 +103,9 @@ def awaits_nodes(facts: Facts, kind: str, since: int) -> bool:
     if is_recovering and not any(_shows_a_standby(facts, attempt) for attempt in later):
         return True
     return any(
-        not has_lasted(lapse.failures, facts.patience_with(node))
+        not has_lasted(lapse.failures, facts.liveness_timeout_of(node))
         for outage in found
-        for node, lapse in outage.lapses.items()
+        for node, lapse in outage.by_node.items()
         if not outage.is_proved
     )
 
@@ -125,25 +125,25 @@ def _judge_outages(facts: Facts) -> Iterator[Objection]:
         lasting = [
             outage
             for outage in _outages(view, facts.ending.healed or 0)
-            if any(has_lasted(lapse.failures, facts.recovery) for lapse in outage.lapses.values())
+            if any(has_lasted(lapse.failures, facts.recovery) for lapse in outage.by_node.values())
         ]
         if lasting and view.after_faults is not None:
             yield objection_to(view, view.after_faults, lasting)
 
 
-def _outages(facts: Facts, since: int, *, allows_hiccups: bool = True) -> list[Outage]:
+def _outages(facts: Facts, since: int, *, allows_hiccups: bool = True) -> list[FailingNodes]:
     if facts.after_faults is None:
         return []
     found = outages(facts, facts.after_faults, since, allows_hiccups=allows_hiccups)
     return [outage for outage in found if not _is_of_standbys(facts, outage, since)]
 
 
-def _is_of_standbys(facts: Facts, outage: Outage, since: int) -> bool:
+def _is_of_standbys(facts: Facts, outage: FailingNodes, since: int) -> bool:
     tracks = facts.tracks[outage.kind]
-    serving = {node for node, track in tracks.items() if track.first_served(since)}.difference(outage.lapses)
+    serving = {node for node, track in tracks.items() if track.first_served(since)}.difference(outage.by_node)
     if outage.is_total or outage.is_proved or len(serving) < serving_at_once(facts, outage.kind):
         return False
-    left_alone = outage.lapses.keys() - _hit(facts)
+    left_alone = outage.by_node.keys() - _hit(facts)
     return len(serving) == 1 or any(tracks[node].last_served() is None for node in left_alone)
 
 
@@ -162,7 +162,11 @@ def _judge_silence(facts: Facts, began: int) -> Iterator[Objection]:
     ]
     if not (earlier or is_adapter(facts.system)):
         return  # a node may not take operations yet. The test is warned that none has succeeded
-    if earlier and not any(attempt.served for attempt in attempts) and has_lasted(attempts, facts.patience):
+    if (
+        earlier
+        and not any(attempt.served for attempt in attempts)
+        and has_lasted(attempts, facts.liveness_timeout)
+    ):
         summary = (
             f"The system did not recover: no operation succeeded after {seconds(earlier[-1].ended)}. "
             f"{_describe(attempts)}"

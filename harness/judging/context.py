@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import Violation
     from splitbrain.histories import History
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ..backends.sim.overrides import CrashPoint
     from ..faults.occurrence import FaultRecord

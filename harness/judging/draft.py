@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult, Violation
 
     from ..store.directory import RunDirectory
-    from ..verdict import Gate
+    from ..verdict import SanityCheck
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -36,7 +36,7 @@ class Draft:
     """The fields of a verdict that a part may change."""
 
     results: list[CheckResult]
-    gates: list[Gate]
+    gates: list[SanityCheck]
     measurements: dict[str, Any]
     not_promised: str
     """A sentence on the faults that the system doesn't claim to survive."""

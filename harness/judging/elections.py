@@ -17,7 +17,7 @@ from splitbrain.checkers.protocols.notes import cited_notes
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.checkers.values import freeze
 from splitbrain.histories.errors import Caveat
-from splitbrain.systems.promise import of_kind
+from splitbrain.systems.properties import of_kind
 from splitbrain.systems.system import Leader
 
 from ..verdict import Alarm
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
     from splitbrain.systems.contract import Member
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import System
 
 CHECK = "one-leader-per-term"

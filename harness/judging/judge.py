@@ -60,7 +60,7 @@ from .remarks.not_tested import coverage_of_faults, exposure, leader_changes, un
 from .remarks.ranking import ranked_remarks
 from .second_runs import second_run_of
 from .signatures import SHRUNK, first_in_time, read_shrunk, signed, with_shrunk
-from .soundness import gates_of_run, why_cut_short
+from .soundness import sanity_checks_of_run, why_cut_short
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -118,7 +118,7 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
     for amend in amendments(run):
         amend(run, draft)
     cut_short = why_cut_short(directory, record, draft.results)
-    draft.gates += gates_of_run(damaged, record, run.outcome, draft.results, cut_short)
+    draft.gates += sanity_checks_of_run(damaged, record, run.outcome, draft.results, cut_short)
     return _complete_verdict(run, record, judgement, draft, cut_short)
 
 
@@ -134,7 +134,9 @@ def _complete_verdict(
     recorded = for_checkers(run, judgement.facts)
     optional = OptionalSteps()
     draft.context |= _context(run, judgement, draft.violations, optional)
-    passes = all(result.valid is True for result in results) and all(gate.held for gate in draft.gates)
+    passes = all(result.valid is True for result in results) and all(
+        sanity_check.held for sanity_check in draft.gates
+    )
     if passes and (excused := optional.take("The longest outage", lambda: excused_outage(judgement.facts))):
         draft.context["excused"] = excused
     requirements = _check_requirements(record, draft.measurements)
@@ -143,7 +145,11 @@ def _complete_verdict(
     coverage = optional.take("The coverage", lambda: _coverage(judgement.facts, run))
     return conclude(
         results,
-        gates=[gate for gate in draft.gates if gate.gate not in resolved.system.skipped_gates],
+        gates=[
+            sanity_check
+            for sanity_check in draft.gates
+            if sanity_check.gate not in resolved.system.skipped_gates
+        ],
         requirements=requirements,
         cut_short=cut_short,
         not_promised=draft.not_promised,
@@ -363,10 +369,10 @@ def _sensitivity(
 def _measure_properties(resolved: Resolved, recorded: RecordedRun) -> dict[str, float]:
     run = as_run(recorded)
     measured: dict[str, float] = {}
-    for promise in resolved.promises:
+    for prop in resolved.promises:
         # If it raises, its check has failed too, and reports the error.
-        with suppress(UsageError, UnreadableError), registry.answering_for(type(promise)):
-            measured.update(promise.measure(readable(promise, run)))
+        with suppress(UsageError, UnreadableError), registry.answering_for(type(prop)):
+            measured.update(prop.measure(readable(prop, run)))
     return measured
 
 

@@ -17,6 +17,7 @@ from ..spec.run_spec import is_quick, settled_at
 from .checks import RecordedRun, check_clients, check_nodes
 from .closing import check_closing
 from .gather import facts_of
+from .invariants import check_invariants
 from .real_scenarios import as_real_scenario
 from .remarks.final_reads import unless_one_node_was_read
 from .rules.exits import crashes
@@ -24,7 +25,6 @@ from .rules.judgement import Judgement, judge_facts
 from .rules.timeline import disturbances
 from .second_runs import with_doubts_of_repeat, without_slow_answers
 from .total_stalls import check_total_stalls
-from .words import check_words
 
 if TYPE_CHECKING:
     from .finished_run import FinishedRun
@@ -54,7 +54,7 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     if run.spec.closing and not any(check.valid is False for check in checks):
         checks = [*checks, *check_closing(facts)]
     judgement = replace(
-        judgement, checks=[*checks, *check_words(run.resolved.system, run.outcome.words, checks)]
+        judgement, checks=[*checks, *check_invariants(run.resolved.system, run.outcome.words, checks)]
     )
     return judgement if run.spec.scenario is UNSET else as_real_scenario(judgement, run.resolved)
 

@@ -5,7 +5,7 @@ writes anyway: the history and the nodes' notes. After each check it waits three
 took, so it uses at most a quarter of a core.
 
 A violation in a prefix is a violation in the whole history (`splitbrain.checkers.linearizability.online`, and
-`Promise.check_so_far`). The run can therefore be stopped at the first one, and the regular checks reach the
+`Property.check_so_far`). The run can therefore be stopped at the first one, and the regular checks reach the
 same verdict on the recorded part.
 
 If the process fails or is killed, the run continues and is judged at its end as usual.
@@ -32,7 +32,7 @@ from splitbrain.checkers.protocols.notes import load_notes
 from splitbrain.checkers.protocols.reading import UnreadableError, readable
 from splitbrain.histories import History, build_history, read_history
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.promise import NodeNote, Promise, Run
+from splitbrain.systems.properties import NodeNote, Property, Run
 
 from ..errors import UsageError
 from ..plugins import registry
@@ -185,14 +185,14 @@ class LiveChecker:
         # by a predicate, are checked on the whole prefix each time.
         is_weaker_level = self._stream is None and resolved.model is not None and resolved.model.dependencies
         self._levels = [
-            promise
-            for promise in resolved.of_history
-            if (is_weaker_level or has_predicates) and promise in CONSISTENCY
+            prop
+            for prop in resolved.of_history
+            if (is_weaker_level or has_predicates) and prop in CONSISTENCY
         ]
         self._resolved = resolved
         # Only a property that overrides `check_so_far` can judge an unfinished run.
         self._promises = [
-            promise for promise in resolved.promises if type(promise).check_so_far is not Promise.check_so_far
+            prop for prop in resolved.promises if type(prop).check_so_far is not Property.check_so_far
         ]
         self._lines: list[Mapping[str, Any]] = []
         self._file = file
@@ -241,10 +241,10 @@ class LiveChecker:
         return build_history(self._lines)
 
     def _find_violated_property(self, run: Run) -> str | None:
-        for promise in self._promises:
+        for prop in self._promises:
             try:
-                with registry.answering_for(type(promise)):
-                    for broken in promise.check_so_far(readable(promise, run)) or ():
+                with registry.answering_for(type(prop)):
+                    for broken in prop.check_so_far(readable(prop, run)) or ():
                         return broken.sentence
             except UnreadableError:
                 continue  # left to the verdict: later notes may show that another protocol wrote this

@@ -19,7 +19,7 @@ from ..verdict import Cause
 from .inherited import inherited_from
 
 if TYPE_CHECKING:
-    from splitbrain.systems.promise import NodeNote, Run
+    from splitbrain.systems.properties import NodeNote, Run
     from splitbrain.systems.system import System
 
 CHECK, KIND = "bounded-log", "GROWTH"

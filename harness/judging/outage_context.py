@@ -16,7 +16,7 @@ from __future__ import annotations
 from itertools import chain
 from typing import TYPE_CHECKING, Any
 
-from ..verdict import GATE_CAUSES, Cause
+from ..verdict import SANITY_CHECK_CAUSES, Cause
 from .rules.availability import DURING
 from .rules.counted_attempts import back_at, counted_in
 from .rules.facts import Facts, Span
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from .rules.judgement import Judgement
 
 CHECKS_OF_SERVICE = ("recovery", "readable")
-GATES_OF_SERVICE = ("served-during-faults", "served-after-faults", "served-while-healthy")
+SANITY_CHECKS_OF_SERVICE = ("served-during-faults", "served-after-faults", "served-while-healthy")
 
 
 def outage_context(judgement: Judgement, *, interrupted: bool) -> dict[str, Any]:
@@ -52,7 +52,7 @@ def outage_context(judgement: Judgement, *, interrupted: bool) -> dict[str, Any]
 def faults_with_an_outage(judgement: Judgement) -> list[list[str]]:
     """Return the ids of each set of faults under which the system served less than it claims."""
     during = [list(span.faults) for span in spans_with_a_rise(judgement.facts) if span.faults]
-    if any(gate.gate == DURING and not gate.held for gate in judgement.gates):
+    if any(sanity_check.gate == DURING and not sanity_check.held for sanity_check in judgement.gates):
         for missed in missed_claims(judgement.facts):
             if missed.during and not missed.is_allowed and list(missed.during) not in during:
                 during.append(list(missed.during))
@@ -61,7 +61,7 @@ def faults_with_an_outage(judgement: Judgement) -> list[list[str]]:
 
 def first_trouble(facts: Facts) -> int | None:
     """Return the time from which the first lapse or rise counts, or None if the run has neither."""
-    lapses = (missed.lapse.failures[0].invoked for missed in missed_claims(facts))
+    lapses = (missed.outage.failures[0].invoked for missed in missed_claims(facts))
     return min(chain(lapses, (span.changed for span in spans_with_a_rise(facts))), default=None)
 
 
@@ -91,11 +91,15 @@ def _is_back(facts: Facts, attempt: Attempt) -> bool:
 def has_outage(judgement: Judgement, *, interrupted: bool) -> bool:
     """Return whether a run has an outage that is no violation, because it was too short or was excused."""
     undecided = [check for check in judgement.checks if check.valid == "unknown"]
-    # `GATE_CAUSES` lists the sanity checks that fail for other reasons than an outage.
-    failed = [gate.gate for gate in judgement.gates if not gate.held and gate.gate not in GATE_CAUSES]
+    # `SANITY_CHECK_CAUSES` lists the sanity checks that fail for other reasons than an outage.
+    failed = [
+        sanity_check.gate
+        for sanity_check in judgement.gates
+        if not sanity_check.held and sanity_check.gate not in SANITY_CHECK_CAUSES
+    ]
     if interrupted:  # then the final operations are missing for no fault of the system
         undecided = [check for check in undecided if check.checker in (*CHECKS_OF_SERVICE, "crash")]
-        failed = [gate for gate in failed if gate in GATES_OF_SERVICE]
+        failed = [sanity_check for sanity_check in failed if sanity_check in SANITY_CHECKS_OF_SERVICE]
     return bool(failed) or any(map(is_about_service, undecided))
 
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..verdict import GATES, Cause
+from ..verdict import SANITY_CHECKS, Cause
 
 if TYPE_CHECKING:
     from ..spec.resolve import Resolved
@@ -29,7 +29,7 @@ OF_IDLE_STEPS = ("faults-took-effect", "triggers-fired")
 def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:
     """Return a judgement without the objections that a scenario can't avoid."""
     # Without a model, the properties are all that could have failed.
-    optional = [promise.name for promise in resolved.promises] if resolved.model else []
+    optional = [prop.name for prop in resolved.promises] if resolved.model else []
     checks = []
     remarks = []
     for check in judgement.checks:
@@ -39,9 +39,9 @@ def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:
         else:
             checks.append(check)
     gates = []
-    for gate in judgement.gates:
-        if gate.gate in OF_IDLE_STEPS and not gate.held:
-            remarks.append(f"The scenario does not show that {GATES[gate.gate]}.")
-        elif gate.gate not in ASKING_FOR_A_LOAD:
-            gates.append(gate)
+    for sanity_check in judgement.gates:
+        if sanity_check.gate in OF_IDLE_STEPS and not sanity_check.held:
+            remarks.append(f"The scenario does not show that {SANITY_CHECKS[sanity_check.gate]}.")
+        elif sanity_check.gate not in ASKING_FOR_A_LOAD:
+            gates.append(sanity_check)
     return replace(judgement, checks=checks, gates=gates, remarks=[*remarks, *judgement.remarks])

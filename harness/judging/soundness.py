@@ -1,14 +1,14 @@
 """The sanity checks of the run itself: it ended in order, its files are whole, and it can be repeated.
 
-A sanity check is a `Gate`. If one doesn't hold, the run can't be valid. These need only the run's record,
-`run.json`; those that need the history are in `rules/sanity_checks.py`.
+A sanity check is a `SanityCheck`. If one doesn't hold, the run can't be valid. These need only the run's
+record, `run.json`; those that need the history are in `rules/sanity_checks.py`.
 """
 
 from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from ..verdict import Gate
+from ..verdict import SanityCheck
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,48 +29,52 @@ def why_cut_short(directory: RunDirectory, record: RunRecord, results: Sequence[
     return _how_it_ended(record.outcome, results)
 
 
-def gates_of_run(
+def sanity_checks_of_run(
     damaged: list[str],
     record: RunRecord,
     outcome: Outcome,
     results: Sequence[CheckResult],
     cut_short: str,
-) -> list[Gate]:
+) -> list[SanityCheck]:
     """Return the sanity checks that are about the run, not about its system.
 
     `damaged` says which of the run's files differ from its record. `cut_short` is from `why_cut_short`.
     """
     gates = _check_repetition(outcome)
     if outcome.wrong_program:
-        gates.append(Gate("built-program-ran", held=False, observed=outcome.wrong_program.removesuffix(".")))
+        gates.append(
+            SanityCheck("built-program-ran", held=False, observed=outcome.wrong_program.removesuffix("."))
+        )
     if not record.spec.scenario:  # its test knows whether it should meet the bug
         gates += _check_seeded_bug(record.spec.bugs, results)
-    gates.append(Gate("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end"))
+    gates.append(
+        SanityCheck("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end")
+    )
     gates.append(_check_files(damaged, record))
     return gates
 
 
-def _check_seeded_bug(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[Gate]:
+def _check_seeded_bug(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[SanityCheck]:
     """Fail a sanity check if the run missed its seeded bug, so that it is not reported as valid."""
     if not bugs:
         return []
     found = any(result.valid is False for result in results)
     sentence = f"{' and '.join(bugs)} {'was found' if found else 'was not found; try another --seed'}"
-    return [Gate("seeded-bug-found", held=found, observed=sentence)]
+    return [SanityCheck("seeded-bug-found", held=found, observed=sentence)]
 
 
-def _check_repetition(outcome: Outcome) -> list[Gate]:
+def _check_repetition(outcome: Outcome) -> list[SanityCheck]:
     """Check that repeating a simulated run in another process gave the same trace."""
     if outcome.trace is None or outcome.interrupted:
         return []
     divergence = outcome.divergence
-    return [Gate("trace-repeats", held=divergence is None, observed=divergence or outcome.trace)]
+    return [SanityCheck("trace-repeats", held=divergence is None, observed=divergence or outcome.trace)]
 
 
-def _check_files(damaged: list[str], record: RunRecord) -> Gate:
+def _check_files(damaged: list[str], record: RunRecord) -> SanityCheck:
     """Check the run's files against its record. An unfinished run can't be checked."""
     files = len(record.outcome.files) if record.outcome else 0
-    return Gate("files-complete", held=not damaged, observed=damaged or f"{files} files")
+    return SanityCheck("files-complete", held=not damaged, observed=damaged or f"{files} files")
 
 
 def _how_it_ended(outcome: Outcome, results: Sequence[CheckResult]) -> str:

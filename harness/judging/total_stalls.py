@@ -46,14 +46,14 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
         return []
     if not (spans := _healthy_spans(facts, run.excused_reach)):
         return []
-    result = check_liveness(spans, run.history, facts.patience, waits)
+    result = check_liveness(spans, run.history, facts.liveness_timeout, waits)
     if result.valid is False:  # few runs have a stall, so only these pay for a closer look
         spans = _healthy_spans(facts, _combine(run.excused_reach, claimed_reach(facts)))
         lost_requests = _lost_with_their_node(facts, run)
-        result = check_liveness(spans, run.history, facts.patience, waits, lost=lost_requests)
+        result = check_liveness(spans, run.history, facts.liveness_timeout, waits, lost=lost_requests)
         # `waits` are of the run's last second, which says nothing about a stall that has ended.
         if result.violations and facts.attempts.all.first_served(result.violations[0].evidence["to"]):
-            result = check_liveness(spans, run.history, facts.patience, (), lost=lost_requests)
+            result = check_liveness(spans, run.history, facts.liveness_timeout, (), lost=lost_requests)
     if result.violations and isinstance(doubt := unless(unasked_leader(facts), result.violations[0]), Doubt):
         return [CheckResult(result.checker, "unknown", result.method, doubt.sentence, cause=doubt.cause)]
     return [] if result.certificate is None else [stalls_with_default_named(facts, result)]
@@ -64,7 +64,9 @@ def _healthy_spans(facts: Facts, reaches: Sequence[Reach]) -> list[HealthySpan]:
     end = facts.now if facts.ending.final is None else facts.ending.final
     changes = membership_changes(facts.faults, end)
     earlier = [reach for reach in reaches if reach.time <= end]
-    return healthy_spans(earlier, facts.members, facts.system, end, least=facts.patience, membership=changes)
+    return healthy_spans(
+        earlier, facts.members, facts.system, end, least=facts.liveness_timeout, membership=changes
+    )
 
 
 def _combine(*timelines: Sequence[Reach]) -> list[Reach]:

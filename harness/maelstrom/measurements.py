@@ -9,7 +9,7 @@ from splitbrain.checkers.result import CheckResult
 from splitbrain.checkers.values import freeze
 from splitbrain.systems.contract import MILLISECOND
 
-from ..verdict import Cause, Gate
+from ..verdict import Cause, SanityCheck
 from .clients import FINAL_READ, MALFORMED_REPLY
 from .workloads import Broadcast, GSet, MaelstromWorkload
 
@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
 
     from splitbrain.histories import History
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ..judging.draft import Draft, StoredRun
     from ..workloads.base import Workload
@@ -91,14 +91,14 @@ def count_requests(history: History, workload: type[Workload]) -> dict[str, tupl
     }
 
 
-def replies(history: History, workload: type[Workload]) -> list[Gate]:
+def replies(history: History, workload: type[Workload]) -> list[SanityCheck]:
     """Return the sanity check that every type of request succeeded once."""
     if not issubclass(workload, MaelstromWorkload):
         return []
     counts = count_requests(history, workload)
     never = sorted(kind for kind, (_, successes) in counts.items() if not successes)
     observed = {"never succeeded": never} if never else {"types": len(counts)}
-    return [Gate("requests-answered", not never, observed)]
+    return [SanityCheck("requests-answered", not never, observed)]
 
 
 def check_replies(history: History) -> list[CheckResult]:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, ClassVar
 
 from splitbrain.checkers.isolation.level_names import BETWEEN, LevelError, level_named
 from splitbrain.checkers.isolation.levels import CAUSAL, DEFAULT, SESSIONS
+from splitbrain.systems.earlier_names import attribute_of
 from splitbrain.systems.program import SIMULATION_SETTINGS, SIMULATION_VARIATIONS, Program
 from splitbrain.systems.system import System, system_of
 from splitbrain.systems.topology import Role, Up
@@ -77,7 +78,11 @@ class ProgramSystem(System):
         timeout = (
             max(1.0, settings["latency"] / 100) if issubclass(workload, LinKv) else REPLY_TIMEOUT_SECONDS
         )
-        levels = _levels(settings["consistency"]) if issubclass(workload, TxnListAppend) else cls.promises
+        levels = (
+            _levels(settings["consistency"])
+            if issubclass(workload, TxnListAppend)
+            else attribute_of(cls, "checked_properties")
+        )
         options = {name: settings[name] for name in workload.options if name in settings}
         defaults = {
             **cls.defaults,
@@ -89,7 +94,7 @@ class ProgramSystem(System):
             cls,
             cls.name,
             client=workload.client,
-            promises=tuple(levels),
+            checked_properties=tuple(levels),
             defaults=defaults,
             skipped_gates=("operations-overlapped",),  # at Maelstrom's five operations a second, none do
         )

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 NODE = "splitbrain.systems.contract:BaseNode"
 """The base of node classes."""
-HANDLERS, WORD = "splitbrain.systems.node:Node", "splitbrain.systems.word:Word"
+HANDLERS, INVARIANT = "splitbrain.systems.node:Node", "splitbrain.systems.invariant:Invariant"
 LABEL = re.compile(r"answer|(?:send|note|answer) \S+")
 """What a word can be about."""
 MAX_CALLS_OF_SERVES = 100
@@ -63,7 +63,7 @@ KINDS: Mapping[str, Kind] = {
         {"name": NAME, "summary": TEXT, "functions": TEXTS, "generator": METHOD},
     ),
     "models": Kind("model", "splitbrain.checkers.models.base:Model", {"name": NAME, "step": METHOD}),
-    "promises": Kind("property", "splitbrain.systems.promise:Promise", {"name": NAME, "summary": TEXT}),
+    "promises": Kind("property", "splitbrain.systems.properties:Property", {"name": NAME, "summary": TEXT}),
     "engines": Kind("database engine", "splitbrain.sql.engines:Engine", {"name": NAME, "connect": METHOD}),
     "faults": Kind(
         "fault",
@@ -77,9 +77,11 @@ def validated(kind: str, value: Any, reference: str) -> Any:
     """Return the class if it meets the requirements of its kind, or raise `UsageError`."""
     wanted = KINDS[kind]
     if kind == "promises" and isinstance(value, type):
-        value = importlib.import_module("splitbrain.compat.old_systems").as_promise(value)
-    if kind == "promises" and is_a(value, WORD):
-        raise UsageError(f"{reference} is a Word, not a property; list it in the `kept_words` of its node.")
+        value = importlib.import_module("splitbrain.compat.old_systems").as_property(value)
+    if kind == "promises" and is_a(value, INVARIANT):
+        raise UsageError(
+            f"{reference} is an Invariant, not a property; list it in the `checked_invariants` of its node."
+        )
     if not isinstance(value, type) or not is_a(value, wanted.base):
         others = [each.word for each in KINDS.values() if is_a(value, each.base)]
         mismatch = f"it is a {others[0]}, not a" if others else "it is not a"
@@ -91,7 +93,7 @@ def validated(kind: str, value: Any, reference: str) -> Any:
             given = "" if found is None or inspect.isfunction(found) else f", not {found!r}"
             raise UsageError(f"The {wanted.word} {reference} needs `{name}`, {form}{given}.")
     if kind == "systems":
-        _check_words([role.node for role in value.roles.values()])  # type: ignore[attr-defined]  # as checked
+        _check_invariants([role.node for role in value.roles.values()])  # type: ignore[attr-defined]  # as checked
         _check_serves(value, reference)
     return value
 
@@ -125,28 +127,31 @@ def _check_serves(system: Any, reference: str) -> None:
             ) from error
 
 
-def _check_words(nodes: Sequence[type]) -> None:
-    """Raise `UsageError` if the `kept_words` of a system's nodes could not be checked."""
+def _check_invariants(nodes: Sequence[type]) -> None:
+    """Raise `UsageError` if the `checked_invariants` of a system's nodes could not be checked."""
+    from splitbrain.systems.earlier_names import attribute_of
+
     for node in nodes:
-        words = getattr(node, "kept_words", ())
-        if not isinstance(words, tuple | list) or not all(is_a(word, WORD) for word in words):
+        words = attribute_of(node, "checked_invariants")
+        if not isinstance(words, tuple | list) or not all(is_a(invariant, INVARIANT) for invariant in words):
             raise UsageError(
-                f"`kept_words` of {node.__name__} must be a tuple of subclasses of Word, not {words!r}."
+                f"`checked_invariants` of {node.__name__} must be a tuple of subclasses of Invariant, "
+                f"not {words!r}."
             )
-        for word in words:
-            about = getattr(word, "about", None)
+        for invariant in words:
+            about = getattr(invariant, "about", None)
             labels = (about,) if isinstance(about, str) else about
             if not isinstance(labels, tuple | list) or not labels or not all(map(_is_label, labels)):
                 raise UsageError(
-                    f'The word {word.__name__} needs `about`, such as "send vote", "note elected" or '
-                    f'"answer", not {about!r}.'
+                    f'The invariant {invariant.__name__} needs `about`, such as "send vote", '
+                    f'"note elected" or "answer", not {about!r}.'
                 )
             for kind in (label.removeprefix("send ") for label in labels if label.startswith("send ")):
                 is_known = any(hasattr(each, f"on_{kind}") or not is_a(each, HANDLERS) for each in nodes)
-                if not is_known and not word.__module__.startswith("splitbrain."):
+                if not is_known and not invariant.__module__.startswith("splitbrain."):
                     raise UsageError(
-                        f'The word {word.__name__} is about "send {kind}", but no node has a method '
-                        f"on_{kind}. Name the type of a message that {node.__name__} sends."
+                        f'The invariant {invariant.__name__} is about "send {kind}", but no node '
+                        f"has a method on_{kind}. Name the type of a message that {node.__name__} sends."
                     )
 
 

@@ -189,7 +189,7 @@ def find(kind: str, name: str, *, beside: type | Path | None = None, others: Col
     return plugin
 
 
-def find_promise(claimed: str | type, *, beside: type | None, others: Collection[str] = ()) -> Plugin:
+def find_property(claimed: str | type, *, beside: type | None, others: Collection[str] = ()) -> Plugin:
     """Find a property that a system or a workload lists, by its name or as its class. Raises as `find`."""
     if isinstance(claimed, str):
         return find("promises", claimed, beside=beside, others=others)

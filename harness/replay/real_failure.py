@@ -152,7 +152,9 @@ class _Repetitions:
         if verdict.valid is False:
             has_recurred = _recurs(self._recorded, verdict.to_json()["violations"])
             return "reproduced" if has_recurred else "other-failure"
-        have_triggers_fired = all(gate.held for gate in verdict.gates if gate.gate == "triggers-fired")
+        have_triggers_fired = all(
+            sanity_check.held for sanity_check in verdict.gates if sanity_check.gate == "triggers-fired"
+        )
         has_code_changed = may_differ(self._record, stored_record(made))
         # A run that only tested too little, as when its trigger never fired, still shows the server's calls.
         shows_disk_calls = verdict.valid is True or set(verdict.causes) == {Cause.TESTED_TOO_LITTLE}

@@ -179,7 +179,7 @@ def verdict_of(repetition: Repetition) -> Verdict:
     assert outcome.trace is not None
     return conclude(
         repetition.assessment.checks,
-        gates=repetition.assessment.failed_gates,
+        gates=repetition.assessment.failed_sanity_checks,
         not_promised=not_promised(outcome.system, repetition.case.faults),
         operations=sum(line["type"] == "invoke" for line in outcome.lines),
         trace={"digest": outcome.trace.digest(), "recorded": repetition.same},

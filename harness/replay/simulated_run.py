@@ -28,7 +28,7 @@ from ..judging.live_check import LiveChecker
 from ..runner.prepare import Prepared, prepare_again
 from ..runner.run import begin_record, first_crash, interrupts
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_traces
-from ..simulation.patient_clients import CHECK_TIMEOUT, repeat_patiently
+from ..simulation.longer_timeouts import CHECK_TIMEOUT, repeat_with_longer_timeouts
 from ..simulation.programs import check_simulable_programs, with_hash_seed
 from ..simulation.simulate import Lines, SimulatedOutcome, simulate
 from ..spec.reach import Reach
@@ -45,7 +45,7 @@ if TYPE_CHECKING:
     from datetime import datetime
     from pathlib import Path
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ..backends.sim.trace import Keep, Trace
     from ..runner.loop import Watcher
@@ -194,7 +194,9 @@ def _keep(
     # A check may have failed only because clients gave up too soon. If a repeat shows that, store it with
     # the run, and judge again.
     repeat = (
-        repeat_patiently(outcome, resolve(record.spec), verdict.checks) if verdict.valid is False else None
+        repeat_with_longer_timeouts(outcome, resolve(record.spec), verdict.checks)
+        if verdict.valid is False
+        else None
     )
     if repeat:
         repeat.second_run.keep(directory)

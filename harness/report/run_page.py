@@ -40,7 +40,7 @@ from ..spec.resolve import Resolved, needs_a_library, resolve
 from ..sql.witnesses import check_witness
 from ..store.recognise import is_sql_witness, shrunk_runs
 from ..support.slow_steps import slow_step
-from ..verdict import GATES
+from ..verdict import SANITY_CHECKS
 from .documents import Json, typed
 from .documents.verdict import Context, Measured, Recovery, StoredVerdict
 from .history_data import MICROSECOND
@@ -60,7 +60,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
     from pathlib import Path
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ..faults.occurrence import FaultRecord
     from ..spec.run_spec import RunSpec
@@ -71,7 +71,7 @@ UNWRAPPED_WIDTH = 1_000_000
 """A width at which no line is broken: the browser does that."""
 
 
-class GateRow(NamedTuple):
+class SanityCheckRow(NamedTuple):
     """A sanity check in words."""
 
     gate: str
@@ -245,7 +245,13 @@ def _script_data(
 def _sanity_check_parts(verdict: StoredVerdict) -> dict[str, Any]:
     """Return what the template needs for the sanity checks. Those that failed come first."""
     rows = [
-        GateRow(gate.gate, gate.held, GATES.get(gate.gate, ""), observed_text(gate)) for gate in verdict.gates
+        SanityCheckRow(
+            sanity_check.gate,
+            sanity_check.held,
+            SANITY_CHECKS.get(sanity_check.gate, ""),
+            observed_text(sanity_check),
+        )
+        for sanity_check in verdict.gates
     ]
     failed = [row.gate for row in rows if not row.held]
     in_all = plural(len(rows), "sanity check")
@@ -350,7 +356,14 @@ def _commands(
 
 def _as_judged(records: Sequence[FaultRecord], verdict: StoredVerdict) -> list[FaultRecord]:
     """Return the faults of a running system as the judge saw them: clients may have noticed one."""
-    seen = next((gate.observed for gate in verdict.gates if gate.gate == "faults-took-effect"), None)
+    seen = next(
+        (
+            sanity_check.observed
+            for sanity_check in verdict.gates
+            if sanity_check.gate == "faults-took-effect"
+        ),
+        None,
+    )
     if not isinstance(seen, dict) or not seen:
         return [*records]
     unseen = {*seen.get("missing", ()), *seen.get("without effect", ())}

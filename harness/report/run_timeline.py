@@ -13,7 +13,7 @@ from heapq import nsmallest
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.protocols.notes import count_kinds
-from splitbrain.systems.promise import of_kind
+from splitbrain.systems.properties import of_kind
 
 from .documents import Json, typed
 from .documents.verdict import StoredVerdict
@@ -24,7 +24,7 @@ from .text import printable, shorten
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import Leader
 
 MAX_NOTES = 100_000

@@ -8,7 +8,7 @@ from splitbrain.checkers.values import listed
 
 from ..verdict import BY_CHANCE
 from .documents import Json, typed
-from .documents.verdict import StoredGate
+from .documents.verdict import StoredSanityCheck
 from .text import as_json, plural, printable
 
 if TYPE_CHECKING:
@@ -74,15 +74,15 @@ FAILURES: dict[str, Callable[[Any], str]] = {
 }
 
 
-def observed_text(gate: StoredGate | Json) -> str:
+def observed_text(sanity_check: StoredSanityCheck | Json) -> str:
     """Say why a sanity check failed, or what a passed one counted."""
-    gate = typed(StoredGate, gate)
-    if not gate.held and gate.gate in FAILURES:
+    sanity_check = typed(StoredSanityCheck, sanity_check)
+    if not sanity_check.held and sanity_check.gate in FAILURES:
         try:
-            return printable(FAILURES[gate.gate](gate.observed))
+            return printable(FAILURES[sanity_check.gate](sanity_check.observed))
         except (LookupError, TypeError, AttributeError):
             pass  # stored by a release that observed other fields
-    observed = gate.observed
+    observed = sanity_check.observed
     if isinstance(observed, dict) and BY_CHANCE in observed:
         gaps = [f"{listed(kinds)} ({span})" for span, kinds in observed[BY_CHANCE].items()]
         observed = {**observed, BY_CHANCE: gaps}
@@ -100,7 +100,7 @@ def _fields(value: Any) -> str:
     return value if isinstance(value, str) else as_json(value)
 
 
-def availability_limit(gates: Sequence[StoredGate]) -> str:
+def availability_limit(gates: Sequence[StoredSanityCheck]) -> str:
     """Say during how many faults the system was allowed to be unavailable, if during any."""
     seen = next((each.observed for each in gates if each.gate == "served-during-faults"), None)
     if not isinstance(seen, dict) or not seen.keys() >= {"claimed", "of"} or seen["claimed"] == seen["of"]:

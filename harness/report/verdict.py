@@ -295,7 +295,9 @@ def what_was_tested(verdict: StoredVerdict, width: int, *, verbose: bool) -> lis
         ]
         sentence += f", under {' and '.join(counted)}" if counted else ", without faults"
     gates = verdict.gates
-    passed = gates and all(gate.held for gate in gates) and (verbose or verdict.valid is not False)
+    passed = (
+        gates and all(sanity_check.held for sanity_check in gates) and (verbose or verdict.valid is not False)
+    )
     summary = f"The test itself passed all {plural(len(gates), 'sanity check')}." if passed else ""
     if faults is not None:
         lines = _with_reach(f"{sentence}.", summary, verdict, width - len(GAP), verbose=verbose)
@@ -379,12 +381,12 @@ def _undecided_checks(verdict: StoredVerdict, width: int) -> Iterator[str]:
 
 
 def _failed_sanity_checks(verdict: StoredVerdict, width: int) -> Iterator[str]:
-    for gate in verdict.gates:
-        if not gate.held:
+    for sanity_check in verdict.gates:
+        if not sanity_check.held:
             from .sanity_checks import observed_text
 
-            observed = shorten(observed_text(gate), 4 * width).removesuffix(".")
-            yield from wrap(f"{gate.gate}: {observed}.", width, "- ")
+            observed = shorten(observed_text(sanity_check), 4 * width).removesuffix(".")
+            yield from wrap(f"{sanity_check.gate}: {observed}.", width, "- ")
 
 
 def _remarks(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str]:

@@ -92,7 +92,7 @@ class BypassedNodes:
         self._insisting_since = {
             (node, kind): self._insisting_since.get((node, kind), facts.now)
             for (node, kind), noticed in self._noticed.items()
-            if facts.now >= max(noticed, facts.horizon) + facts.patience_with(node)
+            if facts.now >= max(noticed, facts.horizon) + facts.liveness_timeout_of(node)
         }
         self._insisted_on.clear()
         self._insisted_on.update(node for node, _ in self._insisting_since)
@@ -100,7 +100,9 @@ class BypassedNodes:
     def are_awaited(self, facts: Facts) -> bool:
         """Return whether a run should wait, because a node has yet to show that it is back."""
         self.look(lambda: facts)
-        return bool(self._noticed) and facts.now < facts.horizon + WAIT_FACTOR * facts.longest_patience
+        return (
+            bool(self._noticed) and facts.now < facts.horizon + WAIT_FACTOR * facts.longest_liveness_timeout
+        )
 
     def _bypassed(self, facts: Facts) -> list[NodeAndKind]:
         """Return what has been bypassed since the last fault, unless a fault lets its node refuse."""

@@ -20,7 +20,7 @@ from ..judging.rules.attempts import FOREVER
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from ..backends.lives import NodeRecord
+    from ..backends.incarnations import NodeRecord
     from ..faults.status import PlanStatus
 
 RECENT_FAULTS = 32
@@ -47,7 +47,7 @@ class FaultRecords:
         earlier = [] if self._earlier is None else [self._earlier]
         return [*earlier, *self._past[-RECENT_FAULTS:], *self._current()]
 
-    def recent_lives(self, nodes: Mapping[str, NodeRecord]) -> Mapping[str, NodeRecord]:
+    def recent_incarnations(self, nodes: Mapping[str, NodeRecord]) -> Mapping[str, NodeRecord]:
         """Return the nodes without the processes that came and went during the earlier faults."""
         self._catch_up()
         if self._earlier is None:
@@ -56,8 +56,8 @@ class FaultRecords:
         cleared = self._earlier.cleared or 0
         recent = {}
         for name, node in nodes.items():
-            first_hit = bisect_left(node.lives, began, key=lambda life: life.started)
-            last_hit = bisect_left(node.lives, cleared, key=lambda life: life.started) - 1
+            first_hit = bisect_left(node.lives, began, key=lambda incarnation: incarnation.started)
+            last_hit = bisect_left(node.lives, cleared, key=lambda incarnation: incarnation.started) - 1
             recent[name] = replace(
                 node, lives=node.lives[:first_hit] + node.lives[max(first_hit, last_hit) :]
             )

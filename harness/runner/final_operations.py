@@ -96,7 +96,7 @@ class FinalOperations:
         # The phase ends after `silence` without a new result, or after `limit` in all. With a silence of
         # 35 s and the last new result at 50 s, that is at 85 s. The time up to the horizon is extra.
         silence = max(
-            round(self._run.workload.longest_silence * SECOND), WAIT_FACTOR * facts.longest_patience
+            round(self._run.workload.longest_silence * SECOND), WAIT_FACTOR * facts.longest_liveness_timeout
         )
         silence += max([interpreter.timeout, *interpreter.longer_timeouts.values()])
         horizon = began if waiting_since is None else max(began, facts.horizon)

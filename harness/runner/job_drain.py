@@ -1,6 +1,6 @@
 """The final phase of a workload that awaits the nodes' notes: the *drain*, which waits for its jobs to end.
 
-`job_patience` is how long a queue may hold a job back. It is 0 if the notes are not those of jobs.
+`job_timeout` is how long a queue may hold a job back. It is 0 if the notes are not those of jobs.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ class JobDrain(FinalOperations):
 
     def _send_own(self, operations: Liftable) -> None:
         """Run the drain, which waits for the system from its start."""
-        self._send_final(operations, (lambda: 0) if self._run.facts().job_patience else None)
+        self._send_final(operations, (lambda: 0) if self._run.facts().job_timeout else None)
 
     def _time_limit(self, facts: Facts) -> int:
-        return super()._time_limit(facts) + WAIT_FACTOR * facts.job_patience
+        return super()._time_limit(facts) + WAIT_FACTOR * facts.job_timeout
 
 
 def final_operations_of(run: OngoingRun, waits: Waits) -> FinalOperations:

@@ -157,7 +157,7 @@ class KeyRounds:
             operation,
             # A key that works. A client uses it to tell a damaged key from a node that is out.
             control=last.key if last is not None and last.key in keys else keys[-1],
-            patience=waiting.patience_with_keys(facts),
+            patience=waiting.liveness_timeout_of_keys(facts),
             must_serve_kind=lambda: waiting.must_serve_kind(self._facts(), kind, facts.now),
             # If keys seem to be sharded, it is enough that any one node serves each.
             is_divided=divides_keys(facts, kind) and not _has_only_failed(facts, kind),

@@ -18,7 +18,7 @@ from msgspec.structs import replace
 from splitbrain.checkers.result import Violation
 from splitbrain.systems.contract import SECOND
 
-from ..backends.lives import KILL
+from ..backends.incarnations import KILL
 from ..judging.rules import waiting
 from ..judging.rules.thresholds import SETTLE
 from ..spec.ending import Ending, EndingFields
@@ -27,7 +27,7 @@ from .fault_records import FaultRecords
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ..backends.lives import NodeRecord
+    from ..backends.incarnations import NodeRecord
     from ..judging.rules.facts import Facts
     from ..spec.run_spec import RunSpec
     from ..workloads.base import Workload
@@ -101,7 +101,7 @@ class OngoingRun:
 
     def recent_facts(self) -> Facts:
         """Return the facts with only the latest faults and processes, which are quick to judge."""
-        nodes = self._faults.recent_lives(self.nodes)
+        nodes = self._faults.recent_incarnations(self.nodes)
         return self.recorder.facts(self.now(), self._faults.recent(), nodes, self.ending_so_far())
 
     def measure_machine(self, now: int) -> None:
@@ -115,12 +115,20 @@ class OngoingRun:
         self._next_watch = now + WATCH_INTERVAL
         self.recorder.bypassed.look(self.recent_facts)
         # A *life* is one process of a node, from its start to its end.
-        lives = [life for node in self._faults.recent_lives(self.nodes).values() for life in node.lives]
-        is_slow_to_start = any(life.up is None and life.started + SETTLE < now < life.end for life in lives)
+        lives = [
+            incarnation
+            for node in self._faults.recent_incarnations(self.nodes).values()
+            for incarnation in node.lives
+        ]
+        is_slow_to_start = any(
+            incarnation.up is None and incarnation.started + SETTLE < now < incarnation.end
+            for incarnation in lives
+        )
         if is_slow_to_start or self._is_refusing_without_a_fault(now):
             self.measure_machine(now)
         has_exits = any(
-            life.child_crashes or (life.ended is not None and life.asked != KILL) for life in lives
+            incarnation.child_crashes or (incarnation.ended is not None and incarnation.asked != KILL)
+            for incarnation in lives
         )
         if has_exits:
             fatal_exit = partial(waiting.fatal_exit, since=self._faults.exits_settled_until())

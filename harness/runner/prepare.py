@@ -158,7 +158,7 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
         ),
         patience=0.0,
         seed=seed,
-        promises=find_promises(options.promises),
+        promises=find_properties(options.promises),
         consistency=_level(options.consistency) if options.consistency else UNSET,
         hosts=options.hosts,
         plan=Plan(seed, 0.0),
@@ -177,7 +177,7 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
     prepared = prepare_again(replace(spec, plan=plan), options.require)
     check_memory(prepared.spec)
     if plan.duration > SECONDS_WITH_EVERY_NOTE and all(
-        is_ours(type(promise)) for promise in prepared.resolved.promises
+        is_ours(type(prop)) for prop in prepared.resolved.promises
     ):
         prepared = dataclasses.replace(prepared, spec=replace(prepared.spec, omits_repeats=True))
     is_open = options.faults is None and options.plan is None and not bugs
@@ -263,7 +263,7 @@ def _level(name: str) -> str:
         raise UsageError(
             "A run can't take session-guarantees as its consistency level. Run it without --consistency, "
             "and then use `splitbrain check RUN/history.jsonl --consistency session-guarantees`. If your "
-            'system never claims more, give its class `promises = ("session-guarantees",)`.'
+            'system never claims more, give its class `checked_properties = ("session-guarantees",)`.'
         )
     if name not in CONSISTENCY:
         raise UsageError(
@@ -273,7 +273,7 @@ def _level(name: str) -> str:
     return name
 
 
-def find_promises(names: Sequence[str]) -> tuple[str, ...]:
+def find_properties(names: Sequence[str]) -> tuple[str, ...]:
     """Return location-independent references to the requested properties.
 
     Raises:

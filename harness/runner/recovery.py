@@ -109,7 +109,7 @@ class Recovery:
         end = began + recovery
         self._run.phases.phase("recovery", lambda now: has_served() or now >= end, by=(end,))
         if has_served():
-            self._run.final_reads_until = self._run.now() + self._run.facts().patience
+            self._run.final_reads_until = self._run.now() + self._run.facts().liveness_timeout
 
     def _reconnect(self) -> None:
         """Give each client a new connection, since a server may keep its old ones and accept no more."""

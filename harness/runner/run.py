@@ -169,7 +169,7 @@ def begin_record(prepared: Prepared, store: Path, started: datetime) -> tuple[Ru
         code=code,
         revision=revision_of(system),
         libraries=library_versions([Path(file.original) for file in code]),
-        summaries={promise.name: promise.summary for promise in prepared.resolved.promises},
+        summaries={prop.name: prop.summary for prop in prepared.resolved.promises},
     )
     write_record(directory, record)
     remember_own_run(record.identity, record.originals)
@@ -246,7 +246,9 @@ class _Session:
         course = phases.course()
         stopped = self._reason_to_stop()
         nodes = deepcopy(tuple(self.backend.records.values()))  # before the tear-down ends them
-        exit_errors = {life.error for node in nodes for life in node.lives}  # a bad disk may excuse these
+        exit_errors = {
+            incarnation.error for node in nodes for incarnation in node.lives
+        }  # a bad disk may excuse these
         remarks = [remark for remark in course.remarks if remark not in exit_errors]
         return Outcome(
             ended=course.ended,
@@ -411,8 +413,8 @@ def _outcome_of_early_crash(backend: ProcessCluster) -> Outcome | None:
     nodes = tuple(
         node
         for node in backend.records.values()
-        for life in node.lives[-1:]
-        if node.is_down and node.up_when != "running" and life.up is not None and not life.error
+        for incarnation in node.lives[-1:]
+        if node.is_down and node.up_when != "running" and incarnation.up is not None and not incarnation.error
     )
     if not nodes:
         return None

@@ -90,7 +90,7 @@ class ScenarioDriver(ScriptDriver):
         timeout = max(run.phases.interpreter.timeout, run.facts().recovery)
         functions = (*workload.functions, *workload.other_functions)
         run.phases.interpreter.longer_timeouts = dict.fromkeys(functions, timeout)
-        self._longest_wait = WAIT_FACTOR * (run.facts().longest_patience + MIN_REFUSALS * timeout)
+        self._longest_wait = WAIT_FACTOR * (run.facts().longest_liveness_timeout + MIN_REFUSALS * timeout)
 
         began = run.now()
         run.record(final=began, insisted=True)
@@ -147,7 +147,7 @@ class ScenarioDriver(ScriptDriver):
         """Perform an operation on each key through each node, until it is served or has had its time."""
         run = self.run
         began = run.now()
-        patience = run.facts().patience
+        patience = run.facts().liveness_timeout
 
         def must_go_on() -> bool:
             if run.now() >= began + self._longest_wait:

@@ -145,7 +145,9 @@ class RecordedSteps:
         """Wait for a condition, for which the test had to wait for the `expected` time."""
         run = self._stage.run
         if not condition():
-            self._wait(condition, run.now() + expected + max(LEAST_PATIENCE, run.facts().longest_patience))
+            self._wait(
+                condition, run.now() + expected + max(LEAST_PATIENCE, run.facts().longest_liveness_timeout)
+            )
         if not condition():
             raise _OffCourseError(otherwise)
 

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
     from ..faults.occurrence import FaultRecord
     from ..judging.rules.attempts import Attempt
     from ..judging.rules.facts import Facts
-    from ..verdict import Gate
+    from ..verdict import SanityCheck
 
 NOT_SEEN = (
     "Not seen, since splitbrain did not start the system: its crashes, its logs, and the individual nodes "
@@ -132,10 +132,14 @@ def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
     )
 
 
-def remarks_on_limits(facts: Facts, checks: Sequence[CheckResult], gates: Sequence[Gate]) -> Iterator[str]:
+def remarks_on_limits(
+    facts: Facts, checks: Sequence[CheckResult], gates: Sequence[SanityCheck]
+) -> Iterator[str]:
     """Say what can't be seen of a running system, and how to give it more time if it was late."""
     yield NOT_SEEN
-    was_late = any(gate.gate.startswith("served-") and not gate.held for gate in gates)
+    was_late = any(
+        sanity_check.gate.startswith("served-") and not sanity_check.held for sanity_check in gates
+    )
     if facts.had_faults and (was_late or any(check.checker == "recovery" for check in checks)):
         yield MORE_TIME.format(facts.system.recovery)
 

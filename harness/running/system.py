@@ -132,7 +132,7 @@ def _under_load(attributes: Mapping[str, Any], *, has_check: bool, patience: flo
         "nodes": {**attributes["nodes"], LOAD_ROLE: ServerRole(tolerates=(), keeps_data=False)},
         "clients_use": LOAD_ROLE,
         "workloads": ("load",),
-        "promises": (),
+        "checked_properties": (),
         "promised": classmethod(lambda *_: ()),
         "serves": staticmethod(lambda up: up.members.all),
         "skipped_gates": NOT_OF_A_LOAD,

@@ -139,7 +139,7 @@ class Servers(System):
     nodes. All other methods run in a separate process, with a thread for each client, and may be `async`.
 
     An adapter can also set the attributes of `splitbrain.systems.System`, such as `settings`, `variations`
-    and `promises`. Its dictionary `defaults` can change the defaults of the options `on`, `faults`,
+    and `checked_properties`. Its dictionary `defaults` can change the defaults of the options `on`, `faults`,
     `time_limit`, `rate`, `concurrency`, `operation_timeout`, `workload_options` and `skip_idle`. splitbrain
     expects a cluster of one role to answer whenever a majority of its nodes is up, and one of several roles
     only while no fault is on. Override `serves` to state your own rule.

@@ -17,8 +17,8 @@ from ..findings.fingerprint import NOTHING, Fingerprint, fingerprint
 from ..judging.judge_run import judge_run
 from ..judging.outage_context import has_outage, is_about_service
 from ..store.run_journals import OUTAGE_KINDS
-from ..verdict import GATE_CAUSES, Cause, Gate, conclude, ordered_violations
-from .patient_clients import CHECK_TIMEOUT, repeat_patiently
+from ..verdict import SANITY_CHECK_CAUSES, Cause, SanityCheck, conclude, ordered_violations
+from .longer_timeouts import CHECK_TIMEOUT, repeat_with_longer_timeouts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
     from .simulate import SimulatedOutcome
 
-POOLED_GATES = ("operations-completed", "requests-answered")
+POOLED_SANITY_CHECKS = ("operations-completed", "requests-answered")
 """A tiny case may have no write that succeeds, so these are asked of all runs together."""
 
 
@@ -42,7 +42,7 @@ class Assessment:
 
     checks: Sequence[CheckResult]
     judgement: Judgement | None = field(default=None, compare=False, repr=False)
-    failed_gates: Sequence[Gate] = ()
+    failed_sanity_checks: Sequence[SanityCheck] = ()
     """The failed sanity checks on service. Empty for a case that lists its operations: those are too few."""
     cleared: str = ""
     """The `outage` that the run had before a follow-up passed."""
@@ -65,9 +65,11 @@ class Assessment:
         if judgement is None or has_its_violation or has_malformed_replies:
             return ""
         checks = [check for check in self.checks if check.valid is not False]
-        if not has_outage(replace(judgement, checks=checks, gates=[*self.failed_gates]), interrupted=False):
+        if not has_outage(
+            replace(judgement, checks=checks, gates=[*self.failed_sanity_checks]), interrupted=False
+        ):
             return ""
-        return conclude(checks, gates=self.failed_gates).reason
+        return conclude(checks, gates=self.failed_sanity_checks).reason
 
     @property
     def doubts(self) -> dict[str, str]:
@@ -81,7 +83,9 @@ class Assessment:
     def without_outage(self, *, is_explained: bool) -> Assessment:
         """Return what is left when a follow-up has cleared the outage."""
         checks = [check for check in self.checks if not is_about_service(check)]
-        return replace(self, checks=checks, failed_gates=(), cleared=self.outage, is_explained=is_explained)
+        return replace(
+            self, checks=checks, failed_sanity_checks=(), cleared=self.outage, is_explained=is_explained
+        )
 
     @property
     def violations(self) -> list[Violation]:
@@ -107,17 +111,19 @@ def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
     """Judge a run. If it had an outage that clients with longer timeouts don't see, judge it without that."""
     run = outcome.as_finished(resolved)
     judgement = judge_run(run, timeout=CHECK_TIMEOUT)
-    if repeat := repeat_patiently(outcome, resolved, judgement.checks):
+    if repeat := repeat_with_longer_timeouts(outcome, resolved, judgement.checks):
         judgement = judge_run(replace(run, second_run=repeat.second_run), timeout=CHECK_TIMEOUT)
     aborted = [CheckResult("run", "unknown", "none", outcome.aborted)] if outcome.aborted else []
-    # `GATE_CAUSES` lists the sanity checks that fail for other reasons than an outage.
-    failed_gates = [
-        gate for gate in judgement.gates if not gate.held and gate.gate not in (*GATE_CAUSES, *POOLED_GATES)
+    # `SANITY_CHECK_CAUSES` lists the sanity checks that fail for other reasons than an outage.
+    failed_sanity_checks = [
+        sanity_check
+        for sanity_check in judgement.gates
+        if not sanity_check.held and sanity_check.gate not in (*SANITY_CHECK_CAUSES, *POOLED_SANITY_CHECKS)
     ]
     is_script = outcome.case.operations is not None
     return Assessment(
         [*aborted, *judgement.checks],
         judgement,
-        () if is_script else failed_gates,
+        () if is_script else failed_sanity_checks,
         failing_repeat=repeat.failing_case if repeat else None,
     )

@@ -28,11 +28,11 @@ from splitbrain.systems.node import Node, compacts_its_log
 from splitbrain.systems.service import Service
 
 from ..backends.capabilities import can
-from ..backends.sim.words import UNMETERED
+from ..backends.sim.invariants import UNMETERED
 from .simulate import SimulatedOutcome, simulate
 
 if TYPE_CHECKING:
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import NotePattern, System
 
     from ..spec.resolve import Resolved

@@ -23,7 +23,7 @@ from .bursts import Bursty
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ..runner.fact_recorder import FactRecorder
     from ..spec.resolve import Resolved

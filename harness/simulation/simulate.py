@@ -20,8 +20,8 @@ from msgspec.structs import replace
 from splitbrain.histories import build_history
 from splitbrain.histories.gc_pause import collection_rare
 from splitbrain.systems.external import External
+from splitbrain.systems.invariant import Invariant, name_of
 from splitbrain.systems.system import find_bug
-from splitbrain.systems.word import Word, name_of
 
 from ..backends.capabilities import check_simulable
 from ..backends.external_nodes import prepare_nodes
@@ -60,13 +60,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 
     from splitbrain.systems.contract import BaseNode, Member
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import System
 
     from ..backends.events import NodeExited
-    from ..backends.lives import NodeRecord
+    from ..backends.incarnations import NodeRecord
+    from ..backends.sim.invariant_records import InvariantRecord
     from ..backends.sim.overrides import CrashPoint, Override
-    from ..backends.sim.word_records import WordRecord
     from ..faults.nemesis import Nemesis
     from ..faults.occurrence import FaultRecord
     from ..faults.plan import PlannedFault
@@ -116,7 +116,7 @@ class SimulatedOutcome:
     """What the plan's chases (faults that follow the serving node) did, as faults at fixed times."""
     is_repeatable: bool = True
     """Whether simulating the case gives this very run again."""
-    words: Sequence[WordRecord] = ()
+    words: Sequence[InvariantRecord] = ()
 
     @property
     def settled(self) -> int | None:
@@ -234,21 +234,23 @@ def cluster_of(
         trace=trace,
         record=record,
         census=census,
-        checks_word=partial(_is_checked, case, resolved),
+        checks_invariant=partial(_is_checked, case, resolved),
         replaces_machines=resolved.system.membership,
     )
 
 
-def _is_checked(case: RunSpec, resolved: Resolved, word: type[Word]) -> bool:
+def _is_checked(case: RunSpec, resolved: Resolved, invariant: type[Invariant]) -> bool:
     """Return whether a system is held to a rule of its nodes.
 
     The built-in rules compare messages with what is synced, which matters only if the power can fail.
     """
     system = resolved.system
-    if name_of(word) in system.skipped_invariants or _shows_only_harm(case, resolved):
+    if name_of(invariant) in system.skipped_invariants or _shows_only_harm(case, resolved):
         return False
     faults = {split_aim(name)[0] for name in system.tolerated()}
-    return not is_ours(word) or not faults.isdisjoint((PowerCut.name, StrictPowerCut.name, Blackout.name))
+    return not is_ours(invariant) or not faults.isdisjoint(
+        (PowerCut.name, StrictPowerCut.name, Blackout.name)
+    )
 
 
 def _shows_only_harm(case: RunSpec, resolved: Resolved) -> bool:

@@ -10,7 +10,7 @@ from splitbrain.systems.external import External
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 
 class NodeView(NamedTuple):

@@ -20,7 +20,7 @@ from ..runner.waits import Waits
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ..judging.rules.facts import Facts
     from ..runner.ongoing_run import OngoingRun
@@ -50,7 +50,7 @@ class WaitsForStragglers(Waits):
             self._read_notes(fields)
             return all(self._positions[node] >= goal for node, goal in goals.items())
 
-        end = run.now() + facts.patience + SECOND
+        end = run.now() + facts.liveness_timeout + SECOND
         seen = None
         while run.now() < end and not have_caught_up() and seen != self._positions:
             seen = dict(self._positions)

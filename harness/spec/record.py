@@ -23,10 +23,10 @@ from msgspec.structs import replace
 
 from .. import __version__
 from ..backends.events import DiskPoint, HostClock, NodeExited, NodeGaveUp, ServerProgram, Skip
-from ..backends.lives import NodeRecord
+from ..backends.incarnations import NodeRecord
 from ..backends.sim.environment import EPOCH
+from ..backends.sim.invariant_records import InvariantRecord
 from ..backends.sim.overrides import CrashPoint
-from ..backends.sim.word_records import WordRecord
 from ..compat.runs import is_old_run
 from ..compat.versions import version_of
 from ..errors import UsageError
@@ -98,7 +98,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     inspection: tuple[str, ...] = ()
     """What was accepted on a running system or on remote hosts, or could not be checked, in sentences."""
     waits: tuple[str, ...] = ()
-    words: tuple[WordRecord, ...] = ()
+    words: tuple[InvariantRecord, ...] = ()
     """What the simulator saw of the rules on what the nodes' messages promise."""
     mishaps: Mishaps | None = None
     """What the simulated network did by itself."""

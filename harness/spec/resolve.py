@@ -11,6 +11,7 @@ from splitbrain.checkers.isolation.levels import LEVELS, SEQUENTIAL
 from splitbrain.checkers.models import ModelMismatch
 from splitbrain.checkers.models.workloads import GSet, PromptSet
 from splitbrain.histories import build_history
+from splitbrain.systems.earlier_names import attribute_of, definition_of
 from splitbrain.systems.program import Program
 from splitbrain.systems.system import System, claims_service_with, node_classes
 
@@ -28,7 +29,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.models import Model
     from splitbrain.systems.contract import BaseNode, Member
-    from splitbrain.systems.promise import Promise
+    from splitbrain.systems.properties import Property
 
     from ..faults.base import Fault
     from ..workloads.base import Workload
@@ -55,7 +56,7 @@ class Resolved:
     model: Model | None
     """The workload's data type, if it has one."""
     faults: Mapping[str, Fault]
-    promises: Sequence[Promise]
+    promises: Sequence[Property]
     """The properties that are checked on the nodes' notes."""
     of_history: Sequence[str] = LINEARIZABLE[:1]
     """The properties that the model decides."""
@@ -166,8 +167,10 @@ def resolve_parts(
         raise UsageError(f"{str(error).removesuffix('.')}.") from error
     with registry.answering_for(system):
         promised = system.promised(workload.name, {**system.settings, **(settings or {})})
-    system_promises = promised if workload.model or not workload.promises else ()
-    of_history = tuple(dict.fromkeys(str(name) for name in (*system_promises, *asked) if name in CONSISTENCY))
+    system_properties = promised if workload.model or not attribute_of(workload, "checked_properties") else ()
+    of_history = tuple(
+        dict.fromkeys(str(name) for name in (*system_properties, *asked) if name in CONSISTENCY)
+    )
     if of_history and not workload.model:
         raise UsageError(
             f"The workload {workload.name} has no `model`, which is needed to check that {system.name} is "
@@ -175,13 +178,17 @@ def resolve_parts(
         )
     promises: dict[str, Any] = {}
     usual = workload.usual_promises if set(promised) <= set(CONSISTENCY) else ()
-    for names, beside in ((promised, system), ((*usual, *workload.promises), workload), (asked, None)):
+    for names, beside in (
+        (promised, system),
+        ((*usual, *attribute_of(workload, "checked_properties")), workload),
+        (asked, None),
+    ):
         for name in names:
             if name not in CONSISTENCY:
-                promise = registry.find_promise(name, beside=beside, others=CONSISTENCY).make()
-                promises.setdefault(promise.name, promise)
+                prop = registry.find_property(name, beside=beside, others=CONSISTENCY).make()
+                promises.setdefault(prop.name, prop)
     model = registry.find("models", workload.model, beside=workload).make() if workload.model else None
-    stated = (*asked, *(promised if _states_its_promises(system) else ()))
+    stated = (*asked, *(promised if _states_its_properties(system) else ()))
     if type(model) is GSet and issubclass(workload, SetWorkload) and set(stated) & set(LINEARIZABLE):
         model = PromptSet()
     if model is not None and getattr(model, "checked_by", False):
@@ -191,9 +198,9 @@ def resolve_parts(
     return Resolved(system, classes, workload, model, faults, tuple(promises.values()), of_history)
 
 
-def _states_its_promises(system: type[System]) -> bool:
-    """Return whether a system names its `promises`, and has not just inherited those that all have."""
-    return any("promises" in vars(each) for each in system.__mro__ if each is not System)
+def _states_its_properties(system: type[System]) -> bool:
+    """Return whether a system names its properties, and has not just inherited the default."""
+    return definition_of(system, "checked_properties") != (System, "checked_properties")
 
 
 def _check_levels(model: Model, workload: type[Workload], levels: Sequence[str]) -> None:

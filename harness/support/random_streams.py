@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 WORD: Final = (1 << 64) - 1
 GOLDEN: Final = 0x9E3779B97F4A7C15
 
-Word: TypeAlias = int
+UInt64: TypeAlias = int
 """A number from 0 to `WORD`. Compiled code keeps it in a register, so constants of this type are private."""
-_MASK: Word = WORD
-_STEP: Word = GOLDEN
-_FIRST_FACTOR: Word = 0xBF58476D1CE4E5B9
-_SECOND_FACTOR: Word = 0x94D049BB133111EB
+_MASK: UInt64 = WORD
+_STEP: UInt64 = GOLDEN
+_FIRST_FACTOR: UInt64 = 0xBF58476D1CE4E5B9
+_SECOND_FACTOR: UInt64 = 0x94D049BB133111EB
 
 
 def new_stream(random: Random) -> int:
@@ -49,9 +49,9 @@ def advance(state: int) -> int:
     return (state + GOLDEN) & WORD
 
 
-def draw(state: Word) -> Word:
+def draw(state: UInt64) -> UInt64:
     """Return the 64-bit number that belongs to this state."""
-    mixed: Word = ((state ^ (state >> 30)) * _FIRST_FACTOR) & _MASK
+    mixed: UInt64 = ((state ^ (state >> 30)) * _FIRST_FACTOR) & _MASK
     mixed = ((mixed ^ (mixed >> 27)) * _SECOND_FACTOR) & _MASK
     return mixed ^ (mixed >> 31)
 
@@ -67,7 +67,7 @@ def stream(seed: int, *address: object) -> int:
     return int.from_bytes(blake2b(text.encode(), digest_size=8).digest(), "big")
 
 
-def number(key: Word, ordinal: Word) -> Word:
+def number(key: UInt64, ordinal: UInt64) -> UInt64:
     """Return the 64-bit number of that ordinal under a key."""
     return draw((key + ordinal * _STEP) & _MASK)
 

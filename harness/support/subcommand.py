@@ -36,7 +36,7 @@ POLL_SECONDS = 0.01
 
 
 class Subcommand:
-    """A running `splitbrain WORDS --store STORE --json`, which is expected to take `seconds`.
+    """A running `splitbrain INVARIANTS --store STORE --json`, which is expected to take `seconds`.
 
     If it is overdue or prints no verdict, its verdict has `"error": "harness"` and says so in `reason`.
 

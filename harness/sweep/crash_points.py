@@ -95,7 +95,7 @@ class DiskSteps(Steps):
 
     per_run = 1
     """Whatever a crash has damaged stays on the disk, where a later one could be blamed for it or mend it."""
-    own_gate = "triggers-fired"
+    own_sanity_check = "triggers-fired"
     tiers = tuple(TIERS.values())
 
     def __init__(self, space: RealSpace) -> None:
@@ -138,8 +138,12 @@ class DiskSteps(Steps):
                 f"Points may be missing, since a run that learned them was undecided: {verdict['reason']}"
             )
         self._node_count = len(outcome.nodes)
-        restarts = (life for node in outcome.nodes for life in node.lives[1:])
-        seconds = [(life.up - life.started) / SECOND for life in restarts if life.up is not None]
+        restarts = (incarnation for node in outcome.nodes for incarnation in node.lives[1:])
+        seconds = [
+            (incarnation.up - incarnation.started) / SECOND
+            for incarnation in restarts
+            if incarnation.up is not None
+        ]
         self._start_seconds = max([self._start_seconds, *seconds])
         for point in sorted(outcome.crash_points, key=lambda point: point.seen):
             for in_recovery, count in ((False, point.watched), (True, point.recovering)):

@@ -74,7 +74,7 @@ class MessageSteps(Steps):
     """
 
     per_run = 60
-    own_gate = TRIALS_RAN
+    own_sanity_check = TRIALS_RAN
     tiers = tuple(TIERS.values())
 
     def __init__(self, usual: Prepared, faults: Sequence[str] | None, lease: float | None) -> None:

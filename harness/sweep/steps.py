@@ -49,7 +49,7 @@ class Steps(ABC):
 
     per_run: ClassVar[int]
     """How many experiments share a cluster at most."""
-    own_gate: ClassVar[str]
+    own_sanity_check: ClassVar[str]
     """The sanity check that fails when one experiment of a run misses its step. The others still count."""
     tiers: ClassVar[tuple[str, ...]]
     """What each tier tries, from tier 1."""

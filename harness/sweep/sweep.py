@@ -235,8 +235,8 @@ class Sweep:
 
     def _is_decided(self, verdict: Mapping[str, Any]) -> bool:
         """Return whether a run is decided. A missed step doesn't count: it concerns one experiment only."""
-        failed = {gate["gate"] for gate in verdict["gates"] if not gate["held"]}
-        return failed <= {self.steps.own_gate} and all(
+        failed = {sanity_check["gate"] for sanity_check in verdict["gates"] if not sanity_check["held"]}
+        return failed <= {self.steps.own_sanity_check} and all(
             check["valid"] != "unknown" for check in verdict["checks"]
         )
 

@@ -14,7 +14,7 @@ from .failures import IdleStep
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from ..backends.lives import NodeRecord
+    from ..backends.incarnations import NodeRecord
     from ..faults.occurrence import Occurrence
 
 
@@ -85,4 +85,7 @@ def why_fault_was_idle(
 def _has_started(node: NodeRecord, fault: Occurrence) -> bool:
     """Return whether a node that was down has started before a fault ended."""
     planned = round(fault.entry.instant * SECOND)
-    return any(life.started >= planned and life.started < (fault.ended or life.end) for life in node.lives)
+    return any(
+        incarnation.started >= planned and incarnation.started < (fault.ended or incarnation.end)
+        for incarnation in node.lives
+    )

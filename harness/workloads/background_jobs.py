@@ -59,7 +59,7 @@ class BackgroundJobs(Workload):
     name = "background-jobs"
     summary = "submit jobs to workers that note their start and end; drain after recovery"
     functions = ("submit",)
-    promises = ("jobs-were-submitted",)
+    checked_properties = ("jobs-were-submitted",)
     usual_promises = ("jobs-end",)
     awaited_notes = (END,)
     options = {"patience": 60.0}

@@ -21,7 +21,8 @@ free to check, and checking is nearly linear.
 
 A run uses a workload in this order. `settle` completes the options. `generator` supplies the operations
 during the faults and the recovery, and `final_generator` those after it. Then `read_back` and `write_back`
-give the operations that try each key once more. Last, the history is checked against `model` and `promises`.
+give the operations that try each key once more. Last, the history is checked against `model` and
+`checked_properties`.
 
 A *function* is the name of an operation, such as "read". A *note* is a node's report of its own state. An
 *adapter* is the class that connects an unmodified server to the harness.
@@ -31,6 +32,8 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any, ClassVar
+
+from splitbrain.systems.earlier_names import EarlierName
 
 from ..errors import UsageError
 from ..generators import PENDING, Answer, Completion, Context, Event, Generator
@@ -83,8 +86,9 @@ class Workload(ABC):
     """Operations that come only at the end or after certain replies. No sanity check requires them."""
     optional_functions: ClassVar[tuple[str, ...]] = ()
     """Operations that it sends only to an adapter that has a method for them."""
-    promises: ClassVar[tuple[str, ...]] = ()
+    checked_properties: ClassVar[tuple[str, ...]] = ()
     """The properties checked in every run. Without a `model` they replace linearizability."""
+    promises: ClassVar[Any] = EarlierName("checked_properties")
     usual_promises: ClassVar[tuple[str, ...]] = ()
     """Those that are also checked if the system claims nothing but a level of consistency."""
     awaited_notes: ClassVar[tuple[str, ...]] = ()

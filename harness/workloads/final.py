@@ -10,7 +10,7 @@ An element that a final read lacks is:
     missing-elements  if another read has it, but this was the client's last. That is INVALID, but on a
                       running system UNKNOWN if some endpoint has the whole set
     late-elements     if another read has it, and the client has read again. That is VALID, unless the
-                      adapter's own `promises`, or `--property`, name `linearizable`
+                      adapter's own `checked_properties`, or `--property`, name `linearizable`
 """
 
 from __future__ import annotations

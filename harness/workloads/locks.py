@@ -22,7 +22,7 @@ class LockWorkload(Workload):
 
     name = "lock"
     summary = "acquire a lock, read and write the value that it guards, release it"
-    promises = ("one-holder",)
+    checked_properties = ("one-holder",)
     functions = ("acquire",)
     other_functions = ("read", "write", "release")
     options = {"locks": 6, "reads": 5}

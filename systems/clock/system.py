@@ -20,7 +20,7 @@ class Clocks(System):
     clock_bound = 0.001
     settings = {"drift": clock_bound, "interval": 0.3, "most_error": 1.0, "reserve": 0.2}
     variations = {"interval": (0.05, 1.0), "reserve": (0.02, 0.5)}
-    promises = ("timestamps",)
+    checked_properties = ("timestamps",)
     recovery = 2.0
     progress = (NotePattern("synchronised"),)
     milestones = {

@@ -16,7 +16,7 @@ class EventualKv(System):
     client = SessionRequests("get", "put", "delete", unrepeatable=("put", "delete"))
     workloads = ("sessions",)
     takes = "all"
-    promises = ("session-guarantees", "convergence")
+    checked_properties = ("session-guarantees", "convergence")
     settings = {"interval": 0.05}
     variations = {"interval": (0.02, 0.1)}
     tolerates = (*System.tolerates, "reorder")

@@ -19,7 +19,7 @@ from typing import TYPE_CHECKING
 
 from ..key_value import KeyValueMachine
 from ..node import Node, Request
-from .words import WORDS
+from .invariants import INVARIANTS
 
 if TYPE_CHECKING:
     from ..contract import Json
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 class KvNode(Node):
     """A single node that keeps a key-value map durable."""
 
-    kept_words = WORDS
+    checked_invariants = INVARIANTS
 
     def setup(self) -> None:
         self.machine = KeyValueMachine()

@@ -22,7 +22,7 @@ class LoadBalancer(System):
         "retry": 0.2,
     }
     variations = {"policy": ("random", "round-robin", "least-loaded"), "retry": (0.05,)}
-    promises = ("exactly-once", "balance")
+    checked_properties = ("exactly-once", "balance")
     tolerates = (*System.tolerates, "reorder")
     recovery = 2.0
     progress = (NotePattern("routed"), NotePattern("executed"))

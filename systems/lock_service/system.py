@@ -60,7 +60,7 @@ class LockService(RaftSystem):
         "clock-jump",
     )
     membership = False
-    promises = (*RaftSystem.promises, "mutual-exclusion")
+    checked_properties = (*RaftSystem.checked_properties, "mutual-exclusion")
     bugs = tuple(BUGS)
 
     @staticmethod

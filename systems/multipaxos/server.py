@@ -28,9 +28,9 @@ from typing import TYPE_CHECKING
 
 from .. import is_majority
 from .acceptor import Ballot, Proposal
+from .invariants import INVARIANTS
 from .learner import MAX_SLOTS_AHEAD
 from .snapshots import Snapshots
-from .words import WORDS
 
 if TYPE_CHECKING:
     from .. import Json, Request
@@ -41,7 +41,7 @@ class Server(Snapshots):
     """Plays all three roles, as each server does in section 3."""
 
     once = False  # which requests were carried out is a part of the replicated state
-    kept_words = WORDS
+    checked_invariants = INVARIANTS
 
     def setup(self) -> None:
         super().setup()

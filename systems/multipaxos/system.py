@@ -1,9 +1,9 @@
 """Describes Multi-Paxos to the harness: its nodes, its workloads, and what it claims.
 
-`settings` are the nodes' defaults, and `variations` other values that a search tries. `promises` are the
-properties to check. The system must survive the faults in `tolerates`, and serve again within `recovery`
-seconds. `progress` and `milestones` name the nodes' notes that show work, and the events that tests should
-reach. `systems/system.py` explains each field.
+`settings` are the nodes' defaults, and `variations` other values that a search tries. `checked_properties`
+are the properties to check. The system must survive the faults in `tolerates`, and serve again within
+`recovery` seconds. `progress` and `milestones` name the nodes' notes that show work, and the events that
+tests should reach. `systems/system.py` explains each field.
 """
 
 from .. import Leader, NotePattern, Role, System
@@ -37,7 +37,7 @@ class MultiPaxos(System):
     redirects_clients = True
     bounded_log = True
     catches_up = {"applied": "slot", "snapshot-installed": "slot"}
-    promises = ("linearizable", "consensus", "state-machine-safety")
+    checked_properties = ("linearizable", "consensus", "state-machine-safety")
     tolerates = (*System.tolerates, "reorder", "slow-disk", "clock-jump", "clock-skew")
     clock_bound = 0.2  # for progress only: decisions depend on no clock
     leaders = {"leader": Leader("elected", rank_by="ballot", flag="leads")}

@@ -9,7 +9,7 @@ again for each record. A message is sent only once all earlier records are durab
 from typing import NamedTuple
 
 from .. import Json, Node
-from .words import WORDS
+from .invariants import INVARIANTS
 
 
 class Proposal(NamedTuple):
@@ -30,7 +30,7 @@ class Acceptor(Node):
     before any answer tells of them, so that a crash can't take back a promise.
     """
 
-    kept_words = WORDS
+    checked_invariants = INVARIANTS
 
     def setup(self) -> None:
         self.promised: dict[str, list[Json]] = {}  # key -> the highest ballot answered

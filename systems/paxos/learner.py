@@ -1,13 +1,13 @@
 """A Paxos learner (Lamport 2001, section 2.3), which counts the acceptors' acceptances."""
 
 from .. import Json, Node, is_majority
-from .words import WORDS
+from .invariants import INVARIANTS
 
 
 class Learner(Node):
     """Finds out which values were chosen. An entry of `chosen` never changes, but a crash loses all."""
 
-    kept_words = WORDS
+    checked_invariants = INVARIANTS
 
     def setup(self) -> None:
         self.acceptances: dict[tuple[Json, ...], set[str]] = {}  # key and ballot -> who has accepted

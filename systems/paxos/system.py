@@ -1,9 +1,9 @@
 """Describes Paxos to the harness: its nodes, its clients, and what it claims.
 
-`settings` are the nodes' defaults, and `variations` other values that a search tries. `promises` are the
-properties to check. The system must survive the faults in `tolerates`, and serve again within `recovery`
-seconds. `progress` and `milestones` name the nodes' notes that show work, and the events that tests should
-reach. `systems/system.py` explains each field.
+`settings` are the nodes' defaults, and `variations` other values that a search tries. `checked_properties`
+are the properties to check. The system must survive the faults in `tolerates`, and serve again within
+`recovery` seconds. `progress` and `milestones` name the nodes' notes that show work, and the events that
+tests should reach. `systems/system.py` explains each field.
 """
 
 from collections.abc import Mapping, Sequence
@@ -51,7 +51,7 @@ class Paxos(System):
         "attempt_timeout": (0.05, 0.6),  # short enough to get to the next proposer within an operation
         "compact_after": (5, 40),
     }
-    promises = ("linearizable", "consensus")
+    checked_properties = ("linearizable", "consensus")
     recovery = 2.0  # with up to 50,000 keys (`benchmarks/acceptor_restart.py`)
     tolerates = (*System.tolerates, "reorder", "slow-disk", "clock-jump", "clock-skew")
     clock_bound = 0.2  # for progress only: decisions depend on no clock

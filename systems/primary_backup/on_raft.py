@@ -71,7 +71,7 @@ class PrimaryBackupOnRaft(PrimaryBackup):
     variations = {**PrimaryBackup.variations, "snapshot_after": (3,)}
     leaders = {**PrimaryBackup.leaders, **RaftSystem.leaders}
     takes = "all"
-    promises = (*PrimaryBackup.promises, "raft")
+    checked_properties = (*PrimaryBackup.checked_properties, "raft")
     bugs = ()
 
     @classmethod

@@ -44,8 +44,8 @@ order, each after what it uses:
     node.py           `RaftNode`: all parts together, and which rule handles which event
 
 The core of the paper is in `storage.py`, `state.py`, `follower.py`, `replication.py` and `election.py`.
-`system.py`, `settings.py`, `words.py` and `phrases.py` describe Raft to the harness. `bugs/` has the node
-with one rule removed, and `plans/` has the faults that expose those bugs.
+`system.py`, `settings.py`, `invariants.py` and `phrases.py` describe Raft to the harness. `bugs/` has the
+node with one rule removed, and `plans/` has the faults that expose those bugs.
 """
 
 from .system import RaftSystem

@@ -55,12 +55,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from .invariants import INVARIANTS
 from .joining import Joining
 from .membership import Membership
 from .reads import Reads
 from .sessions import ClientSessions
 from .storage import Durability
-from .words import WORDS
 
 if TYPE_CHECKING:
     from ..contract import Body, Json
@@ -74,7 +74,7 @@ class RaftNode(Joining, Reads, ClientSessions, Membership):
     """One server of the cluster."""
 
     once = False  # its clients' sessions are replicated (thesis 6.3)
-    kept_words = WORDS
+    checked_invariants = INVARIANTS
 
     def started(self) -> None:
         """Start as a follower with the recovered state (5.1, 5.2, figure 2)."""

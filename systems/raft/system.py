@@ -44,7 +44,7 @@ class RaftSystem(System):
     }
     leaders = {"leader": Leader("role", {"role": "leader"}, rank_by="term")}
     progress = (NotePattern("elected"), NotePattern("committed"))
-    promises: ClassVar[tuple[str, ...]] = ("linearizable", "raft")
+    checked_properties: ClassVar[tuple[str, ...]] = ("linearizable", "raft")
     milestones = {
         "election": NotePattern("elected"),
         "truncation": NotePattern("truncated"),

@@ -17,7 +17,7 @@ class ShardedKv(System):
     workloads = ("kv", "register")
     takes = "all"
     settings = {**RaftSystem.settings, "publish": 0.1, "retry": 0.1}
-    promises = ("linearizable", "raft", "shard-ownership", "placement")
+    checked_properties = ("linearizable", "raft", "shard-ownership", "placement")
     leaders = RaftSystem.leaders
     tolerates_outsiders = True
     redirects_clients = True

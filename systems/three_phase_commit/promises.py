@@ -3,7 +3,7 @@
 from collections.abc import Iterator, Mapping
 from itertools import pairwise
 
-from .. import Broken, Promise, Run
+from .. import Broken, Property, Run
 from ..contract import SECOND
 from ..two_phase_commit.promises import doubts
 
@@ -11,7 +11,7 @@ MAX_DOUBT_NS = 5 * SECOND
 """How long a participant may be in doubt after the last crash of another site."""
 
 
-class NeverBlocks(Promise):
+class NeverBlocks(Property):
     """A participant that voted yes, and stays up, learns the outcome soon, whichever other sites are down."""
 
     name = "never-blocks"

@@ -17,7 +17,7 @@ class ThreePhaseCommit(System):
     takes = "all"
     settings = {"vote_timeout": 0.3, "retry": 0.1, "heartbeat": 0.1, "patience": 2.0}
     variations = {"vote_timeout": (0.05,), "retry": (0.02, 0.5)}
-    promises = ("strict-serializable", "atomic-commitment", "./promises.py:NeverBlocks")
+    checked_properties = ("strict-serializable", "atomic-commitment", "./promises.py:NeverBlocks")
     tolerates = ("kill", "power-cut")
     recovery = 2.0
     progress = (NotePattern("decided", {"outcome": "commit"}),)

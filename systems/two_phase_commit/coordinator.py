@@ -13,7 +13,7 @@ commits. Messages and answers wait until all earlier records are durable.
 from typing import NamedTuple
 
 from .. import ABORT, Json, Node, Request
-from .words import WORDS
+from .invariants import INVARIANTS
 
 
 class Voting(NamedTuple):
@@ -28,7 +28,7 @@ class Voting(NamedTuple):
 class Coordinator(Node):
     """Decides transactions."""
 
-    kept_words = WORDS
+    checked_invariants = INVARIANTS
 
     def setup(self) -> None:
         self.voting: dict[str, Voting] = {}

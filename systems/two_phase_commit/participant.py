@@ -15,7 +15,7 @@ import re
 from typing import NamedTuple
 
 from .. import Json, Node, act, fits
-from .words import WORDS
+from .invariants import INVARIANTS
 
 
 class Prepared(NamedTuple):
@@ -35,7 +35,7 @@ def serial_number(txn: str) -> list[int]:
 class Participant(Node):
     """Holds cells, and changes those of a transaction together with all others or not at all."""
 
-    kept_words = WORDS
+    checked_invariants = INVARIANTS
 
     def setup(self) -> None:
         self.cells: dict[str, Json] = {}

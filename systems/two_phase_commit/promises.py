@@ -9,15 +9,15 @@ of the log after a crash (`again`). It ends at `decided`, or at a `restored` sna
 
 from collections.abc import Iterator, Mapping
 
-from .. import Broken, Promise, Run
+from .. import Broken, Property, Run
 from ..contract import SECOND
-from ..promise import NodeNote, of_kind
+from ..properties import NodeNote, of_kind
 
 MAX_DOUBT_NS = 3 * SECOND
 """How long a participant may be in doubt while nothing disturbs it or the coordinator."""
 
 
-class BlocksOnlyWithoutCoordinator(Promise):
+class BlocksOnlyWithoutCoordinator(Property):
     """A participant that voted yes learns the outcome soon, unless the coordinator can't tell it."""
 
     name = "blocks-only-without-coordinator"

@@ -1,9 +1,9 @@
 """Describes two-phase commit to the harness: its nodes, its clients, and what it claims.
 
-`settings` are the nodes' defaults, and `variations` other values that a search tries. `promises` are the
-properties to check. The system must survive the faults in `tolerates`, and serve again within `recovery`
-seconds. `progress` and `milestones` name the nodes' notes that show work, and the events that tests should
-reach. `systems/system.py` explains each field.
+`settings` are the nodes' defaults, and `variations` other values that a search tries. `checked_properties`
+are the properties to check. The system must survive the faults in `tolerates`, and serve again within
+`recovery` seconds. `progress` and `milestones` name the nodes' notes that show work, and the events that
+tests should reach. `systems/system.py` explains each field.
 """
 
 from .. import ABORT, NotePattern, Role, System, Transactions, Up
@@ -24,7 +24,11 @@ class TwoPhaseCommit(System):
     settings = {"vote_timeout": 0.3, "retry": 0.1, "compact_after": 1000}
     bounded_log = True
     variations = {"vote_timeout": (0.05,), "retry": (0.02, 0.5), "compact_after": (5, 40)}
-    promises = ("strict-serializable", "atomic-commitment", "./promises.py:BlocksOnlyWithoutCoordinator")
+    checked_properties = (
+        "strict-serializable",
+        "atomic-commitment",
+        "./promises.py:BlocksOnlyWithoutCoordinator",
+    )
     tolerates = (*System.tolerates, "reorder", "clock-jump", "clock-skew")
     clock_bound = 0.2  # for progress only: decisions depend on no clock
     recovery = 2.0

@@ -14,10 +14,10 @@ from splitbrain.agent.servers import events
 from splitbrain.agent.servers.events import Events, variables
 from splitbrain.checkers.protocols.assertions import Assertions, coverage_of
 from splitbrain.checkers.protocols.notes import read_notes
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.judging.remarks.node_events import remarks_on_events
-from splitbrain.systems.promise import Run
+from splitbrain.systems.properties import Run
 
 
 class Node:

@@ -23,8 +23,12 @@ def without_primary(splitbrain, tmp_path):
         ended = splitbrain(
             "run", f"{SYSTEMS}:{system}", "--on", on, "--plan", path, "--seed", 1, "--rate", 50
         )
-        (gate,) = (gate for gate in ended.verdict["gates"] if gate["gate"] == "served-during-faults")
-        return ended, gate
+        (sanity_check,) = (
+            sanity_check
+            for sanity_check in ended.verdict["gates"]
+            if sanity_check["gate"] == "served-during-faults"
+        )
+        return ended, sanity_check
 
     return run
 
@@ -38,16 +42,16 @@ def test_a_store_that_never_fails_over_but_claims_to_is_detected_in_simulation(w
 @pytest.mark.slow
 @pytest.mark.cluster
 def test_on_processes_it_makes_the_run_inconclusive(without_primary):
-    ended, gate = without_primary("NeverFailsOver", "local")
+    ended, sanity_check = without_primary("NeverFailsOver", "local")
     assert ended.code == 2
-    assert not gate["held"]
+    assert not sanity_check["held"]
 
 
 @pytest.mark.slow
 def test_one_that_claims_to_need_its_primary_passes_and_says_how_little_it_claims(without_primary):
-    ended, gate = without_primary("Honest", "sim")
+    ended, sanity_check = without_primary("Honest", "sim")
     assert ended.code == 0, ended.verdict["reason"]
-    assert gate["observed"] == {"asked": 0, "claimed": 0, "of": 1}
+    assert sanity_check["observed"] == {"asked": 0, "claimed": 0, "of": 1}
 
 
 @pytest.mark.slow

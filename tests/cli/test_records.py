@@ -69,8 +69,8 @@ def shorten(path, share):
 
 
 def named(verdict):
-    (gate,) = [each for each in verdict["gates"] if each["gate"] == "files-complete"]
-    return gate["observed"]
+    (sanity_check,) = [each for each in verdict["gates"] if each["gate"] == "files-complete"]
+    return sanity_check["observed"]
 
 
 @pytest.mark.costly
@@ -115,7 +115,9 @@ def test_what_remains_may_prove_the_violation_all_the_same(detected, judged):
     shorten(detected / "history.jsonl", 0.5)
     code, verdict = judged(detected)
     assert code == 1
-    assert "files-complete" in {gate["gate"] for gate in verdict["gates"] if not gate["held"]}
+    assert "files-complete" in {
+        sanity_check["gate"] for sanity_check in verdict["gates"] if not sanity_check["held"]
+    }
 
 
 def test_a_history_that_lost_a_line_in_its_middle_proves_no_violation(healthy, judged):

@@ -33,7 +33,7 @@ def test_a_healthy_raft_under_partitions_crashes_and_pauses_is_valid_and_every_g
     ended = judged("run", "raft", "--faults", "partition,kill,pause", "--time-limit", 10, "--seed", 1)
     assert ended.code == 0, ended.verdict.get("reason")
     assert ended.verdict["valid"] is True
-    assert ended.failed_gates == set()
+    assert ended.failed_sanity_checks == set()
     checked = {check["checker"] for check in ended.verdict["checks"]}
     # Whether a log grows long enough to be checked depends on the machine's speed.
     assert checked - {"bounded-log", "members-catch-up"} == {"linearizable", "raft", "crash"}
@@ -77,7 +77,7 @@ def test_a_missed_bound_has_an_exit_code_of_its_own_and_leaves_the_run_valid(sha
     ended = shared_run(*QUIET)
     assert ended.code == 3
     assert ended.verdict["valid"] is True
-    assert ended.failed_gates == set()
+    assert ended.failed_sanity_checks == set()
     (bound,) = ended.verdict["requirements"]
     assert (bound["requirement"], bound["held"]) == ("p50<=0.000001ms", False)
     assert bound["observed"] > 0
@@ -101,8 +101,8 @@ def test_a_run_in_which_hardly_anything_happened_is_inconclusive_and_names_the_g
     ended = splitbrain("run", "kv", "--faults", "none", "--time-limit", 1, "--rate", "0.5", "--seed", 1)
     assert ended.code == 2
     assert ended.verdict["valid"] == "unknown"
-    assert ended.failed_gates
-    assert all(gate in ended.verdict["reason"] for gate in ended.failed_gates)
+    assert ended.failed_sanity_checks
+    assert all(sanity_check in ended.verdict["reason"] for sanity_check in ended.failed_sanity_checks)
 
 
 @pytest.mark.slow
@@ -176,7 +176,7 @@ def test_after_a_killed_controller_no_process_is_left_and_its_run_can_be_judged(
     (directory,) = tmp_path.glob("store/raft/*-1")
     judged = splitbrain("check", directory)
     assert judged.code == 2
-    assert "ran-to-its-end" in judged.failed_gates
+    assert "ran-to-its-end" in judged.failed_sanity_checks
     assert judged.verdict["reason"].startswith("splitbrain exited before the run was finished")
 
 
@@ -294,11 +294,11 @@ def test_fail_fast_stops_a_run_at_the_first_violation_with_the_verdict_of_a_chec
 def test_fail_fast_lets_a_healthy_run_go_on_to_its_end(judged):
     ended = judged("run", "kv", "--faults", "none", "--seed", 1, "--fail-fast", "--time-limit", 2)
     assert ended.code == 0, ended.verdict.get("reason")
-    assert ended.failed_gates == set()
+    assert ended.failed_sanity_checks == set()
 
 
 HASTY = """
-from splitbrain.systems.promise import Broken, Promise
+from splitbrain.systems.properties import Broken, Promise
 
 class Hasty(Promise):
     name, summary = "hasty", "it objects to what it later finds in order"

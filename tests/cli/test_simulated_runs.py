@@ -30,7 +30,7 @@ def test_a_healthy_raft_is_valid_in_simulation_and_every_gate_holds(splitbrain):
     faults = ("--faults", "partition,kill,pause")
     ended = splitbrain("run", "raft", "--on", "sim", *faults, "--time-limit", 20, "--seed", 1, "--rate", 60)
     assert ended.code == 0, ended.verdict.get("reason")
-    assert ended.failed_gates == set()
+    assert ended.failed_sanity_checks == set()
     checked = {check["checker"] for check in ended.verdict["checks"]}
     assert checked >= {"linearizable", "raft", "crash", "liveness"}
     assert ended.verdict["trace"]
@@ -140,10 +140,10 @@ def test_a_node_that_reads_the_clock_makes_a_simulated_run_inconclusive_and_name
         *("--on", "sim", "--faults", "none", "--time-limit", 3, "--seed", 1, "--rate", 20),
     )
     assert ended.code == 2
-    assert ended.failed_gates == {"trace-repeats"}
-    (gate,) = [each for each in ended.verdict["gates"] if each["gate"] == "trace-repeats"]
-    assert "read-clock" in gate["observed"]
-    assert "time.time_ns" in gate["observed"]
+    assert ended.failed_sanity_checks == {"trace-repeats"}
+    (sanity_check,) = [each for each in ended.verdict["gates"] if each["gate"] == "trace-repeats"]
+    assert "read-clock" in sanity_check["observed"]
+    assert "time.time_ns" in sanity_check["observed"]
 
 
 @pytest.mark.slow

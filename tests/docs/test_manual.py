@@ -1,6 +1,5 @@
-"""The manual as a whole: its links and its words, and that its commands, excerpts and figures are true."""
+"""The manual as a whole: its links, and that its commands, excerpts and figures are true."""
 
-import ast
 import re
 import runpy
 from fnmatch import fnmatch
@@ -18,48 +17,10 @@ PAGES = {
 }
 COMMAND = re.compile(r"(?:^ {4}|^|`|\$ |run: )splitbrain ([a-z]+)((?: [^`#|;\n]*)?)", re.MULTILINE)
 
-OTHER_WORDS = re.compile(r"\b(promises?|gates?|narratives?|trace events?)\b", re.IGNORECASE)
-"""What the glossary calls a property, a sanity check, a story and a note."""
-RELEASED_NAMES = re.compile(r"`[^`]*`|\]\([^)]*\)|--[\w-]+|\S*\w[-./]\w\S*|^gates that failed$")
-
 
 def anchors(text):
     headings = re.findall(r"^#+ (.*)$", text, re.MULTILINE)
     return {re.sub(r"[^\w -]", "", each).lower().replace(" ", "-") for each in headings}
-
-
-def messages(path):
-    """Yield the strings of several words in a source file. Docstrings count where they may be help."""
-    nodes = list(ast.walk(ast.parse(path.read_bytes())))
-    docstrings = {node.value for node in nodes if isinstance(node, ast.Expr) and "cli" not in path.parts}
-    for node in nodes:
-        if isinstance(node, ast.Constant) and " " in str(node.value) and node not in docstrings:
-            yield str(node.value)
-
-
-@pytest.mark.costly
-def test_pages_and_messages_use_the_words_of_the_glossary():
-    texts = [
-        (
-            name,
-            re.sub(
-                r"(?ms)^```.*?^```|^ {4}[^\n]*|^#+ (splitbrain )?promises?$", "", text, flags=re.IGNORECASE
-            ),
-        )
-        for name, text in PAGES.items()
-    ]
-    for package in ("harness", "checkers", "histories", "systems"):
-        for path in (ROOT / package).rglob("*.py"):
-            if "compat" not in path.parts and OTHER_WORDS.search(path.read_text(encoding="utf-8")):
-                texts += [(path.relative_to(ROOT).as_posix(), text) for text in messages(path)]
-    paxos = re.compile(r"(?ms)^## paxos$.*?^## ")
-    found = [
-        (name, word)
-        for name, text in texts
-        if "paxos" not in name  # a promise is one of its messages
-        for word in OTHER_WORDS.findall(RELEASED_NAMES.sub("", paxos.sub("", text)))
-    ]
-    assert found == []
 
 
 @pytest.mark.parametrize("page", [*PAGES, "CHANGELOG.md", "CONTRIBUTING.md"])

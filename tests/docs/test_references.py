@@ -18,9 +18,9 @@ from splitbrain.judging import (
     catching_up,
     closing,
     elections,
+    invariants,
     log_growth,
     outage_context,
-    words,
 )
 from splitbrain.judging.rules import judgement
 from splitbrain.verdict import CHECKS
@@ -62,7 +62,7 @@ def test_a_reference_is_up_to_date(folder):
 
 def test_the_catalog_explains_each_check_that_the_judge_names():
     named = {
-        *(administration.CHECK, catching_up.CHECK, elections.CHECK, log_growth.CHECK, words.CHECK),
+        *(administration.CHECK, catching_up.CHECK, elections.CHECK, log_growth.CHECK, invariants.CHECK),
         *(closing.CLOSING, judgement.CRASH_CHECK, liveness.CHECKER, *outage_context.CHECKS_OF_SERVICE),
     }
     assert named <= CHECKS.keys()

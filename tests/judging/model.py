@@ -11,7 +11,7 @@ from types import SimpleNamespace
 
 from msgspec.structs import replace
 
-from splitbrain.backends.lives import KILL, STOP, Life, NodeRecord
+from splitbrain.backends.incarnations import KILL, STOP, IncarnationRecord, NodeRecord
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.faults.status import PlanStatus
 from splitbrain.generators import Completion
@@ -156,7 +156,7 @@ class Run:
                 protocol="own",
                 startup=STARTUP,
                 up_when="running" if role == "worker" else "listening",
-                lives=[Life(started=-TICK, up=0)],
+                lives=[IncarnationRecord(started=-TICK, up=0)],
             )
             for name, role in cluster.roles.items()
         }
@@ -174,17 +174,17 @@ class Run:
     # The cluster.
 
     def is_up(self, node):
-        life = self.nodes[node].lives[-1]
-        return node != self.held and life.up is not None and life.ended is None
+        incarnation = self.nodes[node].lives[-1]
+        return node != self.held and incarnation.up is not None and incarnation.ended is None
 
     def works(self, node):
-        life = self.nodes[node].lives[-1]
+        incarnation = self.nodes[node].lives[-1]
         slowness = self.cluster.catch_up_time * TICK
-        if node == "db" or (life.started < 0 and node in self.apis):
+        if node == "db" or (incarnation.started < 0 and node in self.apis):
             slowness = 0
         elif node in self.apis and (self.cluster.layout != "equals" or len(self.apis) == 1):
             slowness = min(slowness, SECOND)  # the system depends on it, and claims to recover
-        return self.is_up(node) and self.now >= life.up + slowness
+        return self.is_up(node) and self.now >= incarnation.up + slowness
 
     def is_overloaded(self):
         restarted = max(node.lives[-1].started for node in self.nodes.values())
@@ -296,15 +296,15 @@ class Run:
     def move_processes(self):
         policy = self.cluster.has_restart_policy
         for name, node in self.nodes.items():
-            life = node.lives[-1]
+            incarnation = node.lives[-1]
             if name == self.held:
                 continue
-            if life.ended is not None:
-                if life.restarts and self.now >= life.ended + 2 * TICK:
+            if incarnation.ended is not None:
+                if incarnation.restarts and self.now >= incarnation.ended + 2 * TICK:
                     node.start(self.now)
-            elif life.up is None:
-                self.come_up(name, life)
-            elif self.now < life.up + self.defect_delay():
+            elif incarnation.up is None:
+                self.come_up(name, incarnation)
+            elif self.now < incarnation.up + self.defect_delay():
                 pass
             elif self.shows(name, "exits", "segfaults"):
                 is_segfault = self.cluster.defect.symptom == "segfaults"
@@ -317,13 +317,13 @@ class Run:
     def defect_delay(self):
         return self.cluster.defect.delay * TICK if self.cluster.defect else 0
 
-    def come_up(self, name, life):
+    def come_up(self, name, incarnation):
         if name == self.has_bad_disk and self.cluster.gives_up_on_bad_disk:
             self.end(name, "exit status 1")
         elif self.shows(name, "never-comes-up"):
-            if self.now >= life.started + STARTUP * SECOND:
+            if self.now >= incarnation.started + STARTUP * SECOND:
                 self.end(name, "nothing listened", overdue=True)
-        elif self.now >= life.started + self.cluster.start_time * TICK:
+        elif self.now >= incarnation.started + self.cluster.start_time * TICK:
             self.nodes[name].update({"up": self.now})
 
     def tick(self, *, is_asking=True):
@@ -375,7 +375,7 @@ class Run:
         if kind in RESTARTING:
             self.has_bad_disk = node if kind == "wiped-disk" else None
             self.nodes[node].start(self.now)
-            while (life := self.nodes[node].lives[-1]).up is None and life.ended is None:
+            while (incarnation := self.nodes[node].lives[-1]).up is None and incarnation.ended is None:
                 self.tick()
         self.partial_failures = 0  # until now the fault was on
         evidence = ({**ACTIONS[kind], "node": node},) if kind in ACTIONS else ()
@@ -394,10 +394,10 @@ class Run:
             attempts=self.attempts,
             now=self.now,
             faults=self.records.recent() if recent else self.faults,
-            nodes=self.records.recent_lives(self.nodes) if recent else self.nodes,
+            nodes=self.records.recent_incarnations(self.nodes) if recent else self.nodes,
             ending=self.ending,
             jobs=self.jobs,
-            job_patience=JOB_PATIENCE * SECOND if self.cluster.workload == "jobs" else 0,
+            job_timeout=JOB_PATIENCE * SECOND if self.cluster.workload == "jobs" else 0,
         )
 
     def record(self, **fields):
@@ -443,7 +443,7 @@ class Run:
         visits = Round(
             lambda key: key,
             control=self.attempts.all.last_served().key,
-            patience=waiting.patience_with_keys(facts),
+            patience=waiting.liveness_timeout_of_keys(facts),
             must_serve_kind=lambda: waiting.must_serve_kind(self.facts(), f, facts.now),
             is_divided=divides_keys(facts, f),
             needs_ok=True,

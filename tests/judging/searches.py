@@ -22,7 +22,7 @@ from splitbrain.search.real.space import open_space
 from splitbrain.search.real.verdict import verdict_of
 from splitbrain.support.subcommand import Subcommand
 from splitbrain.systems.contract import SECOND
-from splitbrain.verdict import Gate, conclude
+from splitbrain.verdict import SanityCheck, conclude
 from tests.judging.model import NEEDED, RECOVERY, STARTUP, TICK, Cluster, Defect, Run
 
 FAULTS = ("kill", "pause")
@@ -119,7 +119,7 @@ class TimedRun(Run):
         judgement = judge_facts(facts, interrupted=self.is_cut_off)
         return conclude(
             judgement.checks,
-            gates=[*judgement.gates, Gate("ran-to-its-end", not self.is_cut_off)],
+            gates=[*judgement.gates, SanityCheck("ran-to-its-end", not self.is_cut_off)],
             context=outage_context(judgement, interrupted=self.is_cut_off),
             run=str(folder),
         )

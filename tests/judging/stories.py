@@ -1,6 +1,6 @@
 """Builds the facts of a run by hand. Times are seconds here, and nanoseconds in the facts."""
 
-from splitbrain.backends.lives import KILL, Life, NodeRecord
+from splitbrain.backends.incarnations import KILL, IncarnationRecord, NodeRecord
 from splitbrain.faults.occurrence import FaultRecord
 from splitbrain.judging.rules.attempts import Attempt, Attempts
 from splitbrain.judging.rules.facts import Facts
@@ -57,16 +57,20 @@ def fault(began=5, cleared=6, node="n2", name="kill", action=None, **more):
     return FaultRecord(f"{name}-{began}", name, (node,), **fields | more)
 
 
-def life(started, ended=None, status="exit status 1", *, up=True, **how):
-    return Life(started=ns(started), up=ns(started) if up else None, ended=ns(ended), status=status, **how)
+def incarnation(started, ended=None, status="exit status 1", *, up=True, **how):
+    return IncarnationRecord(
+        started=ns(started), up=ns(started) if up else None, ended=ns(ended), status=status, **how
+    )
 
 
 def killed(at=5):
-    return life(-1, at, asked=KILL)
+    return incarnation(-1, at, asked=KILL)
 
 
 def node(name, *lives, up_when="listening", protocol="own"):
-    return NodeRecord(name=name, protocol=protocol, startup=30, up_when=up_when, lives=[*lives] or [life(-1)])
+    return NodeRecord(
+        name=name, protocol=protocol, startup=30, up_when=up_when, lives=[*lives] or [incarnation(-1)]
+    )
 
 
 def worker(*lives, name="w1"):

@@ -5,7 +5,7 @@ import pytest
 from splitbrain.judging.catching_up import check_catching_up
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.multipaxos import MultiPaxos
-from splitbrain.systems.promise import Disturbance, FaultSpan, NodeNote, Run
+from splitbrain.systems.properties import Disturbance, FaultSpan, NodeNote, Run
 
 
 def applies(node, seconds):

@@ -23,7 +23,7 @@ from splitbrain.systems import Role
 from splitbrain.systems.contract import Member
 from splitbrain.systems.kv import KvSystem
 from splitbrain.systems.kv.node import KvNode
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 from tests.systems.one_node import OneNode
 
 

@@ -13,16 +13,16 @@ from splitbrain.faults.trials import Trial, TrialCall
 from splitbrain.histories import build_history
 from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.keys import final_reads_answered
-from splitbrain.judging.soundness import gates_of_run
+from splitbrain.judging.soundness import sanity_checks_of_run
 from splitbrain.maelstrom.measurements import replies
 from splitbrain.maelstrom.workloads import Echo
 from splitbrain.spec.record import Outcome, RunRecord, damage, describe
 from splitbrain.store.directory import RunDirectory
 from splitbrain.sweep.trials.log import TrialLog, TrialRecord, write_trials
 from splitbrain.sweep.trials.verdict import gates_for_trials
-from splitbrain.verdict import GATES
+from splitbrain.verdict import SANITY_CHECKS
 from tests.judging import stories
-from tests.judging.test_gates import NOTES, gates, operations, record, silent_between
+from tests.judging.test_sanity_checks import NOTES, gates, operations, record, silent_between
 from tests.simulation.failing_cases import spec
 
 EXAMPLES = {}
@@ -44,7 +44,7 @@ def of(**arguments):
 def of_run(results=(), bugs=(), damaged=(), **outcome):
     case = spec("kv", 1, "register", 1, Plan(1, 1.0, 0.0), bugs=bugs)
     stored = RunRecord(started="", spec=case, model="register", outcome=Outcome(ended=1, **outcome))
-    return gates_of_run(list(damaged), stored, stored.outcome, results, "")
+    return sanity_checks_of_run(list(damaged), stored, stored.outcome, results, "")
 
 
 COMPLETED = (
@@ -231,12 +231,15 @@ def one_digit_is_edited(folder):
 
 
 def test_each_sentence_of_the_catalog_has_examples():
-    assert {(name, sentence) for name, sentence, _ in EXAMPLES.values()} == set(GATES.items())
+    assert {(name, sentence) for name, sentence, _ in EXAMPLES.values()} == set(SANITY_CHECKS.items())
 
 
 @pytest.mark.parametrize("title", EXAMPLES)
 def test_a_check_passes_what_its_sentence_allows_and_fails_a_counter_example(title, tmp_path):
     name, _, examples = EXAMPLES[title]
-    fitting, contrary = ({gate.gate for gate in checks if not gate.held} for checks in examples(tmp_path))
+    fitting, contrary = (
+        {sanity_check.gate for sanity_check in checks if not sanity_check.held}
+        for checks in examples(tmp_path)
+    )
     assert name not in fitting
     assert name in contrary

@@ -34,7 +34,7 @@ def blocked(system, *, has_roles, until=30, recovers=True):
 
 def failures(judgement):
     reasons = [check.reason for check in judgement.checks if check.valid is not True]
-    return reasons + [gate.gate for gate in judgement.gates if not gate.held]
+    return reasons + [sanity_check.gate for sanity_check in judgement.gates if not sanity_check.held]
 
 
 def test_several_roles_without_serves_may_block_during_a_fault_and_the_pass_says_so():

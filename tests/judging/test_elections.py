@@ -5,7 +5,7 @@ import pytest
 from splitbrain.judging.elections import check_elections, remarks_on_elections
 from splitbrain.servers import Servers
 from splitbrain.systems.contract import Member
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 from splitbrain.systems.system import System
 
 MEMBERS = [Member(name, name[0], "", {}) for name in ("n1", "n2", "m1")]

@@ -53,7 +53,9 @@ def test_a_leader_with_a_slow_link_has_to_serve_clients_that_wait(system, has_ou
     slow = PlannedFault("slow-1", "slow", 10.0, at=1.0, target="leader", parameters={"delay": 0.15})
     outcome = simulate(replace(run.spec, plan=Plan(1, 12.0, 0.5, (slow,))), run.resolved)
     assessment = assess(run.resolved, outcome)
-    assert [gate.gate for gate in assessment.failed_gates] == ["served-during-faults"] * has_outage
+    assert [sanity_check.gate for sanity_check in assessment.failed_sanity_checks] == [
+        "served-during-faults"
+    ] * has_outage
     assert (bool(assessment.outage), assessment.kinds) == (has_outage, ())
 
 

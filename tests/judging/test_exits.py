@@ -3,7 +3,7 @@
 import pytest
 from msgspec.structs import replace
 
-from splitbrain.backends.lives import KILL, STOP, ChildCrash
+from splitbrain.backends.incarnations import KILL, STOP, ChildCrash
 from splitbrain.judging.rules.exits import crashes, judge_exits
 from splitbrain.judging.rules.staying_up import judge_staying_up, stay_up_time
 from tests.judging.stories import (
@@ -14,8 +14,8 @@ from tests.judging.stories import (
     ending,
     facts,
     fault,
+    incarnation,
     killed,
-    life,
     node,
     ns,
     outcome,
@@ -57,11 +57,13 @@ def ruled(record, *attempts, **more):
     ],
 )
 def test_each_way_to_end(how, expected):
-    assert ruled(node("n2", life(-1, 5.5, **how))) == expected
+    assert ruled(node("n2", incarnation(-1, 5.5, **how))) == expected
 
 
 def test_the_first_crash_leads_and_says_how_it_came():
-    story = facts(changed=[node("n1", life(-1, 9)), node("n2", life(-1, 5, SEGFAULT, asked=STOP))])
+    story = facts(
+        changed=[node("n1", incarnation(-1, 9)), node("n2", incarnation(-1, 5, SEGFAULT, asked=STOP))]
+    )
     first, second = judge_exits(story).objections
     assert first.summary == f"n2 crashed when it was asked to stop: {SEGFAULT}."
     assert first.evidence["how"] == "crashed when it was asked to stop"
@@ -83,7 +85,9 @@ def test_the_first_crash_leads_and_says_how_it_came():
 )
 def test_a_node_may_stop_deliberately_for_its_own_fault_only(action, condition):
     def stop(name="n2", at=5.9, **how):
-        return ruled(node(name, life(at - 0.1, at, had_bad_disk=True, **how)), faults=[fault(action=action)])
+        return ruled(
+            node(name, incarnation(at - 0.1, at, had_bad_disk=True, **how)), faults=[fault(action=action)]
+        )
 
     assert stop() == f"n2 stopped {condition}, which is not a violation (exit status 1)."
     assert stop("n1") == stop(at=4) == stop(status=SEGFAULT) == "CRASH"
@@ -101,12 +105,13 @@ def test_a_node_may_stop_deliberately_for_its_own_fault_only(action, condition):
     ],
 )
 def test_these_excuse_no_failed_restart(action):
-    assert ruled(node("n2", killed(), life(5.8, 5.9)), faults=[fault(action=action)]) == "CRASH"
+    assert ruled(node("n2", killed(), incarnation(5.8, 5.9)), faults=[fault(action=action)]) == "CRASH"
 
 
 def test_a_node_that_has_joined_again_has_no_excuse():
     assert (
-        ruled(node("n2", killed(), life(7, 8)), faults=[fault(action={"action": "ChangeMembers"})]) == "CRASH"
+        ruled(node("n2", killed(), incarnation(7, 8)), faults=[fault(action={"action": "ChangeMembers"})])
+        == "CRASH"
     )
 
 
@@ -116,11 +121,11 @@ def test_a_node_that_has_joined_again_has_no_excuse():
 )
 def test_a_removal_in_doubt_makes_a_stop_unknown_and_excuses_no_panic(in_doubt, log, ruling):
     request = {"action": "ChangeMembers", "through": "n1", "outcome": {"in_doubt": in_doubt}}
-    assert ruled(node("n2", life(-1, 30, log=log)), faults=[fault(action=request)]) == ruling
+    assert ruled(node("n2", incarnation(-1, 30, log=log)), faults=[fault(action=request)]) == ruling
 
 
 def test_a_wipe_excuses_later_starts_only_until_the_node_has_served_again():
-    record = node("n2", killed(), life(6, 7, asked=KILL), life(7.5, 7.6), life(8, 8.1))
+    record = node("n2", killed(), incarnation(6, 7, asked=KILL), incarnation(7.5, 7.6), incarnation(8, 8.1))
     faults = [fault(action=WIPE), fault(7, 8)]
     assert "wiped disk, which is not a violation (2 times, last exit status 1)" in ruled(
         record, BEFORE, faults=faults
@@ -130,7 +135,7 @@ def test_a_wipe_excuses_later_starts_only_until_the_node_has_served_again():
 
 def test_a_process_that_serves_while_it_shuts_down_keeps_its_excuse_for_a_moment():
     def stop(at, action=WIPE, **how):
-        record = node("n2", killed(), life(6, at, **how))
+        record = node("n2", killed(), incarnation(6, at, **how))
         return ruled(record, BEFORE, asked("n2", 6, 7), faults=[fault(action=action)])
 
     assert ("wiped" in stop(8.5), stop(8.6)) == (True, "CRASH")
@@ -138,14 +143,15 @@ def test_a_process_that_serves_while_it_shuts_down_keeps_its_excuse_for_a_moment
 
 
 def test_damage_that_one_process_has_lived_with_excuses_no_later_one():
-    record = node("n2", killed(), life(6, 9, asked=KILL), life(10, 11))
+    record = node("n2", killed(), incarnation(6, 9, asked=KILL), incarnation(10, 11))
     assert ruled(record, BEFORE, asked("n2", 6, 7), faults=[fault(action=ROT)]) == "CRASH"
 
 
 def test_a_node_without_clients_has_served_again_when_it_has_stayed_up():
     def restart_after(end):
         return ruled(
-            node("n2", killed(), life(6, end, asked=KILL), life(11, 12)), faults=[fault(action=WIPE)]
+            node("n2", killed(), incarnation(6, end, asked=KILL), incarnation(11, 12)),
+            faults=[fault(action=WIPE)],
         )
 
     assert ("wiped" in restart_after(9.9), restart_after(10)) == (True, "CRASH")
@@ -153,7 +159,7 @@ def test_a_node_without_clients_has_served_again_when_it_has_stayed_up():
 
 def test_a_node_of_our_runtime_is_excused_only_for_the_failed_call_itself():
     def stop(action, **how):
-        record = node("n2", life(-1, 5.5, had_bad_disk=True, **how), protocol="steps")
+        record = node("n2", incarnation(-1, 5.5, had_bad_disk=True, **how), protocol="steps")
         return ruled(record, faults=[fault(action=action)])
 
     assert "failing disk" in stop({"action": "FailCall"}, error="EIO")
@@ -165,28 +171,28 @@ def test_a_node_of_our_runtime_is_excused_only_for_the_failed_call_itself():
 
 
 def test_status_0_is_the_end_of_a_job_only_where_nothing_says_otherwise():
-    early, late = (life(-1, at, "exit status 0", finished=True) for at in (5, 5.5))
+    early, late = (incarnation(-1, at, "exit status 0", finished=True) for at in (5, 5.5))
     assert ruled(node("w1", late, up_when="finished")) == ""
     assert "was taken for a one-off job" in ruled(worker(early))
-    assert "one-off job" in ruled(node("w1", life(-1, 0, up=False, finished=True), up_when="healthy"))
+    assert "one-off job" in ruled(node("w1", incarnation(-1, 0, up=False, finished=True), up_when="healthy"))
     assert ruled(worker(late)) == "did-not-serve"
     assert ruled(worker(early), jobs={"w1": [1]}) == ruled(node("w1", late, up_when="healthy")) == "CRASH"
 
 
 def test_an_exit_before_a_node_has_ever_worked_is_a_mistake_of_set_up():
-    failed = life(-1, 0.5, log="ImportError: no module")
+    failed = incarnation(-1, 0.5, log="ImportError: no module")
     (doubt,) = judge_exits(facts(changed=[worker(failed)], ending=ending(warm=None))).objections
     assert (
         doubt.sentence
         == "w1 never came up: it exited before any fault, with exit status 1: ImportError: no module."
     )
     assert ruled(worker(failed)) == "never-came-up"
-    assert ruled(worker(life(-1, 2))) == ruled(worker(failed), jobs={"w1": [0.1]}) == "CRASH"
+    assert ruled(worker(incarnation(-1, 2))) == ruled(worker(failed), jobs={"w1": [0.1]}) == "CRASH"
     assert ruled(node("n2", failed)) == "CRASH"
 
 
 def test_a_restart_that_hangs_is_a_violation_unless_something_may_have_held_it_up():
-    record = node("n2", killed(), life(6, 36, up=False, overdue=True))
+    record = node("n2", killed(), incarnation(6, 36, up=False, overdue=True))
     kill = fault(5, 36, ended=ns(6))
     assert ruled(record, faults=[kill, fault(40, 41), fault(5, 8, "n1"), fault(None, None)]) == "LIVE"
     assert ruled(record, faults=[kill, fault(5, 20, "n1", "partition")]) == "did-not-serve"
@@ -200,7 +206,7 @@ def stays_up(record, now, *attempts, **more):
 
 
 def loop(start, end, step=2, **how):
-    return [life(time, time + step, restarts=True, **how) for time in range(start, end, step)]
+    return [incarnation(time, time + step, restarts=True, **how) for time in range(start, end, step)]
 
 
 @pytest.mark.parametrize(("recovery", "seconds"), [(0.5, 2), (4, 4), (45, 10)])
@@ -209,24 +215,24 @@ def test_a_node_has_to_stay_up_for_the_time_of_a_recovery_within_bounds(recovery
 
 
 def test_a_node_that_was_only_seen_alive_has_not_stayed_up():
-    record = node("n2", killed(), life(6))
+    record = node("n2", killed(), incarnation(6))
     assert (stays_up(record, 9.9), stays_up(record, 10)) == ("did-not-serve?", "")
-    assert stays_up(node("n2", killed(), life(6, up=False)), 20) == "did-not-serve?"
+    assert stays_up(node("n2", killed(), incarnation(6, up=False)), 20) == "did-not-serve?"
     assert (stays_up(worker(), 1, faults=[]), stays_up(node("n2"), 1, faults=[])) == ("did-not-serve?", "")
-    assert stays_up(node("n2", killed(), life(6), protocol="steps"), 7) == ""
+    assert stays_up(node("n2", killed(), incarnation(6), protocol="steps"), 7) == ""
 
 
 def test_a_node_that_has_exited_must_outlive_its_earlier_self():
-    record = worker(killed(), life(6, 9, restarts=True), life(10))
+    record = worker(killed(), incarnation(6, 9, restarts=True), incarnation(10))
     assert (stays_up(record, 15.9), stays_up(record, 16)) == ("did-not-serve?", "")
-    assert stays_up(worker(life(-1, 7, restarts=True), life(8)), 12) == ""
-    assert stays_up(worker(killed(), life(6, 36, restarts=True), life(37)), 41) == ""
+    assert stays_up(worker(incarnation(-1, 7, restarts=True), incarnation(8)), 12) == ""
+    assert stays_up(worker(killed(), incarnation(6, 36, restarts=True), incarnation(37)), 41) == ""
 
 
 def test_a_crash_loop_is_a_crash_once_it_has_outlasted_the_nodes_startup():
     assert stays_up(worker(*loop(0, 34)), 34) == "did-not-serve?"
     assert stays_up(worker(*loop(6, 36, 15)), 36) == "did-not-serve?"
-    assert stays_up(worker(*loop(6, 36), life(36)), 40) == ""
+    assert stays_up(worker(*loop(6, 36), incarnation(36)), 40) == ""
     (violation,) = judge_staying_up(facts(changed=[worker(*loop(6, 36, 10))], now=36), 0)
     assert violation.summary == "w1 is in a crash loop: it exited 3 times in 30.0 s: exit status 1."
 
@@ -250,7 +256,7 @@ def test_a_worker_that_makes_way_after_its_jobs_is_in_no_crash_loop():
 
 def test_a_server_that_leaves_much_sooner_than_before_the_faults_is_in_a_crash_loop():
     def living_for(seconds, *requests):
-        record = node("n2", life(1, 9, asked=KILL), *loop(10, 46, seconds, obeyed=True))
+        record = node("n2", incarnation(1, 9, asked=KILL), *loop(10, 46, seconds, obeyed=True))
         return stays_up(record, 46, *requests, faults=[fault(9, 10)])
 
     busy = asked("n2", 1, 9) * 2
@@ -269,7 +275,7 @@ def test_a_container_that_only_passes_its_health_check_may_leave_only_if_it_alwa
 
 def test_only_the_process_that_was_started_on_the_damage_may_find_it_late():
     def stop(started, name="n2", **how):
-        record = node(name, killed(), life(started, 20), **how)
+        record = node(name, killed(), incarnation(started, 20), **how)
         return ruled(record, asked("n1 n2 n3", 0, 9), faults=[fault(action=ROT)])
 
     assert (stop(5.5), stop(6.5)) == ("beyond-fault-model", "CRASH")
@@ -278,7 +284,7 @@ def test_only_the_process_that_was_started_on_the_damage_may_find_it_late():
 
 def test_a_failing_disk_excuses_a_process_that_ran_between_its_start_and_its_end():
     def is_excused(started, ended):
-        record = node("n2", life(started, ended, had_bad_disk=True))
+        record = node("n2", incarnation(started, ended, had_bad_disk=True))
         return "failing disk" in ruled(record, faults=[fault(action={"action": "FailCall"})])
 
     assert [is_excused(*span) for span in ((0, 4.9), (0, 5), (6, 7), (6.1, 7))] == [False, True, True, False]
@@ -290,8 +296,8 @@ def test_exits_during_a_fault_make_no_loop_after_it():
 
 @pytest.mark.parametrize(("started", "expected"), [(-1, ""), (0, ""), (0.1, "did-not-serve?")])
 def test_a_server_that_was_ready_at_the_start_need_not_show_that_it_stays_up(started, expected):
-    assert stays_up(node("n2", life(started)), 1, faults=[]) == expected
-    assert stays_up(node("n2", life(started, 0.5, restarts=True)), 1, faults=[]) == "did-not-serve?"
+    assert stays_up(node("n2", incarnation(started)), 1, faults=[]) == expected
+    assert stays_up(node("n2", incarnation(started, 0.5, restarts=True)), 1, faults=[]) == "did-not-serve?"
 
 
 def test_a_health_check_of_a_container_that_has_none_is_no_work():
@@ -300,12 +306,12 @@ def test_a_health_check_of_a_container_that_has_none_is_no_work():
 
 
 def test_the_age_of_a_recycled_server_counts_from_its_own_start():
-    record = node("n2", life(-1, 9, asked=KILL), life(10, 31, restarts=True, obeyed=True))
+    record = node("n2", incarnation(-1, 9, asked=KILL), incarnation(10, 31, restarts=True, obeyed=True))
     assert stays_up(record, 31, asked("n2", 0, 11), faults=[fault(9, 10)]) == ""
 
 
 def with_child(status=SEGFAULT, log="", *, was_up=True):
-    return life(-1, child_crashes=(ChildCrash(time=ns(7), status=status, log=log, was_up=was_up),))
+    return incarnation(-1, child_crashes=(ChildCrash(time=ns(7), status=status, log=log, was_up=was_up),))
 
 
 @pytest.mark.parametrize(

@@ -56,9 +56,9 @@ def told(name, cluster):
         f"valid: {verdict.valid}. {verdict.reason}",
         *verdict.remarks,
         *(
-            f"{gate.gate}: {observed_text(vars(gate))}"
-            for gate in verdict.gates
-            if "fault" in gate.gate or "served" in gate.gate
+            f"{sanity_check.gate}: {observed_text(vars(sanity_check))}"
+            for sanity_check in verdict.gates
+            if "fault" in sanity_check.gate or "served" in sanity_check.gate
         ),
     ]
     return "\n  ".join([name, *lines]) + "\n"

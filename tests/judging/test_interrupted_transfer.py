@@ -5,7 +5,7 @@ import pytest
 from splitbrain.judging.catching_up import check_catching_up
 from splitbrain.systems.contract import SECOND
 from splitbrain.systems.multipaxos import MultiPaxos
-from splitbrain.systems.promise import FaultSpan, NodeNote, Run
+from splitbrain.systems.properties import FaultSpan, NodeNote, Run
 
 
 @pytest.mark.parametrize(("sizes_after_fault", "is_valid"), [(range(1, 30), True), ([1, 2] * 15, False)])

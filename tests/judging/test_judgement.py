@@ -4,7 +4,7 @@ import pickle
 
 import pytest
 
-from splitbrain.backends.lives import KILL
+from splitbrain.backends.incarnations import KILL
 from splitbrain.checkers.result import CheckResult, Violation
 from splitbrain.conclusion.doubts import doubts_about
 from splitbrain.conclusion.tally import Tally, Undecided
@@ -23,8 +23,8 @@ from tests.judging.stories import (
     ending,
     facts,
     fault,
+    incarnation,
     killed,
-    life,
     node,
     ns,
     outcome,
@@ -32,7 +32,7 @@ from tests.judging.stories import (
 )
 
 SOUND = asked("n1 n2 n3", 0, 30)
-DRAIN = {"job_patience": ns(20), "ending": ending(final=10)}
+DRAIN = {"job_timeout": ns(20), "ending": ending(final=10)}
 
 
 def verdict(story, *checked, **more):
@@ -40,8 +40,12 @@ def verdict(story, *checked, **more):
     return conclude(judgement.checks, gates=judgement.gates, remarks=judgement.remarks, run="story")
 
 
-def failed_gates(story):
-    return {gate.gate: gate.observed for gate in verdict(story).gates if not gate.held}
+def failed_sanity_checks(story):
+    return {
+        sanity_check.gate: sanity_check.observed
+        for sanity_check in verdict(story).gates
+        if not sanity_check.held
+    }
 
 
 def test_a_sound_run_passes_without_a_remark():
@@ -67,7 +71,7 @@ def test_a_pass_names_a_rare_kind_of_operation_that_met_no_fault():
 def test_a_conflict_excuses_a_rare_kind_that_never_succeeded_and_a_refusal_does_not(error, is_excused):
     cas = asked("n1", 1, 1.5, "fail", functions="cas", error=error)
     story = facts(asked("n1 n2 n3", 0, 30), cas, functions=("read", "write", "cas"))
-    assert set(failed_gates(story)) == (set() if is_excused else {"operations-completed"})
+    assert set(failed_sanity_checks(story)) == (set() if is_excused else {"operations-completed"})
 
 
 @pytest.mark.parametrize(
@@ -83,11 +87,15 @@ def test_a_conflict_excuses_a_rare_kind_that_never_succeeded_and_a_refusal_does_
     ],
 )
 def test_a_run_without_a_successful_write_passes_only_if_its_workload_has_none(attempts, functions, passes):
-    assert ("operations-completed" not in failed_gates(facts(attempts, functions=functions))) is passes
+    assert (
+        "operations-completed" not in failed_sanity_checks(facts(attempts, functions=functions))
+    ) is passes
 
 
 def test_final_operations_that_were_cut_short_are_no_pass():
-    assert failed_gates(facts(SOUND, ending=ending(cut="too slow"))) == {"final-phase-completed": "too slow"}
+    assert failed_sanity_checks(facts(SOUND, ending=ending(cut="too slow"))) == {
+        "final-phase-completed": "too slow"
+    }
 
 
 def test_a_kind_of_fault_that_never_had_its_turn_is_no_pass():
@@ -95,18 +103,24 @@ def test_a_kind_of_fault_that_never_had_its_turn_is_no_pass():
 
 
 def test_a_crash_is_one_finding_and_not_an_outage_too():
-    story = facts(SOUND, asked("n1 n2 n3", 30, 60, "fail"), changed=[worker(life(-1, 30), life(59))])
+    story = facts(
+        SOUND, asked("n1 n2 n3", 30, 60, "fail"), changed=[worker(incarnation(-1, 30), incarnation(59))]
+    )
     assert [(check.checker, check.valid) for check in verdict(story).checks] == [("crash", False)]
 
 
 def test_an_interrupted_run_blames_nobody_for_what_it_did_not_wait_for():
-    story = facts(SOUND, asked("n2", 30, 70, "fail"), changed=[worker(life(69))])
+    story = facts(SOUND, asked("n2", 30, 70, "fail"), changed=[worker(incarnation(69))])
     assert [check.valid for check in verdict(story).checks] == ["unknown", False]
     assert [check.valid for check in verdict(story, interrupted=True).checks] == [True, "unknown"]
 
 
 def test_a_failed_set_up_is_said_before_what_follows_from_it():
-    nodes = [node("n1", life(-1, 0.2, error="killed")), worker(life(-1, 0.5)), worker(life(29), name="w2")]
+    nodes = [
+        node("n1", incarnation(-1, 0.2, error="killed")),
+        worker(incarnation(-1, 0.5)),
+        worker(incarnation(29), name="w2"),
+    ]
     assert verdict(facts(SOUND, changed=nodes)).causes == ("never-came-up",)
 
 
@@ -124,16 +138,16 @@ def test_standbys_do_not_count_against_availability_but_are_named():
 
 def test_no_service_is_claimed_while_too_many_nodes_have_stopped_on_their_disks():
     def story(*later):
-        nodes = [node(name, killed(), life(5.5, 6, up=False), *later) for name in ("n1", "n2")]
+        nodes = [node(name, killed(), incarnation(5.5, 6, up=False), *later) for name in ("n1", "n2")]
         faults = [fault(node=name, action=WIPE) for name in ("n1", "n2")]
         return facts(asked("n1 n2 n3", 0, 5), asked("n1 n2 n3", 5, 30, "fail"), changed=nodes, faults=faults)
 
-    assert failed_gates(story()) == {}
-    assert "served-after-faults" in failed_gates(story(life(10)))
+    assert failed_sanity_checks(story()) == {}
+    assert "served-after-faults" in failed_sanity_checks(story(incarnation(10)))
 
 
 def test_what_no_fault_hit_and_no_client_asked_is_said():
-    others = [worker(), node("d1"), node("m1", life(-2, -1, finished=True), up_when="finished")]
+    others = [worker(), node("d1"), node("m1", incarnation(-2, -1, finished=True), up_when="finished")]
     story = facts(
         asked("n1 n2", 0, 30), changed=others, faults=[fault(), fault(7, 8, "d1", took_effect=False)]
     )
@@ -146,12 +160,12 @@ def test_what_no_fault_hit_and_no_client_asked_is_said():
 
 def test_kills_of_a_worker_that_was_still_starting_test_nothing():
     def story(*jobs):
-        restarted = worker(killed(), life(6, 9, asked=KILL), life(10))
+        restarted = worker(killed(), incarnation(6, 9, asked=KILL), incarnation(10))
         return facts(
             SOUND, changed=[restarted], jobs={"w1": jobs}, faults=[fault(5, 6, "w1"), fault(9, 10, "w1")]
         )
 
-    assert failed_gates(story(20))["faults-took-effect"]["missing"].keys() == {"kill-5", "kill-9"}
+    assert failed_sanity_checks(story(20))["faults-took-effect"]["missing"].keys() == {"kill-5", "kill-9"}
     assert verdict(story(4, 20)).valid is True
     assert (
         "kill-9 tested nothing, although other faults of its kind did: w1 had not been working when it came."
@@ -174,11 +188,11 @@ def test_a_fault_that_leaves_a_worker_running_may_meet_its_first_job():
 @pytest.mark.parametrize(
     ("record", "first_service", "is_hit"),
     [
-        (worker(life(3)), 0, True),
-        (worker(life(3.1)), 0, False),
-        (worker(life(0, 1, restarts=True), life(4)), 0, False),
-        (worker(life(-1, 4, finished=True)), 0, False),
-        (worker(life(-1, 9, finished=True)), 0, True),
+        (worker(incarnation(3)), 0, True),
+        (worker(incarnation(3.1)), 0, False),
+        (worker(incarnation(0, 1, restarts=True), incarnation(4)), 0, False),
+        (worker(incarnation(-1, 4, finished=True)), 0, False),
+        (worker(incarnation(-1, 9, finished=True)), 0, True),
         (node("w1"), 4.5, True),
         (node("w1"), 5, False),
         (node("w1", protocol="steps"), 5, True),
@@ -190,16 +204,16 @@ def test_a_fault_counts_only_if_its_node_was_working(record, first_service, is_h
 
 
 def test_a_miss_is_found_after_a_fault_that_never_began_but_not_among_strikes_at_messages():
-    early = {"changed": [worker(life(4))], "faults": [fault(None, None), fault(node="w1")]}
+    early = {"changed": [worker(incarnation(4))], "faults": [fault(None, None), fault(node="w1")]}
     assert list(misses(facts(**early))) == ["kill-5"]
     assert misses(facts(**early, strikes_messages=True)) == {}
 
 
 def test_the_sanity_checks_count_aborts_and_name_a_silence_once_for_all_kinds():
     aborts = asked("n1", 20, 25, "fail", error=CONFLICT)
-    gates = {gate.gate: gate.observed for gate in verdict(facts(SOUND, aborts)).gates}
+    gates = {sanity_check.gate: sanity_check.observed for sanity_check in verdict(facts(SOUND, aborts)).gates}
     assert gates["served-while-healthy"]["aborted"] == len(aborts)
-    silent = failed_gates(facts(asked("n1", 0, 5), asked("n1", 5, 15, "fail")))
+    silent = failed_sanity_checks(facts(asked("n1", 0, 5), asked("n1", 5, 15, "fail")))
     assert silent["served-after-faults"]["missing"] == {"kill-5": ["any operation"]}
 
 
@@ -261,8 +275,10 @@ def test_a_search_does_not_pass_while_a_suspicious_cause_recurs_whatever_its_wor
 @pytest.mark.parametrize(
     ("gate", "suspicious"), [("protocol-moved", ()), ("faults-ended", ("did-not-serve",))]
 )
-def test_the_journal_of_an_earlier_release_has_its_causes_in_words(gate, suspicious):
-    run = RunResult(system="kv", started="", reason=f"2 of 13 sanity checks failed (triggers-fired, {gate}).")
+def test_the_journal_of_an_earlier_release_has_its_causes_in_words(sanity_check, suspicious):
+    run = RunResult(
+        system="kv", started="", reason=f"2 of 13 sanity checks failed (triggers-fired, {sanity_check})."
+    )
     assert Undecided.of(run).suspicious == suspicious
 
 
@@ -316,7 +332,9 @@ def test_a_node_is_missing_from_the_start_of_an_injection_that_takes_long():
 
     def holds(injected):
         gates = judge_facts(facts(*attempts, faults=faults, injected={"membership-15": ns(injected)})).gates
-        return next(gate.held for gate in gates if gate.gate == "served-during-faults")
+        return next(
+            sanity_check.held for sanity_check in gates if sanity_check.gate == "served-during-faults"
+        )
 
     assert (holds(injected=6), holds(injected=15)) == (True, False)
 

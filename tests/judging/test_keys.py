@@ -125,7 +125,10 @@ def test_no_key_is_blamed_for_the_adapter_or_under_a_fault():
 
 
 def answered(*attempts, **more):
-    return [(gate.held, gate.observed) for gate in final_reads_answered(facts(*attempts, **more))]
+    return [
+        (sanity_check.held, sanity_check.observed)
+        for sanity_check in final_reads_answered(facts(*attempts, **more))
+    ]
 
 
 def test_every_key_has_to_be_read_and_a_write_is_no_read():

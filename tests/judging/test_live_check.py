@@ -11,10 +11,10 @@ from splitbrain.checkers.protocols.atomic_commit import AtomicCommitment
 from splitbrain.checkers.protocols.consensus import Consensus
 from splitbrain.checkers.protocols.mutual_exclusion import MutualExclusion
 from splitbrain.judging.live_check import LiveChecker, _whole_lines
-from splitbrain.systems.promise import Broken, NodeNote, Promise
+from splitbrain.systems.properties import Broken, NodeNote, Property
 
 
-class Suspicious(Promise):
+class Suspicious(Property):
     """A promise that any note breaks."""
 
     name = "suspicious"
@@ -88,10 +88,10 @@ COMMIT, ABORT = (("decided", {"txn": "t", "outcome": outcome}) for outcome in ("
     ],
 )
 def test_a_contradiction_ends_a_run_and_a_note_that_may_still_come_does_not(
-    promise, note, contradiction, incomplete
+    prop, note, contradiction, incomplete
 ):
-    assert live_checker(promise()).look(noted(note, contradiction)) is not None
-    assert live_checker(promise()).look(noted(note, incomplete)) is None
+    assert live_checker(prop()).look(noted(note, contradiction)) is not None
+    assert live_checker(prop()).look(noted(note, incomplete)) is None
 
 
 def test_notes_of_two_hosts_end_a_run_only_if_their_order_is_certain():

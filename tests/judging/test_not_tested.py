@@ -22,7 +22,7 @@ from splitbrain.judging.rules.sanity_checks import sanity_checks
 from splitbrain.plugins import registry
 from splitbrain.report.tested import exposure_in_words, not_tested_in_words
 from splitbrain.runner.prepare import RunOptions, prepare
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 from splitbrain.systems.system import Leader, NotePattern
 from tests.judging.stories import Store, asked, ending, facts, fault, node, ns
 
@@ -31,7 +31,9 @@ UNSEEN = fault(7, 8, name="pause", took_effect=False)
 
 
 def failed(story):
-    return {gate.gate for gate in sanity_checks(story, {}) if not gate.held} - {*Store.skipped_gates}
+    return {sanity_check.gate for sanity_check in sanity_checks(story, {}) if not sanity_check.held} - {
+        *Store.skipped_gates
+    }
 
 
 def test_a_pass_names_the_faults_roles_and_values_that_it_left_out():

@@ -30,7 +30,7 @@ def judged(system, plan, settings=(), **fields):
     run = prepare(RunOptions(str(STORES / system), "sim", faults=faults, seed=1, settings=settings))
     outcome = simulate(replace(run.spec, plan=plan, **fields), run.resolved)
     assessment = assess(run.resolved, outcome)
-    return conclude(assessment.checks, gates=assessment.failed_gates)
+    return conclude(assessment.checks, gates=assessment.failed_sanity_checks)
 
 
 @pytest.mark.parametrize("store", ["cold_gateway", "handed_over", "slow_to_rejoin"])

@@ -10,7 +10,7 @@ from splitbrain.judging.rules.judgement import judge_facts
 from splitbrain.judging.rules.rates import judge_rates, remarks_on_excused_failures
 from splitbrain.judging.rules.shares import Share, chance_of_rise
 from splitbrain.judging.rules.waiting import Next
-from tests.judging.stories import Store, asked, ending, facts, fault, life, node, ns, outcome
+from tests.judging.stories import Store, asked, ending, facts, fault, incarnation, node, ns, outcome
 
 ALL = "n1 n2 n3"
 
@@ -111,7 +111,9 @@ def test_an_operation_that_may_rightly_be_refused_is_not_convicted():
 
 
 def test_a_restart_by_the_nodes_own_policy_gives_the_system_new_time_to_recover():
-    recycled = node("n3", *(life(at, at + 3, restarts=True) for at in range(0, 30, 3)), life(30))
+    recycled = node(
+        "n3", *(incarnation(at, at + 3, restarts=True) for at in range(0, 30, 3)), incarnation(30)
+    )
     assert judged(busy(ALL, 0, 5), busy(ALL, 6, 30, 5), changed=[recycled]) == ""
 
 
@@ -126,7 +128,7 @@ def test_a_system_must_serve_under_a_fault_once_the_time_to_recover_is_over():
     assert doubt.sentence.startswith(
         "The system was not available, as it claims to be, during kill-5: 60 of 60"
     )
-    gates = {gate.gate: gate.held for gate in judge_facts(without_failover()).gates}
+    gates = {sanity_check.gate: sanity_check.held for sanity_check in judge_facts(without_failover()).gates}
     assert not gates["served-during-faults"]
 
 

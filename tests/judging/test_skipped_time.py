@@ -10,7 +10,7 @@ from splitbrain.judging.rules.service import judge_service
 from splitbrain.judging.rules.staying_up import judge_staying_up
 from splitbrain.judging.rules.waiting import Next
 from splitbrain.judging.rules.workers import judge_workers
-from tests.judging.stories import asked, ending, facts, killed, life, node, ns, outcome, worker
+from tests.judging.stories import asked, ending, facts, incarnation, killed, node, ns, outcome, worker
 
 SKIP = {"skip_idle": ns(100)}
 BEFORE = asked("n1", 0, 5)
@@ -32,11 +32,14 @@ def test_so_is_an_unreadable_key():
         return outcome(judge_keys(facts(*attempts, ending=ending(read_back=10), **SKIP)))
 
     assert (until(119.5), until(120)) == ("did-not-serve", "UNREADABLE")
-    assert [waiting.patience_with_keys(facts(now=now, **SKIP)) for now in (10, 200)] == [ns(110), ns(14)]
+    assert [waiting.liveness_timeout_of_keys(facts(now=now, **SKIP)) for now in (10, 200)] == [
+        ns(110),
+        ns(14),
+    ]
 
 
 def test_so_is_an_idle_worker():
-    jobs = {"jobs": {"w1": [1]}, "job_patience": ns(40), "changed": [worker()], "ending": ending(final=10)}
+    jobs = {"jobs": {"w1": [1]}, "job_timeout": ns(40), "changed": [worker()], "ending": ending(final=10)}
     stories = [facts(asked("n1", 0, 11), now=now, **jobs, **SKIP) for now in (145.9, 146, 250)]
     assert [outcome(judge_workers(story)) for story in stories] == ["did-not-serve", "IDLE", "IDLE"]
     assert [waiting.between_faults(story, ns(6)) for story in stories] == [Next.WAIT, Next.DRAIN, Next.DRAIN]
@@ -44,7 +47,7 @@ def test_so_is_an_idle_worker():
 
 def test_so_is_a_crash_loop_unless_the_node_never_came_up():
     def until(end, **more):
-        lives = [life(second, second + 1, restarts=True) for second in range(6, end)]
+        lives = [incarnation(second, second + 1, restarts=True) for second in range(6, end)]
         return outcome(judge_staying_up(facts(changed=[worker(*lives)], now=end, **SKIP, **more), 0))
 
     assert (until(135), until(136)) == ("did-not-serve?", "CRASH")
@@ -53,7 +56,7 @@ def test_so_is_a_crash_loop_unless_the_node_never_came_up():
 
 def test_a_restart_is_overdue_only_if_it_has_had_that_time():
     def until(end):
-        late = node("n2", killed(), life(6, end, up=False, overdue=True))
+        late = node("n2", killed(), incarnation(6, end, up=False, overdue=True))
         return outcome(judge_exits(facts(BEFORE, changed=[late], now=end, **SKIP)).objections)
 
     assert (until(105), until(106)) == ("did-not-serve", "LIVE")

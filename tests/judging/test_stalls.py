@@ -8,7 +8,19 @@ from splitbrain.judging.rules.missed_claims import judge_stalls
 from splitbrain.judging.rules.rates import judge_rates
 from splitbrain.judging.rules.service import judge_service
 from splitbrain.judging.rules.staying_up import judge_staying_up
-from tests.judging.stories import Store, asked, ending, facts, fault, killed, life, node, ns, outcome, worker
+from tests.judging.stories import (
+    Store,
+    asked,
+    ending,
+    facts,
+    fault,
+    incarnation,
+    killed,
+    node,
+    ns,
+    outcome,
+    worker,
+)
 
 ALL = "n1 n2 n3"
 AT_FIRST = asked(ALL, 0, 5)
@@ -28,7 +40,7 @@ def at_once(attempts):
         (at_once(asked(ALL, 6, 9, "fail") + asked(ALL, 42, 45, "fail")), {}, "busy-machine"),
         (
             at_once(asked(ALL, 6, 45, "fail")),
-            {"changed": [node("d1", killed(), life(6, up=False))]},
+            {"changed": [node("d1", killed(), incarnation(6, up=False))]},
             "busy-machine",
         ),
         (asked("n1 n3", 6, 45) + asked("n2", 6, 45, "info"), {}, "LIVE"),
@@ -44,7 +56,7 @@ def test_a_busy_machine_excuses_only_slowness(later, story, expected):
 
 @pytest.mark.parametrize(("status", "expected"), [("ok", "CRASH"), ("info", "busy-machine")])
 def test_a_busy_machine_excuses_no_crash_loop_while_the_other_nodes_serve(status, expected):
-    looping = worker(killed(), *(life(at, at + 1, restarts=True) for at in range(6, 45, 2)))
+    looping = worker(killed(), *(incarnation(at, at + 1, restarts=True) for at in range(6, 45, 2)))
     story = facts(AT_FIRST, asked(ALL, 6, 45, status), changed=[looping], ending=ending(starved="no core"))
     assert outcome(judge_staying_up(story, 0)) == expected
 
@@ -84,7 +96,7 @@ def test_a_run_that_is_cut_off_tells_of_a_silence_that_no_fault_explains(name, c
 
 @pytest.mark.parametrize(("back_until", "expected"), [(6, "busy-machine"), (8, "LIVE")])
 def test_on_a_busy_machine_restarted_servers_may_refuse_until_they_have_served(back_until, expected):
-    restarted = [node(name, killed(), life(6)) for name in ALL.split()]
+    restarted = [node(name, killed(), incarnation(6)) for name in ALL.split()]
     later = asked(ALL, 6, back_until), at_once(asked(ALL, back_until, 45, "fail"))
     story = facts(AT_FIRST, *later, changed=restarted, ending=ending(starved="no core"))
     assert outcome(judge_service(story)) == expected

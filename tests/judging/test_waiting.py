@@ -15,8 +15,8 @@ from tests.judging.stories import (
     ending,
     facts,
     fault,
+    incarnation,
     killed,
-    life,
     node,
     ns,
     worker,
@@ -24,7 +24,7 @@ from tests.judging.stories import (
 
 WAIT, GO_ON, DRAIN, STOP = Next.WAIT, Next.GO_ON, Next.DRAIN, Next.STOP
 BEFORE = asked("n1 n2 n3", 0, 5)
-JOBS = {"job_patience": ns(60), "changed": [worker(), worker(name="w2")]}
+JOBS = {"job_timeout": ns(60), "changed": [worker(), worker(name="w2")]}
 
 
 def at_first(*attempts, **more):
@@ -62,7 +62,7 @@ def test_a_plan_for_our_own_nodes_keeps_its_times():
 
 
 def test_the_first_fault_waits_for_a_node_without_a_port_to_get_past_its_imports():
-    assert [at_first(asked("n1 n2 n3", 0, end), changed=[worker(life(0))]) for end in (1.5, 2)] == [
+    assert [at_first(asked("n1 n2 n3", 0, end), changed=[worker(incarnation(0))]) for end in (1.5, 2)] == [
         WAIT,
         GO_ON,
     ]
@@ -118,7 +118,9 @@ def test_a_doubt_that_nothing_can_settle_ends_the_wait_too():
 
 def test_without_operations_a_run_waits_only_for_nodes_to_stay_up():
     def at(now):
-        story = facts(BEFORE, asked("n2", 6, 7, "fail"), now=now, changed=[node("n2", killed(), life(6))])
+        story = facts(
+            BEFORE, asked("n2", 6, 7, "fail"), now=now, changed=[node("n2", killed(), incarnation(6))]
+        )
         return waiting.after_faults(story, ns(6), stay_up=ns(4), is_asking=False)
 
     assert (at(9), at(10)) == (WAIT, GO_ON)
@@ -135,7 +137,7 @@ def test_no_further_fault_comes_while_a_worker_is_idle():
 def test_an_exit_whose_excuse_is_no_longer_recent_is_not_asked_again_but_a_new_one_is():
     status = PlanStatus()
     records = FaultRecords(status)
-    excused = life(-1, 5.5, had_bad_disk=True)
+    excused = incarnation(-1, 5.5, had_bad_disk=True)
 
     def objection(*lives):
         recent = facts(changed=[node("n2", *lives)], faults=records.recent(), now=1000)
@@ -144,18 +146,18 @@ def test_an_exit_whose_excuse_is_no_longer_recent_is_not_asked_again_but_a_new_o
     pauses = [fault(10 * number, 10 * number + 1, name="pause") for number in range(1, 2 * RECENT_FAULTS)]
     for record in (fault(action={"action": "FailCall"}), *pauses):
         status.past.append(SimpleNamespace(record=lambda record=record: record))
-        assert objection(excused, life(6)) is None
-    assert objection(excused, life(6, 999)).kind == "CRASH"
+        assert objection(excused, incarnation(6)) is None
+    assert objection(excused, incarnation(6, 999)).kind == "CRASH"
 
 
 def test_a_crash_ends_the_run_once_no_fault_can_still_excuse_it():
-    crashed = [node("n2", life(-1, 5.5))]
+    crashed = [node("n2", incarnation(-1, 5.5))]
     assert waiting.fatal_exit(facts(changed=crashed, faults=[fault(), fault(None, None)])).kind == "CRASH"
     assert not waiting.fatal_exit(
         facts(changed=crashed, faults=[fault(None, None)], injected={"kill-None": 5})
     )
-    assert not waiting.fatal_exit(facts(changed=[node("n2", life(-1, 5.5, error="no memory"))]))
-    assert waiting.fatal_exit(facts(changed=[worker(life(-1, 0.5))])).cause == "never-came-up"
+    assert not waiting.fatal_exit(facts(changed=[node("n2", incarnation(-1, 5.5, error="no memory"))]))
+    assert waiting.fatal_exit(facts(changed=[worker(incarnation(-1, 0.5))])).cause == "never-came-up"
 
 
 def test_final_reads_are_worth_it_only_while_the_run_is_unknown_and_somebody_serves():

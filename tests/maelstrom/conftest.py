@@ -51,7 +51,7 @@ class Ended:
         return Path(self.verdict["run"])
 
     @property
-    def failed_gates(self):
+    def failed_sanity_checks(self):
         return {each["gate"] for each in self.verdict["gates"] if not each["held"]}
 
 

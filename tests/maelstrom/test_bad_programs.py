@@ -213,6 +213,6 @@ def test_no_run_passes_with_a_malformed_reply_or_a_request_that_never_succeeds(
     run, program, workload, broken, answer, words
 ):
     ended = run(program(ONE_WRONG_ANSWER), workload, "--nodes", 1, "--", broken, answer)
-    [gate] = [each for each in ended.verdict["gates"] if each["gate"] == "requests-answered"]
+    [sanity_check] = [each for each in ended.verdict["gates"] if each["gate"] == "requests-answered"]
     assert ended.code == (2 if words else 0), ended.reason
-    assert (words or "'types': 4") in f"{gate['observed']} {ended.reason}"
+    assert (words or "'types': 4") in f"{sanity_check['observed']} {ended.reason}"

@@ -112,7 +112,7 @@ def plan(*faults):
 def test_a_broadcast_that_never_retries_loses_messages_in_a_partition(run, splitbrain, program):
     ended = run(program(FLOOD), "broadcast", *plan({"fault": "partition"}))
     assert ended.code == 1, ended.reason
-    assert not {"faults-took-effect", "faults-ended"} & ended.failed_gates
+    assert not {"faults-took-effect", "faults-ended"} & ended.failed_sanity_checks
     splitbrain("shrink", ended.run, "--runs", 2, "--output", "smaller.json")
     assert [each["fault"] for each in json.loads(Path("smaller.json").read_text())["faults"]] == ["partition"]
 
@@ -147,7 +147,7 @@ def test_a_program_keeps_its_files_over_a_restart_and_only_synced_ones_over_a_po
         pytest.skip(device_problem())
     ended = run(program(ON_DISK), "broadcast", "--nodes", 1, *plan({"fault": fault}), "--", how)
     assert ended.code == code, ended.reason
-    assert not {"faults-took-effect", "faults-ended"} & ended.failed_gates
+    assert not {"faults-took-effect", "faults-ended"} & ended.failed_sanity_checks
 
 
 @pytest.mark.slow
@@ -161,7 +161,7 @@ def test_a_fault_can_wait_for_a_message_of_a_program(run, program):
     }
     ended = run(program(FLOOD), "broadcast", *plan(kill))
     assert ended.code == 1, ended.reason  # it keeps nothing on disk
-    assert not {"triggers-fired", "faults-took-effect"} & ended.failed_gates
+    assert not {"triggers-fired", "faults-took-effect"} & ended.failed_sanity_checks
 
 
 @pytest.mark.slow
@@ -169,5 +169,5 @@ def test_the_quiet_period_after_the_last_fault_is_not_taken_for_an_outage(run, p
     faults = plan({"fault": "pause", "for": 0.9})
     Path("plan.json").write_text(json.dumps({**json.loads(Path("plan.json").read_text()), "recovery": 0}))
     ended = run(program(ON_DISK), "broadcast", "--nodes", 1, "--rate", 20, *faults, "--setting", "settle=5.5")
-    [gate] = [each for each in ended.verdict["gates"] if each["gate"] == "served-after-faults"]
-    assert gate["observed"] == {"asked": 0}
+    [sanity_check] = [each for each in ended.verdict["gates"] if each["gate"] == "served-after-faults"]
+    assert sanity_check["observed"] == {"asked": 0}

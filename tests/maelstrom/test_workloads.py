@@ -99,7 +99,7 @@ def test_a_node_that_answers_no_final_read_leaves_the_run_undecided(run, program
                 reply(message, value=0)
     """
     ended = run(program(tired), "g-counter", "--setting", "settle=1.5")
-    assert "final-reads-answered" in ended.failed_gates
+    assert "final-reads-answered" in ended.failed_sanity_checks
     assert ended.code != 0
 
 

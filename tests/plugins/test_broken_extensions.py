@@ -10,7 +10,7 @@ from splitbrain.checkers.models import Model
 from splitbrain.faults.base import Draw, Fault, Injection
 from splitbrain.systems.contract import Client
 from splitbrain.systems.node import Node
-from splitbrain.systems.promise import Promise
+from splitbrain.systems.properties import Promise
 from splitbrain.systems.system import System
 from splitbrain.systems.topology import Role
 from splitbrain.workloads.base import Workload
@@ -314,7 +314,7 @@ class TestDuringARun:
         system = mine.with_name("nodes.py")
         ended = splitbrain("run", f"{system}:Stumbling", "--faults", "none", "--time-limit", 0.5)
         assert ended.code == 2
-        assert "harness-sound" in ended.failed_gates
+        assert "harness-sound" in ended.failed_sanity_checks
         assert "LookupError" in json.dumps(ended.verdict["gates"])
 
     @pytest.mark.slow
@@ -331,7 +331,7 @@ class TestDuringARun:
         (tmp_path / "plan.json").write_text(json.dumps(plan))
         ended = splitbrain("run", "kv", "--plan", tmp_path / "plan.json", "--allow", mine, "--seed", 1)
         assert ended.code == 2, ended.err
-        assert ended.failed_gates == {"faults-took-effect"}
+        assert ended.failed_sanity_checks == {"faults-took-effect"}
         assert "LookupError: no such thing" in json.dumps(ended.verdict["gates"])
 
     @pytest.mark.slow

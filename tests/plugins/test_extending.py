@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 REPOSITORY = Path(__file__).parents[2]
 VOLATILE = "splitbrain run docs/examples/volatile.py:Volatile --faults kill --time-limit 4"

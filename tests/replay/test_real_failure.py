@@ -24,7 +24,7 @@ from splitbrain.replay.simulated_run import keep_case
 from splitbrain.spec.code_identity import CodeIdentity, identify
 from splitbrain.spec.record import stored_record, write_record
 from splitbrain.store.directory import RunDirectory
-from splitbrain.verdict import Gate, Verdict
+from splitbrain.verdict import SanityCheck, Verdict
 from tests.campaign.test_weeks import make_nights_short
 from tests.campaign.tin import failing_cases, write_tin
 from tests.servers.test_runs import plan, splitbrain
@@ -230,7 +230,7 @@ def test_a_bug_is_not_gone_before_each_new_call_was_struck(stored, tmp_path, bug
     outcome = replace(record.outcome, crash_points=tuple(calls(*(f"write {n}" for n in range(10)))))
     write_record(fixed, replace(record, tested=CodeIdentity(files={"db.py": "fixed"}), outcome=outcome))
     passed = dataclasses.replace(violated, valid=True, checks=(), gates=())
-    missed = dataclasses.replace(passed, gates=[Gate("triggers-fired", held=False)])
+    missed = dataclasses.replace(passed, gates=[SanityCheck("triggers-fired", held=False)])
 
     def run_plan(aimed):
         return (violated if aimed.faults[0].when.effect == bug_is_at else passed), fixed

@@ -327,8 +327,8 @@ def test_arrows_have_a_legend_and_labels_are_whole(report):
 def test_a_failed_sanity_check_is_named_and_shown_beside_a_violation(visit, detected, tmp_path):
     run = shutil.copytree(detected, tmp_path / "run")
     verdict = json.loads((run / "verdict.json").read_text())
-    for gate in verdict["gates"]:
-        gate["held"] = gate is not verdict["gates"][-1]
+    for sanity_check in verdict["gates"]:
+        sanity_check["held"] = sanity_check is not verdict["gates"][-1]
     (run / "verdict.json").write_text(json.dumps(verdict))
     assert main(["report", str(run)]) == 0
     page = visit((run / "report.html").as_uri())

@@ -33,7 +33,7 @@ def test_a_report_names_the_verdict_the_gates_and_the_command_that_repeats_the_r
     verdict = json.loads((run / "verdict.json").read_text())
     assert told == {"run": str(run), "report": str(run / "report.html"), "valid": verdict["valid"]}
     assert f"splitbrain replay {run}" in page
-    assert all(gate["gate"] in page for gate in verdict["gates"])
+    assert all(sanity_check["gate"] in page for sanity_check in verdict["gates"])
 
 
 @pytest.mark.costly

@@ -13,7 +13,7 @@ from splitbrain.report.story.notes import leader_rows
 from splitbrain.report.witness.text import MAX_FAULT_ROWS, render_witness
 from splitbrain.report.witness.view import witness_of
 from splitbrain.support.node_logs import NodeLog, own_logs_of_run
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 from splitbrain.systems.system import Leader
 from tests.histories.record_failures import FOLDER
 

@@ -173,9 +173,9 @@ def test_a_history_in_which_no_bug_would_have_shown_says_so():
         ("faults-ended", {"healed": 1, "of": 2}, "healed 1 of 2."),
     ],
 )
-def test_a_failed_sanity_check_is_a_sentence(gate, observed, told):
-    gates = [{"gate": gate, "held": False, "observed": observed}]
-    assert f"  - {gate}: {told}" in render_verdict({"valid": "unknown", "gates": gates}, width=160)
+def test_a_failed_sanity_check_is_a_sentence(sanity_check, observed, told):
+    gates = [{"gate": sanity_check, "held": False, "observed": observed}]
+    assert f"  - {sanity_check}: {told}" in render_verdict({"valid": "unknown", "gates": gates}, width=160)
 
 
 def test_a_missed_bound_is_in_the_headline_and_a_kept_one_is_told():
@@ -212,12 +212,16 @@ def test_rendering_imports_neither_rich_nor_networkx():
 
 
 def test_a_verdict_says_under_how_many_faults_the_system_claimed_to_serve():
-    gate = {"gate": "served-during-faults", "held": True, "observed": {"asked": 2, "claimed": 3, "of": 12}}
-    verdict = {"valid": True, "reason": "", "gates": [gate]}
+    sanity_check = {
+        "gate": "served-during-faults",
+        "held": True,
+        "observed": {"asked": 2, "claimed": 3, "of": 12},
+    }
+    verdict = {"valid": True, "reason": "", "gates": [sanity_check]}
     assert "Availability" not in render_verdict(verdict, width=110)
     printed = render_verdict(verdict, width=110, verbose=True)
     assert "Availability was not checked during 9 of the 12 faults" in printed
-    gate["observed"]["claimed"] = 12
+    sanity_check["observed"]["claimed"] = 12
     assert "Availability" not in render_verdict(verdict, width=110, verbose=True)
 
 

@@ -62,7 +62,10 @@ def test_a_brief_run_writes_a_key_that_has_failed():
 
 def test_the_simulator_records_the_lives_of_its_nodes():
     (node,) = simulated()[1].nodes
-    assert [(life.asked, life.ended) for life in node.lives] == [("kill", 2 * SECOND), ("", None)]
+    assert [(incarnation.asked, incarnation.ended) for incarnation in node.lives] == [
+        ("kill", 2 * SECOND),
+        ("", None),
+    ]
 
 
 def test_a_run_waits_for_a_node_that_a_crash_point_took_down_after_the_faults():

@@ -66,7 +66,7 @@ EFFECTS = {
     "seed": ({"seed": 77}, lambda run: run.path.name.endswith("-77")),
     "bugs": (
         {"bugs": ["ack-before-sync"]},
-        lambda run: "seeded-bug-found" in {gate.gate for gate in run.verdict.gates},
+        lambda run: "seeded-bug-found" in {sanity_check.gate for sanity_check in run.verdict.gates},
     ),
     "consistency": (
         {"consistency": "sequential", "workload": "register"},

@@ -80,4 +80,4 @@ def test_the_load_pauses_for_a_member_that_can_not_catch_up_with_it(tmp_path):
     verdict = run(
         f"{tmp_path}/system.py:SlowToAdd", on="local", nodes=3, plan=plan, rate=40, seed=1, store=tmp_path
     )
-    assert {gate.gate: gate.held for gate in verdict.gates}["faults-ended"]
+    assert {sanity_check.gate: sanity_check.held for sanity_check in verdict.gates}["faults-ended"]

@@ -171,7 +171,7 @@ def test_a_plan_for_members_that_there_are_not_is_refused_with_those_that_there_
 
 def test_a_system_can_be_held_to_a_further_promise(tmp_path):
     asked = prepare(options(tmp_path, promises=("atomic-commitment", "linearizable")))
-    assert [promise.name for promise in asked.resolved.promises] == ["atomic-commitment"]
+    assert [prop.name for prop in asked.resolved.promises] == ["atomic-commitment"]
     assert asked.resolved.of_history == ("linearizable",), "kv promises it anyway"
     assert "There is no property 'immortality'" in refusal(tmp_path, promises=("immortality",))
 

@@ -36,8 +36,12 @@ def judged(attempts, faults):
 
 
 def without_effect(attempts, faults):
-    [gate] = [gate for gate in judged(attempts, faults).gates if gate.gate == "faults-took-effect"]
-    return sorted(gate.observed.get("missing", ()))
+    [sanity_check] = [
+        sanity_check
+        for sanity_check in judged(attempts, faults).gates
+        if sanity_check.gate == "faults-took-effect"
+    ]
+    return sorted(sanity_check.observed.get("missing", ()))
 
 
 def test_failures_that_clients_saw_are_evidence():
@@ -184,5 +188,5 @@ def test_on_a_starved_machine_a_hang_counts_only_if_other_endpoints_answered(fro
     ]
     starved = ending(healed=33, starved="it was busy")
     gates = judge_facts(facts(attempts, faults=[command(10)], changed=ENDPOINTS, ending=starved)).gates
-    [gate] = [gate for gate in gates if gate.gate == "faults-took-effect"]
-    assert sorted(gate.observed.get("missing", ())) == missing
+    [sanity_check] = [sanity_check for sanity_check in gates if sanity_check.gate == "faults-took-effect"]
+    assert sorted(sanity_check.observed.get("missing", ())) == missing

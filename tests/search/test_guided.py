@@ -14,7 +14,7 @@ from splitbrain.simulation.simulate import simulate
 from splitbrain.spec.resolve import resolve
 from splitbrain.spec.run_spec import RunSpec
 from splitbrain.support.typed_json import from_json, to_json
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 
 
 def raft():

@@ -39,7 +39,11 @@ def lines_of(verdict, folder):
 def test_a_sound_store_passes_and_every_key_is_read_at_the_end(tmp_path, conclusive):
     verdict = conclusive(lambda: run(tmp_path, "Sound", "kill", "kill"), dict)
     assert verdict["valid"] is True, verdict["reason"]
-    (read,) = [gate["observed"] for gate in verdict["gates"] if gate["gate"] == "final-reads-answered"]
+    (read,) = [
+        sanity_check["observed"]
+        for sanity_check in verdict["gates"]
+        if sanity_check["gate"] == "final-reads-answered"
+    ]
     lines = lines_of(verdict, tmp_path)
     assert read["keys"] == read["of"] == len({line["key"] for line in lines if "key" in line})
     assert {line["type"] for line in lines if "ConnectionRefused" in str(line.get("error"))} == {"fail"}
@@ -81,7 +85,11 @@ def test_a_run_that_is_invalid_anyway_does_not_insist_on_a_key(tmp_path):
     printed = subprocess.check_output([sys.executable, "script.py"], cwd=tmp_path, timeout=200)
     verdict = json.loads(printed)
     assert {violation["kind"] for violation in verdict["violations"]} == {"LIN"}
-    (cut,) = [gate["observed"] for gate in verdict["gates"] if gate["gate"] == "final-phase-completed"]
+    (cut,) = [
+        sanity_check["observed"]
+        for sanity_check in verdict["gates"]
+        if sanity_check["gate"] == "final-phase-completed"
+    ]
     assert cut == "the run had a violation already"
 
 

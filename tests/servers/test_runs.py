@@ -148,8 +148,10 @@ def test_a_clock_jump_too_small_to_matter_is_not_a_pass(tmp_path):
         tmp_path, {"fault": "clock-jump", "at": 0.2, "for": 0.5, "parameters": {"by": 0.002}}, duration=1.0
     )
     ran = splitbrain("run", f"{TOY}:Toy", "--on", "local", "--plan", jump, "--json", folder=tmp_path)
-    [gate] = [each for each in json.loads(ran.stdout)["gates"] if each["gate"] == "faults-took-effect"]
-    assert gate["observed"]["missing"] == {"f0": "no clock-jump moved a clock by 0.125 s or more"}
+    [sanity_check] = [
+        each for each in json.loads(ran.stdout)["gates"] if each["gate"] == "faults-took-effect"
+    ]
+    assert sanity_check["observed"]["missing"] == {"f0": "no clock-jump moved a clock by 0.125 s or more"}
 
 
 @pytest.mark.slow
@@ -160,9 +162,11 @@ def test_a_partition_that_hits_no_packet_of_a_server_is_not_a_pass(tmp_path, nam
     done = splitbrain(
         "run", variant(tmp_path, body), "--plan", cut, "--concurrency=1", "--json", folder=tmp_path
     )
-    gate = next(each for each in json.loads(done.stdout)["gates"] if each["gate"] == "faults-took-effect")
-    assert (done.returncode, gate["held"]) == (2, False)
-    assert "if they send nothing, aim it" in str(gate["observed"])
+    sanity_check = next(
+        each for each in json.loads(done.stdout)["gates"] if each["gate"] == "faults-took-effect"
+    )
+    assert (done.returncode, sanity_check["held"]) == (2, False)
+    assert "if they send nothing, aim it" in str(sanity_check["observed"])
 
 
 @pytest.mark.slow
@@ -294,7 +298,9 @@ def test_two_stops_of_one_node_that_overlap_both_end(tmp_path):
     done = splitbrain(
         "run", f"{TOY}:Toy", "--on=local", "--plan", stops, "--rate=30", "--json", folder=tmp_path
     )
-    assert {gate["gate"]: gate["held"] for gate in json.loads(done.stdout)["gates"]}["faults-ended"]
+    assert {sanity_check["gate"]: sanity_check["held"] for sanity_check in json.loads(done.stdout)["gates"]}[
+        "faults-ended"
+    ]
 
 
 @pytest.mark.slow

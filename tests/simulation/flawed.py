@@ -1,6 +1,6 @@
 """Systems that break no property, because their runs test too little."""
 
-from splitbrain.systems import Node, Promise, Role, System
+from splitbrain.systems import Node, Property, Role, System
 from splitbrain.systems.errors import ABORT
 
 
@@ -23,7 +23,7 @@ class WriteOnly(Unreadable):
     skipped_gates = ("operations-completed",)
 
 
-class Raising(Promise):
+class Raising(Property):
     name = "raising"
     summary = "can't be checked"
 

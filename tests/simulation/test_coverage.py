@@ -97,7 +97,7 @@ def test_every_call_of_a_rule_is_counted():
     calls = Counter()
 
     class Counted(KvNode):
-        kept_words = ()  # or its twin would add to `calls`
+        checked_invariants = ()  # or its twin would add to `calls`
 
         def wrote_operation(self, request, operation):
             calls["wrote"] += 1

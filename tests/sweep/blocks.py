@@ -7,7 +7,7 @@ import redis
 
 from splitbrain import generators as gen
 from splitbrain.servers import ServerRole, Servers
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 BLOCK = 4
@@ -49,7 +49,7 @@ class Drawing(Workload):
         return gen.cycle([{"f": "draw", "key": f"k{number}"} for number in range(500)])
 
 
-class DrawnOnce(Promise):
+class DrawnOnce(Property):
     name = "drawn-once"
     summary = "no number is drawn twice"
     method = "operations"

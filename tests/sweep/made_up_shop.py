@@ -2,7 +2,7 @@
 
 from splitbrain import generators as gen
 from splitbrain.servers import ServerRole, Servers
-from splitbrain.systems import Promise
+from splitbrain.systems import Property
 from splitbrain.workloads import Workload
 
 
@@ -34,7 +34,7 @@ class OnePerKey(Orders):
         return gen.cycle([{"f": "order", "key": f"k{number}"} for number in range(9999)])
 
 
-class Anything(Promise):
+class Anything(Property):
     name = "anything"
     summary = "all is allowed"
     method = "operations"

@@ -12,7 +12,7 @@ import redis
 
 from splitbrain import generators as gen
 from splitbrain.servers import ServerRole, Servers
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 
@@ -55,7 +55,7 @@ class Refunding(Workload):
         return gen.cycle([{"f": f, "key": f"k{number}"} for number in range(500) for f in self.functions])
 
 
-class RefundedOnce(Promise):
+class RefundedOnce(Property):
     name = "refunded-once"
     summary = "a request refunds at most once"
     method = "operations"

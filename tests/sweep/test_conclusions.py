@@ -40,7 +40,7 @@ class Model(Steps):
     """Each experiment's `fault` says what it does."""
 
     per_run = 5
-    own_gate = "reached"
+    own_sanity_check = "reached"
     tiers = ("first", "second")
 
     def extent(self, experiments):

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 import pytest
 
 from splitbrain.backends.events import DiskPoint
-from splitbrain.backends.lives import Life
+from splitbrain.backends.incarnations import IncarnationRecord
 from splitbrain.faults.kinds.process import Kill, PowerCut
 from splitbrain.sweep import crash_points
 from splitbrain.sweep.grid import Found
@@ -24,7 +24,7 @@ POINTS = (
 
 @pytest.fixture
 def learned(monkeypatch):
-    lives = [Life(started=0, up=0), Life(started=6 * SECOND, up=10 * SECOND)]
+    lives = [IncarnationRecord(started=0, up=0), IncarnationRecord(started=6 * SECOND, up=10 * SECOND)]
     outcome = SimpleNamespace(crash_points=POINTS, nodes=[SimpleNamespace(lives=lives)])
     monkeypatch.setattr(crash_points, "read_record", lambda _: SimpleNamespace(outcome=outcome))
     faults = {"kill": Kill(), "power-cut": PowerCut()}

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from splitbrain.judging.words import remarks_on_unchecked
+from splitbrain.judging.invariants import remarks_on_unchecked
 from splitbrain.systems import Node, Role
 from splitbrain.systems.kv.node import KvNode
 from splitbrain.systems.kv.system import KvSystem

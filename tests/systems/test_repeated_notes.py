@@ -4,13 +4,13 @@ from collections import Counter
 
 import pytest
 
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.protocols.state_machine import StateMachineSafety
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.runner.prepare import RunOptions, prepare
 from splitbrain.simulation.simulate import simulate
 from splitbrain.systems.contract import Note, SetTimer
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 from splitbrain.systems.repeated_notes import NOTES_IN_A_BLOCK, OMITTED, without_known_repeats
 
 

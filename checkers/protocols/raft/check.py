@@ -54,7 +54,7 @@ from __future__ import annotations
 from collections import defaultdict
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.promise import Broken, NodeNote, Promise, Run
+from splitbrain.systems.properties import Broken, NodeNote, Property, Run
 
 from ...result import CheckResult, Violation
 from ..notes import violation
@@ -70,7 +70,7 @@ if TYPE_CHECKING:
 METHOD = "notes"
 
 
-class RaftSafety(Promise):
+class RaftSafety(Property):
     """Election safety, log matching, leader completeness and state-machine safety, as one property."""
 
     name = "raft"

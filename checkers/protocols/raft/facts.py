@@ -26,7 +26,7 @@ from .pages import Pages
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 Digest: TypeAlias = "str | int"
 Place: TypeAlias = "tuple[str, int]"

@@ -26,7 +26,7 @@ from .pages import Pages
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ...result import Violation
     from .facts import Claim, Commit, Digest, Election, Facts, Place, Spans

@@ -44,13 +44,13 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
-from splitbrain.systems.promise import of_kind
+from splitbrain.systems.properties import of_kind
 
 from ..notes import UNREADABLE
 from .facts import Digest, Election, Facts, Leadership, LogSpan, Place, Spans, Vote
 
 if TYPE_CHECKING:
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 
 class MalformedNoteError(Exception):

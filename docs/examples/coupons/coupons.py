@@ -7,7 +7,7 @@ from pathlib import Path
 
 from splitbrain import generators as gen
 from splitbrain.servers import ServerRole, Servers
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 
@@ -20,7 +20,7 @@ class Coupons(Servers):
     }
     path = ("/usr/lib/postgresql/*/bin",)
     workloads = ("./coupons.py:Redeeming",)
-    promises = ("./coupons.py:RedeemedOnce",)
+    checked_properties = ("./coupons.py:RedeemedOnce",)
     settings = {"fixed": False}
 
     @staticmethod
@@ -60,7 +60,7 @@ class Redeeming(Workload):
         return gen.cycle([{"f": "redeem", "key": f"coupon-{number}"} for number in range(100)])
 
 
-class RedeemedOnce(Promise):
+class RedeemedOnce(Property):
     """What must never happen."""
 
     name, summary, method = "redeemed-once", "no coupon is redeemed twice", "operations"

@@ -5,7 +5,7 @@ from pathlib import Path
 
 from splitbrain import generators as gen
 from splitbrain.servers import ServerRole, Servers
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 SITE = Path(__file__).with_name("rest_site.py")
@@ -18,7 +18,8 @@ class Rotation(Servers):
         "db": ServerRole(port=5432, user="postgres"),
     }
     path = ("/usr/lib/postgresql/*/bin",)
-    workloads, promises = ("./rotation_adapter.py:Refreshing",), ("./rotation_adapter.py:UsedOnce",)
+    workloads = ("./rotation_adapter.py:Refreshing",)
+    checked_properties = ("./rotation_adapter.py:UsedOnce",)
     tokens = {}
 
     @staticmethod
@@ -65,7 +66,7 @@ class Refreshing(Workload):
         return gen.cycle([{"f": f, "key": f"session-{n}"} for n in range(100) for f in calls])
 
 
-class UsedOnce(Promise):
+class UsedOnce(Property):
     name, summary, method = "used-once", "no refresh token is accepted twice", "operations"
 
     def check(self, run):

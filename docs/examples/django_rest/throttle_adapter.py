@@ -6,7 +6,7 @@ from pathlib import Path
 
 from splitbrain import generators as gen
 from splitbrain.servers import ServerRole, Servers
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 SITE, LIMIT = Path(__file__).with_name("rest_site.py"), 3
@@ -14,7 +14,8 @@ SITE, LIMIT = Path(__file__).with_name("rest_site.py"), 3
 
 class Throttle(Servers):
     nodes = {"app": ServerRole(2, port=8000, after="redis"), "redis": ServerRole(port=6379)}
-    workloads, promises = ("./throttle_adapter.py:Posting",), ("./throttle_adapter.py:WithinLimit",)
+    workloads = ("./throttle_adapter.py:Posting",)
+    checked_properties = ("./throttle_adapter.py:WithinLimit",)
 
     @staticmethod
     def serves(up):
@@ -44,7 +45,7 @@ class Posting(Workload):
         return gen.cycle([{"f": "post", "key": f"caller-{n}"} for n in range(500) for _ in range(6)])
 
 
-class WithinLimit(Promise):
+class WithinLimit(Property):
     name, summary, method = "within-limit", "no caller is admitted more than three times", "operations"
 
     def check(self, run):

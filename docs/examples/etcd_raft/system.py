@@ -26,7 +26,7 @@ class EtcdRaft(System):
     name, summary = "etcd-raft", "a register store on etcd's Raft library"
     roles = {"server": Role(Server, 3, least=3)}
     workloads = ("register",)
-    promises = ("linearizable", "state-machine-safety")
+    checked_properties = ("linearizable", "state-machine-safety")
     leaders = {"leader": Leader("role", {"role": "StateLeader"}, rank_by="term")}
     tolerates = (*System.tolerates, "reorder")
     bugs = (Bug("send-before-persist", "E1", "sends early", "", ("LIN", "SMS", "CRASH"), {"server": Early}),)

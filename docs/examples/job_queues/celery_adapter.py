@@ -8,7 +8,8 @@ from splitbrain.servers import ServerRole, Servers
 
 class Celery(Servers):
     nodes = {"redis": ServerRole(port=6379), "worker": ServerRole(2, after="redis")}
-    workloads, promises = ("background-jobs",), ("jobs-end", "workers-recover")
+    workloads = ("background-jobs",)
+    checked_properties = ("jobs-end", "workers-recover")
     defaults = {"rate": 10, "concurrency": 3, "skip_idle": "70m", "workload_options": {"patience": 20}}
     worker = Path(__file__).with_name("celery_worker.py")
 

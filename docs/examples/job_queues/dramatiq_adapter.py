@@ -10,7 +10,8 @@ from splitbrain.servers import ServerRole, Servers
 
 class Dramatiq(Servers):
     nodes = {"redis": ServerRole(port=6379), "worker": ServerRole(2, after="redis")}
-    workloads, promises = ("background-jobs",), ("jobs-end", "workers-recover")
+    workloads = ("background-jobs",)
+    checked_properties = ("jobs-end", "workers-recover")
     defaults = {"rate": 10, "concurrency": 3, "skip_idle": "2h", "workload_options": {"patience": 20}}
     worker = Path(__file__).with_name("dramatiq_worker.py")
 

@@ -22,7 +22,8 @@ class Connection:
 
 class Mnesia(Servers):
     port, recovery, defaults = 8000, 10, {"rate": 40}
-    workloads, promises = ("list-append",), ("strict-serializable",)
+    workloads = ("list-append",)
+    checked_properties = ("strict-serializable",)
     tolerates = ("kill", "stop", "power-cut")
 
     def prepare(self, node):

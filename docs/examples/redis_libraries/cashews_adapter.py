@@ -2,12 +2,13 @@ from cashews import Cache
 from on_redis import OnRedis
 
 from splitbrain import generators as gen
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 
 class Cashews(OnRedis):
-    workloads, promises = ("./cashews_adapter.py:Tagging",), ("./cashews_adapter.py:Invalidated",)
+    workloads = ("./cashews_adapter.py:Tagging",)
+    checked_properties = ("./cashews_adapter.py:Invalidated",)
     sweeps = {"invalidate": (["invalidate", "fill"], ["invalidate", "look"], ["fill"])}
 
     async def connect(self, node, _timeout):
@@ -33,7 +34,7 @@ class Tagging(Workload):
         return gen.cycle([{"f": f, "key": "item-1"} for f in self.functions])
 
 
-class Invalidated(Promise):
+class Invalidated(Property):
     name, summary, method = "invalidated", "an entry is gone once its tag was deleted", "operations"
 
     def check(self, run):

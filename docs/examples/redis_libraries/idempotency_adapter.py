@@ -8,7 +8,7 @@ from on_redis import OnRedis
 from starlette.responses import JSONResponse
 
 from splitbrain import generators as gen
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 
@@ -17,7 +17,8 @@ async def pay(scope, receive, send):
 
 
 class Idempotency(OnRedis):
-    workloads, promises = ("./idempotency_adapter.py:Paying",), ("./idempotency_adapter.py:Replayed",)
+    workloads = ("./idempotency_adapter.py:Paying",)
+    checked_properties = ("./idempotency_adapter.py:Replayed",)
 
     async def connect(self, node, _timeout):
         app = IdempotencyHeaderMiddleware(
@@ -40,7 +41,7 @@ class Paying(Workload):
         return gen.cycle([{"f": "pay", "key": f"order-{number}"} for number in range(100)])
 
 
-class Replayed(Promise):
+class Replayed(Property):
     name, summary, method = "replayed", "a repeated request gets the first answer, or 409", "operations"
 
     def check(self, run):

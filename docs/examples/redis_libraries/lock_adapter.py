@@ -3,14 +3,15 @@ import redis_lock
 from on_redis import OnRedis
 
 from splitbrain import generators as gen
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 
 class RedisLock(OnRedis):
     """The lock of python-redis-lock."""
 
-    workloads, promises = ("./lock_adapter.py:Visiting",), ("./lock_adapter.py:Freed",)
+    workloads = ("./lock_adapter.py:Visiting",)
+    checked_properties = ("./lock_adapter.py:Freed",)
 
     def connect(self, node, _timeout):
         return redis.Redis(node.address)
@@ -41,7 +42,7 @@ class Visiting(Workload):
         return gen.repeat({"f": "visit", "key": "room-1"})
 
 
-class Freed(Promise):
+class Freed(Property):
     name, summary, method = "freed", "a lock that nobody holds can be taken", "operations"
 
     def check(self, run):

@@ -14,7 +14,7 @@ class TinyQueue(Servers):
     nodes = {"broker": 1, "worker": ServerRole(2, after="broker")}
     port = 7000
     workloads, tolerates, settings = ("background-jobs",), ("partition", "pause"), {"bug": ""}
-    promises = ("jobs-end", "jobs-run-once", "jobs-exclusive", "workers-recover")
+    checked_properties = ("jobs-end", "jobs-run-once", "jobs-exclusive", "workers-recover")
     defaults = {"rate": 20, "time_limit": 8, "faults": ["lost-reply"], "workload_options": {"patience": 6}}
     recovery = 2
 

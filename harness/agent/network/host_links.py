@@ -27,9 +27,9 @@ from ..commands import UndoJournal
 from ..devices import NEED_DISKS
 from ..privileges import is_privileged
 from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for, sparing_ssh
-from .lapses import Lapses
 from .link_policy import LINK_CAPABILITIES, LinkPolicy, combine
 from .links import Links, ProxiedLinks
+from .removed_rules import RemovedRules
 from .traffic_control import Shape, TrafficControl
 
 if TYPE_CHECKING:
@@ -63,8 +63,8 @@ class RealLinks(Links):
         self._proxies: ProxiedLinks | None = None
         self._firewall: Firewall | None = None
         self._traffic = TrafficControl(self._journal)
-        self._lapses = Lapses(here)
-        self._traffic.on_loss = self._lapses.lost
+        self._removed_rules = RemovedRules(here)
+        self._traffic.on_loss = self._removed_rules.lost
         self._own_address = addresses[next(iter(here))][0]
         self._other_addresses = {host for host, _, _ in addresses.values()} - {self._own_address}
         self._policies: dict[tuple[str, str], dict[str, LinkPolicy]] = {}
@@ -113,7 +113,7 @@ class RealLinks(Links):
     def _open_firewall(self) -> None:
         check_source_address(self._own_address, self._other_addresses)
         self._firewall = find_firewall(self._name, self._journal)
-        self._firewall.on_loss = self._lapses.lost
+        self._firewall.on_loss = self._removed_rules.lost
 
     def need_root(self) -> bool:
         """Return whether the firewall will be used."""
@@ -131,13 +131,13 @@ class RealLinks(Links):
         if self._proxies is not None:
             self._proxies.lay(fault, for_proxies)
         self._apply()
-        self._lapses.laid(fault)
+        self._removed_rules.laid(fault)
 
     def lift(self, fault: str) -> dict[str, Any]:
         lifted = [policies.pop(fault, None) for policies in self._policies.values()]
         if any(lifted):
             self._apply()
-        evidence: dict[str, Any] = self._lapses.lifted(fault)
+        evidence: dict[str, Any] = self._removed_rules.lifted(fault)
         if self._proxies is not None:
             evidence |= self._proxies.lift(fault)
         if any(lifted) and self._firewall is not None and fault in self._counters:

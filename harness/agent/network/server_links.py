@@ -19,10 +19,10 @@ from ..lacking import LackError
 from .delay import DelayedLink
 from .firewall import Firewall, Rule, check_source_address, find_firewall, name_for, sparing_ssh
 from .host_links import EVERYWHERE
-from .lapses import Lapses
 from .link_policy import CLIENTS, LINK_CAPABILITIES, NEED_THE_QUEUE, NO_POLICY, LinkPolicy, combine
 from .links import Links
 from .packet_queue import WHOLE_PACKET, Packet, PacketQueue
+from .removed_rules import RemovedRules
 from .strikes import evidence_of
 from .tap import Tap
 from .tcp import RawSocket
@@ -52,7 +52,7 @@ class ServerLinks(Links):
         self._loop = loop
         self._name = name_for(folder)
         self._journal = UndoJournal(folder)
-        self._lapses = Lapses([node])
+        self._removed_rules = RemovedRules([node])
         self._faults: dict[str, dict[tuple[str, str], LinkPolicy]] = {}
         self._counters: dict[str, str] = {}
         """The name of each fault's counter. A fault's own id is the user's text."""
@@ -74,11 +74,11 @@ class ServerLinks(Links):
             return
         check_source_address(self._addresses[self._node][0], self._peers)
         self._firewall = find_firewall(self._name, self._journal)
-        self._firewall.on_loss = self._lapses.lost
+        self._firewall.on_loss = self._removed_rules.lost
         try:
             if NEED_THE_QUEUE.intersection(needs):
                 self._queue = PacketQueue(self._name, self._journal, self._loop.selector, self._queued)
-                self._queue.firewall.on_loss = self._lapses.lost
+                self._queue.firewall.on_loss = self._removed_rules.lost
             if "strike" in needs:
                 self._strikes = TcpStrikes(self._node)
         except OSError as error:
@@ -129,7 +129,7 @@ class ServerLinks(Links):
         self._faults[fault] = policies
         self._counters.setdefault(fault, f"fault{len(self._counters)}")
         self._apply()
-        self._lapses.laid(fault)
+        self._removed_rules.laid(fault)
         if self._strikes is not None:
             self._strikes.catch_up()
             for link, policy in policies.items():
@@ -144,7 +144,7 @@ class ServerLinks(Links):
         counted = self._firewall.counts()
         hit = {kind: counted[f"{self._counters[fault]}_{kind}"] for kind in map(_packets_of, links)}
         lifted = [] if self._strikes is None else self._strikes.strikers.lift(fault)
-        return hit | evidence_of(lifted, self._loop.clock()) | self._lapses.lifted(fault)
+        return hit | evidence_of(lifted, self._loop.clock()) | self._removed_rules.lifted(fault)
 
     def answer_tap(self, answer: Mapping[str, Any]) -> None:
         assert self._tap is not None

@@ -20,19 +20,19 @@ from .chosen_messages import ChosenMessages
 from .clients import Clients
 from .event_queue import EventQueue
 from .host import Host, SimulatedClock
+from .invariants import InvariantMonitor
 from .latency import Schedule
 from .network import Network
 from .processes import SPIN, Processes
 from .programs import ProgramNetwork, ProgramProcesses
 from .service_clients import ServiceClients
 from .steps import StepFilter, Steps
-from .words import Words
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
 
     from splitbrain.systems.contract import BaseNode, Member
-    from splitbrain.systems.word import Word
+    from splitbrain.systems.invariant import Invariant
 
     from .environment import Environment
     from .overrides import CrashPoint, Override
@@ -58,7 +58,7 @@ class SimulatedCluster:
         record: whether the schedule is recorded as overrides.
         census: whether effects are counted by label, as crash points address them.
         steps: the only messages that arrive and timers that fire.
-        checks_word: says which of the nodes' `kept_words` are checked.
+        checks_word: says which of the nodes' `checked_invariants` are checked.
         replaces_machines: whether the system claims to survive that a node gets a new disk.
     """
 
@@ -84,7 +84,7 @@ class SimulatedCluster:
         record: bool = False,
         census: bool = False,
         steps: Steps | None = None,
-        checks_word: Callable[[type[Word]], bool] = lambda _word: True,
+        checks_invariant: Callable[[type[Invariant]], bool] = lambda _word: True,
         replaces_machines: bool = False,
     ) -> None:
         self.nodes: Sequence[str] = tuple(each.name for each in members)
@@ -122,8 +122,8 @@ class SimulatedCluster:
             census=self.census,
             omits_repeats=omits_repeats,
         )
-        self.words = Words(
-            queue, hosts, members, classes, is_checked=checks_word, replaces_machines=replaces_machines
+        self.words = InvariantMonitor(
+            queue, hosts, members, classes, is_checked=checks_invariant, replaces_machines=replaces_machines
         )
         processes.words = self.words
         self._clients = clients = (

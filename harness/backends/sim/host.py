@@ -29,7 +29,7 @@ from .json_copy import json_copy, read_record
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 _new_reading = tuple.__new__
 """Half the cost of calling `Now`, once a step."""

@@ -12,7 +12,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Final
 
-from ...support.random_streams import WORD, Word, below, fraction, number, stream
+from ...support.random_streams import WORD, UInt64, below, fraction, number, stream
 from .overrides import DISK, Address, Override
 
 if TYPE_CHECKING:
@@ -172,7 +172,7 @@ class Schedule:
 
     def _roll(self, lane: Lane, ordinal: int) -> tuple[bool, bool, bool, bool]:
         """Return whether a message is lost, is in the slow tail, may overtake others, and is duplicated."""
-        rolls: Word = number(lane.fates, ordinal)
+        rolls: UInt64 = number(lane.fates, ordinal)
         loss_roll = rolls & 0xFFFF
         tail_roll = rolls >> 16 & 0xFFFF
         reorder_roll = rolls >> 32 & 0xFFFF

@@ -32,12 +32,12 @@ from splitbrain.systems.contract import (
 from splitbrain.systems.crash import describe_crash, program_line, program_traceback, returned_nothing
 from splitbrain.systems.external import ExternalError
 from splitbrain.systems.outbox import is_named, label
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 from splitbrain.systems.repeated_notes import without_known_repeats
 
 from ...support.random_streams import below
 from ..events import ClientDisconnected, NodeExited, NodeNoted, NodeUp, Triggered
-from ..lives import KILL, STEPS_PROTOCOL, Life, NodeRecord
+from ..incarnations import KILL, STEPS_PROTOCOL, IncarnationRecord, NodeRecord
 from .json_copy import json_copy, read_record
 from .overrides import CrashPoint, is_coarse
 
@@ -50,9 +50,9 @@ if TYPE_CHECKING:
 
     from .event_queue import EventQueue
     from .host import Host
+    from .invariants import InvariantMonitor
     from .latency import Schedule
     from .network import Network
-    from .words import Words
 
 SPIN = 20_000
 """A cluster that takes this many steps within one nanosecond is considered to be spinning."""
@@ -106,7 +106,7 @@ class Processes:
         """Of the nodes that are Python programs."""
         self.known_repeats: dict[str, set[str]] | None = {} if omits_repeats else None
         """By node, what its earlier restarts have repeated, if that is left out."""
-        self.words: Words | None = None
+        self.words: InvariantMonitor | None = None
         """What checks the messages of nodes that keep words."""
         self._handling: Event | None = None
         """The event of the step that is under way."""
@@ -139,7 +139,9 @@ class Processes:
         host.incarnation += 1
         host.pid = next(self._pids)
         now = self._queue.time
-        self.records[host.name].lives.append(Life(started=now, up=None if recovered is None else now))
+        self.records[host.name].lives.append(
+            IncarnationRecord(started=now, up=None if recovered is None else now)
+        )
         if recovered is None:
             error = f"{host.name} did not come up: its log is corrupt."
             self.records[host.name].update({"ended": now, "status": "its log is corrupt", "error": error})
@@ -279,7 +281,7 @@ class Processes:
             fields = copy(effect.fields)
             self._note(host, effect, fields)
             if effect.kind in host.listened_to and not effect.again:
-                self._check_words(host, effect, effect.kind, fields)
+                self._check_invariants(host, effect, effect.kind, fields)
             if host.armed or self._coarse:
                 self._performed(host, effect)
             return
@@ -287,12 +289,14 @@ class Processes:
         if type(effect) is Reply:
             body["in_reply_to"] = effect.msg_id
         if host.listened_to and ("" if type(effect) is Reply else body["type"]) in host.listened_to:
-            self._check_words(host, effect, body["type"], json_copy(body))  # the receiver may change its own
+            self._check_invariants(
+                host, effect, body["type"], json_copy(body)
+            )  # the receiver may change its own
         self._network.transmit(host.name, effect.dest, body)  # type: ignore[union-attr]  # as above
         if self._census is not None or host.armed:
             self._performed(host, effect)
 
-    def _check_words(self, host: Host, effect: Send | Reply | Note, kind: str, fields: Any) -> None:
+    def _check_invariants(self, host: Host, effect: Send | Reply | Note, kind: str, fields: Any) -> None:
         assert self.words is not None
         self.words.leaves(host.name, effect, kind, fields, self._handling)
 

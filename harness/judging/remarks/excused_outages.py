@@ -1,6 +1,6 @@
 """Names the longest outage of a run that passed, and why it did not count against the system.
 
-An outage is a lapse of the whole system (`rules/lapses.py`) in which several attempts failed. If the longest
+An outage is a lapse of the whole system (`rules/outages.py`) in which several attempts failed. If the longest
 one exceeded the system's `recovery`, a reader will wonder about the pass. So this module finds the faults
 that were on for most of it, and the part of the system's claim that they fell outside of. For example: "The
 longest outage lasted 5.2 s, from 10.0 s on. It was excused because too few nodes were up and connected under
@@ -23,10 +23,10 @@ from splitbrain.systems.system import claims_service_during_faults
 from ...backends.base import CLIENTS
 from ..gather import SLOW_WORLD
 from ..rules.healthy_spans import Serving
-from ..rules.lapses import Lapse, lapses_of_system
 from ..rules.objections import seconds
+from ..rules.outages import Outage, outages_of_system
 from ..rules.thresholds import MIN_REFUSALS
-from ..rules.timeline import Stretch, absences, disturbed_by, timeline_of
+from ..rules.timeline import Interval, absences, disturbed_by, timeline_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -42,9 +42,9 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
     """Return the `seconds` of the longest outage and a `sentence` on it, if it was longer than `recovery`."""
     if not facts.had_faults:
         return None
-    load = Stretch(0, facts.ending.final or facts.now)
+    load = Interval(0, facts.ending.final or facts.now)
     attempts = facts.attempts.all.invoked_during(load.start, load.end)
-    lapses = lapses_of_system(None, attempts, load, longer_than=facts.recovery, with_waits=True)
+    lapses = outages_of_system(None, attempts, load, longer_than=facts.recovery, with_waits=True)
     outages = [lapse for lapse in lapses if sum(not each.served for each in lapse.failures) >= MIN_REFUSALS]
     outage = max(outages, key=attrgetter("length"), default=None)
     if outage is None:
@@ -53,26 +53,26 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
     return {"seconds": length, "sentence": sentence}
 
 
-def _describe_outage(outage: Lapse, reason: str) -> tuple[float, str]:
+def _describe_outage(outage: Outage, reason: str) -> tuple[float, str]:
     length = outage.length
     when = f"{seconds(length)}, from {seconds(outage.start)} on"
     return round(length / SECOND, 3), f"The longest outage lasted {when}. It was excused because {reason}."
 
 
-def _find_reason(facts: Facts, outage: Lapse) -> str:
+def _find_reason(facts: Facts, outage: Outage) -> str:
     """Say why the system did not have to serve in the greatest part of an outage."""
     if facts.is_safety_only:
         return "the run tested only safety, under a load or settings that the system need not keep up with"
     system = facts.system
     faults = [*facts.disturbances, *absences(facts)]  # an absence is a node that is down without a fault
     during = [each for each in timeline_of(facts) if each.end > outage.start and each.start < outage.end]
-    unclaimed = [stretch for stretch in during if not stretch.is_claimed and stretch.faults]
+    unclaimed = [interval for interval in during if not interval.is_claimed and interval.faults]
     if not unclaimed:
         if len(during) > 1:  # some fault began or ended during the outage
             return f"{system.name} has {system.recovery:g} s to recover each time that a fault begins or ends"
         return "its failed requests don't show that the whole system was down"
     longest = max(
-        unclaimed, key=lambda stretch: min(stretch.end, outage.end) - max(stretch.start, outage.start)
+        unclaimed, key=lambda interval: min(interval.end, outage.end) - max(interval.start, outage.start)
     )
     active = [fault for fault in faults if fault.id in longest.faults]
     if any(fault.fault == SLOW_WORLD for fault in active):

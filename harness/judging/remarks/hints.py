@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.unsuccessful import never_succeeded, no_longer_succeeded
-from splitbrain.systems.promise import all_of_kind, of_kind
+from splitbrain.systems.properties import all_of_kind, of_kind
 
 from ...backends.capabilities import OWN_CLIENT, can
 from ...backends.events import RESTARTED
@@ -22,12 +22,12 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import Violation
     from splitbrain.histories import History
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import System
 
     from ...spec.resolve import Resolved
     from ...spec.run_spec import RunSpec
-    from ...verdict import Gate
+    from ...verdict import SanityCheck
 
 MAX_HINTS = 8
 OF_SERVICE = ("CRASH", "LIVE", "UNREADABLE", "UNWRITABLE")
@@ -79,12 +79,12 @@ def _describe_restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
 
 
 def remarks_on_errors(
-    history: History, resolved: Resolved, gates: Sequence[Gate], violations: Sequence[Violation]
+    history: History, resolved: Resolved, gates: Sequence[SanityCheck], violations: Sequence[Violation]
 ) -> list[str]:
     """Return remarks on the clients' errors, unless a violation shows them."""
     if any("errors" in violation.evidence for violation in violations[:1]):
         return []
-    unserved = any(not gate.held for gate in gates if gate.gate.startswith("served-"))
+    unserved = any(not sanity_check.held for sanity_check in gates if sanity_check.gate.startswith("served-"))
     specific = [
         *(stopped_serving(history) if unserved else ()),
         *(seldom_succeeded(history) if can(resolved.system, OWN_CLIENT) else ()),

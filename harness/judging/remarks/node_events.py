@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from splitbrain.checkers.protocols.assertions import coverage_of
-from splitbrain.systems.promise import of_kind
+from splitbrain.systems.properties import of_kind
 
 from ...agent.servers.events import BAD_EVENT
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
 MOST_NAMED = 10
 

@@ -13,7 +13,7 @@ from itertools import accumulate, pairwise
 from typing import TYPE_CHECKING, Any
 
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.promise import of_kind
+from splitbrain.systems.properties import of_kind
 
 from ...faults.claims import WEATHER, implied_weather, implies_crash_stop
 from ...faults.kinds.process import Blackout, CrashStop, PowerCut, Stop, StrictPowerCut
@@ -29,7 +29,7 @@ from ..rules.thresholds import MAX_KEYS_CHANGED
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ...spec.run_spec import RunSpec
     from ..rules.facts import Facts

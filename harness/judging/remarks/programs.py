@@ -10,12 +10,12 @@ from collections import defaultdict
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
-from splitbrain.systems.promise import all_of_kind, of_kind
+from splitbrain.systems.properties import all_of_kind, of_kind
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from ...backends.events import ServerProgram
 

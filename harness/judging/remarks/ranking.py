@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from ...verdict import Alarm, Aside
 from ..elections import remarks_on_elections
-from ..words import remarks_on_breaches, remarks_on_unchecked
+from ..invariants import remarks_on_breaches, remarks_on_unchecked
 from .disk_faults import remarks_on_exits, remarks_on_strikes
 from .hints import hints_for_the_author, remarks_on_bank_reads, remarks_on_errors, remarks_on_failures
 from .lost_replies import remarks_on_lost_replies
@@ -39,7 +39,9 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
     violations = draft.violations
     members = judgement.facts.members
     excused = draft.context.get("excused")
-    passes = all(result.valid is True for result in draft.results) and all(gate.held for gate in draft.gates)
+    passes = all(result.valid is True for result in draft.results) and all(
+        sanity_check.held for sanity_check in draft.gates
+    )
     sources: list[Callable[[], Iterable[str]]] = [
         # What may be a bug although no check says so, or may have done harm.
         lambda: remarks_on_elections(run.resolved.system, members, notes, violations),

@@ -9,7 +9,7 @@ node. A *stretch* is a period in which the same faults are on. It is *testable* 
 in it, and it is long enough for a recovery. A kind of operation that had no success in a testable stretch,
 but no long lapse either, was hardly tested there. A pass names it (`gaps.py`).
 
-Each check returns a `Gate`: whether it held, and what it observed. Times are nanoseconds.
+Each check returns a `SanityCheck`: whether it held, and what it observed. Times are nanoseconds.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.values import listed
 from splitbrain.systems.contract import SECOND
 
-from ...verdict import Gate
+from ...verdict import SanityCheck
 from .attempts import FOREVER, Attempt
 from .facts import Facts, Span
-from .gaps import gate_with, with_gaps
-from .missed_claims import MissedClaim, missed_claims, testable_stretches
+from .gaps import sanity_check_with, with_gaps
+from .missed_claims import MissedClaim, missed_claims, testable_intervals
 from .objections import seconds
 from .thresholds import FAULTS_FOR_A_LATE_RECOVERY, IN_FLIGHT, MIN_REFUSALS
-from .timeline import Stretch, timeline_of
+from .timeline import Interval, timeline_of
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
@@ -45,34 +45,34 @@ class Availability:
 
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
-        self._testable = testable_stretches(facts)
+        self._testable = testable_intervals(facts)
 
-    def during_faults(self) -> Gate:
+    def during_faults(self) -> SanityCheck:
         """A system that claims too little can't fail this check, so it also counts the claims."""
         facts = self._facts
         ends = {fault.id: fault.ended for fault in facts.faults if None not in (fault.began, fault.ended)}
 
-        def by_fault(stretches: Iterable[Stretch]) -> dict[str, list[Stretch]]:
+        def by_fault(intervals: Iterable[Interval]) -> dict[str, list[Interval]]:
             while_on = defaultdict(list)
-            for stretch in stretches:
-                for fault in stretch.faults:
-                    if stretch.end <= (ends.get(fault) or 0):
-                        while_on[fault].append(stretch)
+            for interval in intervals:
+                for fault in interval.faults:
+                    if interval.end <= (ends.get(fault) or 0):
+                        while_on[fault].append(interval)
             return while_on
 
         tested = by_fault(self._testable)
-        claimed = by_fault(stretch for stretch in timeline_of(facts) if stretch.is_claimed)
+        claimed = by_fault(interval for interval in timeline_of(facts) if interval.is_claimed)
         counts = {"asked": sum(map(len, tested.values())), "claimed": len(claimed), "of": len(ends)}
         return self._check(DURING, counts, attrgetter("during"), tested)
 
-    def after_faults(self) -> Gate:
+    def after_faults(self) -> SanityCheck:
         """A fault's recovery is tested in the first testable stretch after it."""
         tested = {}
         for fault in self._facts.faults:
             cleared = FOREVER if fault.cleared is None else fault.cleared
             following = bisect_left(self._testable, cleared, key=attrgetter("start"))
-            if stretches := self._testable[following : following + 1]:
-                tested[fault.id] = stretches
+            if intervals := self._testable[following : following + 1]:
+                tested[fault.id] = intervals
         return self._check(AFTER, {"asked": len(tested)}, attrgetter("after"), tested)
 
     def _check(
@@ -80,8 +80,8 @@ class Availability:
         name: str,
         counts: Mapping[str, int],
         faults_of: Callable[[MissedClaim], Sequence[str]],
-        tested: Mapping[str, Sequence[Stretch]],
-    ) -> Gate:
+        tested: Mapping[str, Sequence[Interval]],
+    ) -> SanityCheck:
         """Return a check that lists by fault the kinds of operation that lapsed, and the longest lapse."""
         observed: dict[str, Any] = dict(counts)
         missing = defaultdict[str, dict[str, None]](dict)
@@ -92,26 +92,30 @@ class Availability:
                 late |= dict.fromkeys(faults_of(missed)[-1:])
                 continue
             for fault in faults_of(missed):
-                missing[fault][missed.lapse.kind or "any operation"] = None
-                longest = max(longest, missed.lapse.length)
+                missing[fault][missed.outage.kind or "any operation"] = None
+                longest = max(longest, missed.outage.length)
         if late:
             observed[LATE] = list(late)
         if missing:
             observed |= {"seconds": round(longest / SECOND, 3), "recovery": self._facts.system.recovery}
-        gate = gate_with(name, observed, {fault: list(kinds) for fault, kinds in missing.items()})
-        return with_gaps(gate, {fault: self._never_ok(stretches) for fault, stretches in tested.items()})
+        sanity_check = sanity_check_with(
+            name, observed, {fault: list(kinds) for fault, kinds in missing.items()}
+        )
+        return with_gaps(
+            sanity_check, {fault: self._never_ok(intervals) for fault, intervals in tested.items()}
+        )
 
-    def _never_ok(self, stretches: Sequence[Stretch]) -> set[str]:
+    def _never_ok(self, intervals: Sequence[Interval]) -> set[str]:
         """Return the functions that lack a success in one of some stretches."""
         tracks = self._facts.attempts.by_function
         return {
             f
             for f in self._facts.functions
-            for stretch in stretches
-            if not tracks[f].succeeded_during(stretch.start, stretch.end)
+            for interval in intervals
+            if not tracks[f].succeeded_during(interval.start, interval.end)
         }
 
-    def while_healthy(self) -> Gate:
+    def while_healthy(self) -> SanityCheck:
         """Check that most operations were served without a fault: what hardly serves is hardly tested.
 
         An aborted operation counts as served if others were ok. A run too short for the claim to recover (a
@@ -119,25 +123,27 @@ class Availability:
         """
         facts = self._facts
         spans = [
-            Span(stretch.start + (facts.time_to_recover if stretch.start else facts.recovery), stretch.end)
-            for stretch in self._testable
-            if not stretch.faults
+            Span(interval.start + (facts.time_to_recover if interval.start else facts.recovery), interval.end)
+            for interval in self._testable
+            if not interval.faults
         ]
-        fault_starts = {stretch.start for stretch in timeline_of(facts) if stretch.faults}
-        gate = self._check_mostly_served(spans or ([] if fault_starts else [Span(0, FOREVER)]))
-        if gate.held or not spans:
-            return gate
+        fault_starts = {interval.start for interval in timeline_of(facts) if interval.faults}
+        sanity_check = self._check_mostly_served(spans or ([] if fault_starts else [Span(0, FOREVER)]))
+        if sanity_check.held or not spans:
+            return sanity_check
         # What is sent just before a fault is hit by it, and may be all that a short span has.
         shortened = [Span(start, end - IN_FLIGHT if end in fault_starts else end) for start, end in spans]
         return self._check_mostly_served(shortened)
 
-    def _check_mostly_served(self, spans: Sequence[Span]) -> Gate:
+    def _check_mostly_served(self, spans: Sequence[Span]) -> SanityCheck:
         attempts = [attempt for span in spans for attempt in self._attempts_without_standbys(span)]
         ok = sum(attempt.status == "ok" for attempt in attempts)
         served = sum(attempt.served for attempt in attempts)
         are_too_few_to_judge = len(attempts) < MIN_REFUSALS
         held = are_too_few_to_judge or (ok > 0 and 2 * served > len(attempts))
-        return Gate("served-while-healthy", held, {"ok": ok, "aborted": served - ok, "of": len(attempts)})
+        return SanityCheck(
+            "served-while-healthy", held, {"ok": ok, "aborted": served - ok, "of": len(attempts)}
+        )
 
     def _attempts_without_standbys(self, span: Span) -> Iterator[Attempt]:
         """Yield the attempts of a span, but not those of nodes that served none while others did."""
@@ -148,20 +154,20 @@ class Availability:
                 yield from attempts
 
 
-def remarks_on_late_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[str]:
+def remarks_on_late_recoveries(facts: Facts, gates: Sequence[SanityCheck]) -> Iterator[str]:
     """Name the recoveries that a long run has passed although they were late."""
-    checks = (gate for gate in gates if gate.gate in (DURING, AFTER))
-    if late := [fault for gate in checks for fault in gate.observed.get(LATE, ())]:
+    checks = (sanity_check for sanity_check in gates if sanity_check.gate in (DURING, AFTER))
+    if late := [fault for sanity_check in checks for fault in sanity_check.observed.get(LATE, ())]:
         yield (
             f"The system took longer than the {facts.system.recovery:g} s that it claims to recover from "
             f"{listed(late)}. Among {len(facts.faults):,} faults, that may be chance."
         )
 
 
-def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[Gate]) -> Iterator[str]:
+def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[SanityCheck]) -> Iterator[str]:
     """Give the usual cause if a long run began to miss its claim only after many faults."""
-    if any(gate.gate == AFTER and not gate.held for gate in gates):
-        first = min(missed.stretch.start for missed in missed_claims(facts) if missed.after)
+    if any(sanity_check.gate == AFTER and not sanity_check.held for sanity_check in gates):
+        first = min(missed.interval.start for missed in missed_claims(facts) if missed.after)
         in_time = sum(fault.cleared is not None and fault.cleared < first for fault in facts.faults)
         if in_time >= FAULTS_FOR_A_LATE_RECOVERY:
             yield (

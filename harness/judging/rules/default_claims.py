@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import CheckResult, Violation
 
-    from ...verdict import Gate
+    from ...verdict import SanityCheck
     from .facts import Facts
 
 BY_DEFAULT = (
@@ -48,10 +48,12 @@ def stalls_with_default_named(facts: Facts, check: CheckResult) -> CheckResult:
 
 
 def remarks_on_default_claims(
-    facts: Facts, checks: Sequence[CheckResult], gates: Sequence[Gate]
+    facts: Facts, checks: Sequence[CheckResult], gates: Sequence[SanityCheck]
 ) -> Iterator[str]:
     """Explain a failed sanity check that rests on the default, or say that there was no claim to test."""
-    during_faults = next((gate for gate in gates if gate.gate == "served-during-faults"), None)
+    during_faults = next(
+        (sanity_check for sanity_check in gates if sanity_check.gate == "served-during-faults"), None
+    )
     if during_faults is None or defines_serves(facts.system):
         return
     if claims_service_during_faults(facts.system, facts.members):

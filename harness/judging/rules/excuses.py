@@ -42,7 +42,7 @@ from .thresholds import MIN_ABORTS, PARTS_OF_AN_OUTAGE, SETTLE
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterator, Mapping, Sequence
 
-    from ...backends.lives import Life, NodeRecord
+    from ...backends.incarnations import IncarnationRecord, NodeRecord
     from .facts import Facts
 
 
@@ -112,7 +112,7 @@ def _condition_after(action: Mapping[str, Any]) -> Condition | None:  # noqa: PL
     return None
 
 
-def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
+def excuse_for_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Harm | None:
     """Return the harm for which a process may have stopped deliberately, if there is one.
 
     The process must have met the harm, and must have ended no later than `SETTLE` after its node served
@@ -120,27 +120,27 @@ def excuse_for_exit(facts: Facts, node: NodeRecord, life: Life) -> Harm | None:
     excused. An exit at 30 s is not. Only a removal that is `IN_DOUBT` covers any later exit.
     """
     for harm in harms(facts):
-        if harm.node != node.name or life.end < harm.start:
+        if harm.node != node.name or incarnation.end < harm.start:
             continue
         if harm.condition is Condition.IN_DOUBT:
             return harm  # nobody has added it again, and it may learn of its removal at any time
-        if not _has_met_harm(facts, node, life, harm):
+        if not _has_met_harm(facts, node, incarnation, harm):
             continue
         # A process may answer one more request while it is shutting down.
-        if life.end <= _time_of_serving_again(facts, node, harm.cleared) + SETTLE:
+        if incarnation.end <= _time_of_serving_again(facts, node, harm.cleared) + SETTLE:
             return harm
     return None
 
 
-def _has_met_harm(facts: Facts, node: NodeRecord, life: Life, harm: Harm) -> bool:
+def _has_met_harm(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord, harm: Harm) -> bool:
     """Return whether a process that was still running when a harm began, or started later, suffered it."""
     if harm.condition in LEFT_ON_DISK:
         # A node that is written for splitbrain is tested for coping with damage. Only a server may stop.
-        return node.is_server and life.started <= _time_of_serving_again(facts, node, harm.cleared)
+        return node.is_server and incarnation.started <= _time_of_serving_again(facts, node, harm.cleared)
     if harm.condition is Condition.REMOVED:
-        return life.started <= harm.cleared
+        return incarnation.started <= harm.cleared
     # The fault ends with a restart on a sound disk, so its span doesn't tell which process met it.
-    return life.had_bad_disk and life.started <= harm.cleared
+    return incarnation.had_bad_disk and incarnation.started <= harm.cleared
 
 
 def _time_of_serving_again(facts: Facts, node: NodeRecord, since: int) -> int:
@@ -149,17 +149,20 @@ def _time_of_serving_again(facts: Facts, node: NodeRecord, since: int) -> int:
         return facts.first_work(node.name, since) or FOREVER
     # No client sees this node serve, as with a database behind a gateway. So it counts as serving once it has
     # stayed up for as long as a recovery may take.
-    for life in node.lives:
-        if life.up is not None and (steady := max(life.up, since) + facts.recovery) <= life.end:
+    for incarnation in node.lives:
+        if (
+            incarnation.up is not None
+            and (steady := max(incarnation.up, since) + facts.recovery) <= incarnation.end
+        ):
             return steady
     return FOREVER
 
 
-def hidden_damage(facts: Facts, node: NodeRecord, life: Life) -> Excuse | None:
+def hidden_damage(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Excuse | None:
     """Return an excuse for the process that was started on damaged files, and may have read them late."""
     for harm in harms(facts):
         is_on_damage = node.is_server and harm.node == node.name and harm.condition is Condition.DAMAGED
-        if is_on_damage and life.started <= harm.cleared <= life.end:
+        if is_on_damage and incarnation.started <= harm.cleared <= incarnation.end:
             why = f"it had answered requests since {harm.fault}, but may have noticed the damage only later"
             return Excuse(Cause.BEYOND_FAULT_MODEL, why)
     return None
@@ -249,7 +252,9 @@ def _may_be_recovering(facts: Facts, nodes: Collection[str], time: int) -> bool:
     """
     for name in nodes:
         restarts = facts.nodes[name].lives[1:] if name in facts.nodes else ()
-        started = max((life.started for life in restarts if life.started <= time), default=None)
+        started = max(
+            (incarnation.started for incarnation in restarts if incarnation.started <= time), default=None
+        )
         if started is None or (facts.first_work(name, started) or FOREVER) <= time:
             return False
     return True

@@ -38,7 +38,7 @@ from splitbrain.checkers.result import Violation
 
 from ...agent.exits import is_crash, is_fatal_signal, is_unclean_stop, reason
 from ...backends.events import NodeExited
-from ...backends.lives import KILL, STOP, Life, NodeRecord
+from ...backends.incarnations import KILL, STOP, IncarnationRecord, NodeRecord
 from ...verdict import Cause
 from .attempts import FOREVER
 from .excuses import (
@@ -63,7 +63,7 @@ class Rulings:
     """What the exits of a run come to."""
 
     objections: list[Objection] = field(default_factory=list)
-    allowed: dict[str, list[Life]] = field(default_factory=lambda: defaultdict(list))
+    allowed: dict[str, list[IncarnationRecord]] = field(default_factory=lambda: defaultdict(list))
     """The exits that are no violations and deserve a remark, by what it says."""
 
     @property
@@ -81,11 +81,16 @@ class Rulings:
 def judge_exits(facts: Facts, since: int = -FOREVER) -> Rulings:
     """Rule on each process of a node that has ended since some time, in order, and on all their children."""
     rulings = Rulings()
-    ended = [(life, node) for node in facts.nodes.values() for life in node.lives if life.ended is not None]
-    for life, node in sorted(ended, key=lambda pair: pair[0].end):
-        ruling = _rule_on_exit(facts, node, life) if life.end >= since else None
+    ended = [
+        (incarnation, node)
+        for node in facts.nodes.values()
+        for incarnation in node.lives
+        if incarnation.ended is not None
+    ]
+    for incarnation, node in sorted(ended, key=lambda pair: pair[0].end):
+        ruling = _rule_on_exit(facts, node, incarnation) if incarnation.end >= since else None
         if isinstance(ruling, str):
-            rulings.allowed[f"{node.name} {ruling}"].append(life)
+            rulings.allowed[f"{node.name} {ruling}"].append(incarnation)
         elif ruling is not None:
             rulings.objections.append(ruling)
     _judge_children(facts, rulings)
@@ -104,11 +109,16 @@ def _judge_children(facts: Facts, rulings: Rulings) -> None:
 def _judge_children_of(node: NodeRecord, rulings: Rulings) -> None:
     """Object to the first crash among a node's children. Stop after the life in which it happened."""
     # Some programs try at each start, in a child, which instructions the processor has.
-    probes = {child.status for life in node.lives[:1] for child in life.child_crashes if not child.was_up}
+    probes = {
+        child.status
+        for incarnation in node.lives[:1]
+        for child in incarnation.child_crashes
+        if not child.was_up
+    }
     has_crashed = False
-    for life in node.lives:
-        for child in life.child_crashes:
-            exit_of_child = replace(life, status=child.status, log=child.log)
+    for incarnation in node.lives:
+        for child in incarnation.child_crashes:
+            exit_of_child = replace(incarnation, status=child.status, log=child.log)
             is_probe = not child.was_up and child.status in probes and "SIGILL" in child.status
             if is_probe:
                 rulings.allowed[f"{node.name} lost a child process while it started"].append(exit_of_child)
@@ -131,32 +141,34 @@ def crashes(facts: Facts) -> list[NodeExited]:
     ]
 
 
-def _rule_on_exit(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | None:  # noqa: PLR0911  a case for each exception
+def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str | None:  # noqa: PLR0911  a case for each exception
     """Return an objection to an exit, or what to remark on it, or None if there is nothing to say."""
-    has_stopped_when_asked = life.asked == STOP and life.obeyed
-    if life.asked == KILL or has_stopped_when_asked:
+    has_stopped_when_asked = incarnation.asked == STOP and incarnation.obeyed
+    if incarnation.asked == KILL or has_stopped_when_asked:
         return None
-    if life.finished:
-        return _rule_on_finished_container(facts, node, life)
-    harm = excuse_for_exit(facts, node, life)
-    # A node in our runtime gives up on a bad disk only through a failed call, which `life.error` names.
+    if incarnation.finished:
+        return _rule_on_finished_container(facts, node, incarnation)
+    harm = excuse_for_exit(facts, node, incarnation)
+    # A node in our runtime gives up on a bad disk only through a failed call, which `error` names.
     # A program that writes its own files shows no such call, so any of its exits may be deliberate.
-    may_be_deliberate = node.writes_own_files or life.error
-    if harm and may_be_deliberate and not is_crash(life.status, life.log):
-        return _rule_on_deliberate_stop(harm, node, life)
-    if life.asked == STOP:
-        return _rule_on_requested_stop(node, life)
-    if life.restarts and not is_fatal_signal(life.status, life.log):
+    may_be_deliberate = node.writes_own_files or incarnation.error
+    if harm and may_be_deliberate and not is_crash(incarnation.status, incarnation.log):
+        return _rule_on_deliberate_stop(harm, node, incarnation)
+    if incarnation.asked == STOP:
+        return _rule_on_requested_stop(node, incarnation)
+    if incarnation.restarts and not is_fatal_signal(incarnation.status, incarnation.log):
         return None  # `staying_up.py` sees whether that goes on
-    if life.overdue:
-        return _rule_on_overdue_start(facts, node, life)
-    # `life.error` names a failed call or a signal that we did not send. Without a harm, this machine did it.
-    if life.error and not harm:
-        return Doubt(Cause.HARNESS_ERROR, life.error)
-    if never_worked(facts, node, life):
-        return never_came_up(node, life, "it exited")
-    excuse = None if is_crash(life.status, life.log) else hidden_damage(facts, node, life)
-    return unless(excuse, crash(node.name, life.status, life.log, life.end))
+    if incarnation.overdue:
+        return _rule_on_overdue_start(facts, node, incarnation)
+    # `error` names a failed call or a signal that we did not send. Without a harm, this machine did it.
+    if incarnation.error and not harm:
+        return Doubt(Cause.HARNESS_ERROR, incarnation.error)
+    if never_worked(facts, node, incarnation):
+        return never_came_up(node, incarnation, "it exited")
+    excuse = (
+        None if is_crash(incarnation.status, incarnation.log) else hidden_damage(facts, node, incarnation)
+    )
+    return unless(excuse, crash(node.name, incarnation.status, incarnation.log, incarnation.end))
 
 
 def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> Violation:
@@ -167,72 +179,83 @@ def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> 
     return Violation("CRASH", f"{node} {how or 'exited unexpectedly'}: {status}.", evidence)
 
 
-def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, life: Life) -> Objection | str:
+def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str:
     """Rule on a deliberate stop. Only what has certainly happened to the node can make that a pass."""
     if harm.condition is not Condition.IN_DOUBT:
         return f"stopped {harm.condition.value}"
-    violation = crash(node.name, life.status, life.log, life.end)
-    if is_unclean_stop(life.status, life.log):
+    violation = crash(node.name, incarnation.status, incarnation.log, incarnation.end)
+    if is_unclean_stop(incarnation.status, incarnation.log):
         return violation
     return unless(
         Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}, which got no answer"), violation
     )
 
 
-def _rule_on_requested_stop(node: NodeRecord, life: Life) -> Objection | str:
-    if is_unclean_stop(life.status, life.log):
-        return crash(node.name, life.status, life.log, life.end, "crashed when it was asked to stop")
-    if life.overdue:
+def _rule_on_requested_stop(node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str:
+    if is_unclean_stop(incarnation.status, incarnation.log):
+        return crash(
+            node.name,
+            incarnation.status,
+            incarnation.log,
+            incarnation.end,
+            "crashed when it was asked to stop",
+        )
+    if incarnation.overdue:
         return "was killed because it did not stop when asked"
     # Many programs exit with a status of their own choice on a signal.
     return "stopped with an error when asked"
 
 
-def _rule_on_finished_container(facts: Facts, node: NodeRecord, life: Life) -> Objection | str | None:
+def _rule_on_finished_container(
+    facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
+) -> Objection | str | None:
     """Rule on a container that ended with status 0. Its compose file need not say whether it is a job."""
     if node.is_one_off_job:
         return None
     has_served = node.shows_readiness and node.lives[0].up is not None
     if has_served or node.name in facts.jobs:
-        return crash(node.name, life.status, life.log, life.end)
+        return crash(node.name, incarnation.status, incarnation.log, incarnation.end)
     first_fault_began = facts.quiet[0].end
-    if life.end <= first_fault_began:
+    if incarnation.end <= first_fault_began:
         return "finished before any fault and was taken for a one-off job"
     return Doubt(
         Cause.DID_NOT_SERVE,
-        f"{node.name} exited with status 0 at {seconds(life.end)}, after the faults had begun, and stayed "
-        f"down{_last_words(life)}. If it is a one-off job, let a service depend on it with `condition: "
-        "service_completed_successfully`.",
+        f"{node.name} exited with status 0 at {seconds(incarnation.end)}, after the faults had begun, "
+        f"and stayed down{_last_words(incarnation)}. If it is a one-off job, let a service depend on it "
+        "with `condition: service_completed_successfully`.",
     )
 
 
-def _rule_on_overdue_start(facts: Facts, node: NodeRecord, life: Life) -> Objection:
+def _rule_on_overdue_start(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Objection:
     """Rule on a process that was killed for starting too slowly: an outage, unless there is an excuse."""
-    summary = f"{node.name} did not come up again: {life.status}."
-    evidence = {"nodes": [node.name], "time": life.started, "errors": life.status}
-    excuse = excuse_for_silence(facts, life.started, [node.name])
-    if life.end - life.started < facts.skip_idle:  # the extra time that the user grants with `--skip-idle`
+    summary = f"{node.name} did not come up again: {incarnation.status}."
+    evidence = {"nodes": [node.name], "time": incarnation.started, "errors": incarnation.status}
+    excuse = excuse_for_silence(facts, incarnation.started, [node.name])
+    if (
+        incarnation.end - incarnation.started < facts.skip_idle
+    ):  # the extra time that the user grants with `--skip-idle`
         excuse = excuse or NOT_SKIPPED
     for fault in facts.faults:
         # A server may open its port only when it has reached its peers.
         injected = facts.injection_of(fault)
-        was_on = injected is not None and injected < life.end
-        if was_on and (fault.ended or FOREVER) > life.started + SETTLE:
+        was_on = injected is not None and injected < incarnation.end
+        if was_on and (fault.ended or FOREVER) > incarnation.started + SETTLE:
             excuse = excuse or Excuse(Cause.DID_NOT_SERVE, f"{fault.id} was on meanwhile")
     return unless(excuse, Violation("LIVE", summary, evidence))
 
 
-def never_worked(facts: Facts, node: NodeRecord, life: Life) -> bool:
+def never_worked(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
     """Return whether a process ended while the run was still waiting for its node to get to work."""
-    is_warm = facts.ending.warm is not None and facts.ending.warm < life.end
+    is_warm = facts.ending.warm is not None and facts.ending.warm < incarnation.end
     return not is_warm and not node.shows_readiness and node.name not in facts.jobs
 
 
-def never_came_up(node: NodeRecord, life: Life, how: str) -> Doubt:
-    sentence = f"{node.name} never came up: {how} before any fault, with {life.status}{_last_words(life)}."
+def never_came_up(node: NodeRecord, incarnation: IncarnationRecord, how: str) -> Doubt:
+    ending = f"{incarnation.status}{_last_words(incarnation)}"
+    sentence = f"{node.name} never came up: {how} before any fault, with {ending}."
     return Doubt(Cause.NEVER_CAME_UP, sentence)
 
 
-def _last_words(life: Life) -> str:
-    line = reason(life.log)[:REASON_CHARACTERS].removesuffix(".")
+def _last_words(incarnation: IncarnationRecord) -> str:
+    line = reason(incarnation.log)[:REASON_CHARACTERS].removesuffix(".")
     return f": {line}" if line else ""

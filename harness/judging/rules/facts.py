@@ -27,7 +27,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...spec.ending import Ending
 from .attempts import FOREVER, READ_ONLY_TXN, Attempts, Track
-from .thresholds import real_patience, simulated_patience
+from .thresholds import real_liveness_timeout, simulated_liveness_timeout
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection, Mapping, Sequence
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from splitbrain.systems.contract import Member
     from splitbrain.systems.system import System
 
-    from ...backends.lives import NodeRecord
+    from ...backends.incarnations import NodeRecord
     from ...faults.occurrence import FaultRecord
 
 Arguments = TypeVarTuple("Arguments")
@@ -59,12 +59,12 @@ class Timing(NamedTuple):
 
     is_exact: bool
     """Whether nothing but the run itself can have delayed a node, a message or a client."""
-    patience: Callable[[float], int]
+    liveness_timeout: Callable[[float], int]
     """From the seconds in which a system claims to recover, the nanoseconds for which it may not serve."""
 
 
-EXACT = Timing(is_exact=True, patience=simulated_patience)
-MEASURED = Timing(is_exact=False, patience=real_patience)
+EXACT = Timing(is_exact=True, liveness_timeout=simulated_liveness_timeout)
+MEASURED = Timing(is_exact=False, liveness_timeout=real_liveness_timeout)
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -88,7 +88,7 @@ class Facts:
     timing: Timing = MEASURED
     jobs: Mapping[str, Sequence[int]] = field(default_factory=dict)
     """When each worker ended its jobs, in order."""
-    job_patience: int = 0
+    job_timeout: int = 0
     """How long a queue may hold a job back. 0 if the workload has no jobs."""
     skip_idle: int = 0
     """The extra time to recover that `--skip-idle` grants. The run skips it while all nodes sleep."""
@@ -147,23 +147,23 @@ class Facts:
         return self.recovery + self.skip_idle
 
     @property
-    def patience(self) -> int:
+    def liveness_timeout(self) -> int:
         """How long the whole system may fail to serve without a fault, before that is a violation."""
-        return self.timing.patience(self.system.recovery)
+        return self.timing.liveness_timeout(self.system.recovery)
 
-    def patience_with(self, node: str) -> int:
-        """Return how long one node may fail to serve: `patience`, or its time to start up if that is longer.
+    def liveness_timeout_of(self, node: str) -> int:
+        """Return how long one node may fail to serve: the liveness timeout, or its `startup` if longer.
 
         The claim to recover covers only the system as a whole, and a single node may have to start anew.
         """
         if node not in self.nodes:
-            return self.patience
-        return max(self.patience, round(self.nodes[node].startup * SECOND))
+            return self.liveness_timeout
+        return max(self.liveness_timeout, round(self.nodes[node].startup * SECOND))
 
     @property
-    def longest_patience(self) -> int:
+    def longest_liveness_timeout(self) -> int:
         """The patience with the node that is slowest to start."""
-        return max(map(self.patience_with, self.nodes), default=self.patience)
+        return max(map(self.liveness_timeout_of, self.nodes), default=self.liveness_timeout)
 
     # Faults.
 

@@ -1,6 +1,6 @@
 """Accounts for the kinds of operation that a sanity check did not see, and excused.
 
-A sanity check is a `Gate`: a condition without which a pass would mean nothing.
+A sanity check is a `SanityCheck`: a condition without which a pass would mean nothing.
 
 A *gap* is a span, such as one fault, that lacks a kind of operation. The runner asks the workload to send
 every kind under each fault (`runner/every_kind.py`). That can fail: all clients may be waiting for answers,
@@ -23,7 +23,7 @@ from splitbrain.checkers.values import listed
 from splitbrain.histories.errors import Caveat
 from splitbrain.systems.contract import SECOND
 
-from ...verdict import BY_CHANCE, Aside, Gate
+from ...verdict import BY_CHANCE, Aside, SanityCheck
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
@@ -46,19 +46,19 @@ def without_any(counts: Mapping[str, int]) -> set[str]:
     return {kind for kind, count in counts.items() if not count}
 
 
-def gate_with(name: str, counts: Mapping[str, Any], missing: Mapping[str, Any]) -> Gate:
+def sanity_check_with(name: str, counts: Mapping[str, Any], missing: Mapping[str, Any]) -> SanityCheck:
     """Return a sanity check that holds unless something is missing."""
     if missing:
-        return Gate(name, held=False, observed={**counts, "missing": dict(missing)})
-    return Gate(name, held=True, observed=dict(counts))
+        return SanityCheck(name, held=False, observed={**counts, "missing": dict(missing)})
+    return SanityCheck(name, held=True, observed=dict(counts))
 
 
-def with_gaps(gate: Gate, absent: Mapping[str, set[str]]) -> Gate:
+def with_gaps(sanity_check: SanityCheck, absent: Mapping[str, set[str]]) -> SanityCheck:
     """Add the kinds that each span lacked to the observations of a check that holds all the same."""
     gaps = {span: sorted(kinds) for span, kinds in absent.items() if kinds}
-    if not (gaps and gate.held):
-        return gate
-    return Gate(gate.gate, held=True, observed={**gate.observed, BY_CHANCE: gaps})
+    if not (gaps and sanity_check.held):
+        return sanity_check
+    return SanityCheck(sanity_check.gate, held=True, observed={**sanity_check.observed, BY_CHANCE: gaps})
 
 
 class _Gap(NamedTuple):
@@ -75,7 +75,7 @@ class _Gap(NamedTuple):
         return self.check == "attempted-during-faults" and not self.span.startswith("any ")
 
 
-def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -> list[str]:
+def remarks_on_gaps(gates: Sequence[SanityCheck], faults: Sequence[FaultRecord] = ()) -> list[str]:
     """Name the first gaps of a run, and count the others.
 
     If the only gaps are kinds that were not tried during single faults, the remark is an `Aside`, which a
@@ -99,12 +99,12 @@ def remarks_on_gaps(gates: Sequence[Gate], faults: Sequence[FaultRecord] = ()) -
     return [Aside(remark) if all(gap.is_minor for gap in gaps) else remark]
 
 
-def _read_gaps(gates: Sequence[Gate]) -> Iterator[_Gap]:
+def _read_gaps(gates: Sequence[SanityCheck]) -> Iterator[_Gap]:
     """Yield the gaps that `with_gaps` has stored, in the order of `CLAUSES`."""
     for check in CLAUSES:
-        for gate in gates:
-            if gate.gate == check:
-                for span, kinds in gate.observed.get(BY_CHANCE, {}).items():
+        for sanity_check in gates:
+            if sanity_check.gate == check:
+                for span, kinds in sanity_check.observed.get(BY_CHANCE, {}).items():
                     yield _Gap(check, span, kinds)
 
 

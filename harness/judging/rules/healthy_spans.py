@@ -157,7 +157,7 @@ def healthy_spans(
     if ended < least:
         return []
     names_by_span: dict[tuple[int, int], tuple[str, ...]] = {}
-    for start, end, healthy in _stretches(reaches, Serving(members, system), ended):
+    for start, end, healthy in _intervals(reaches, Serving(members, system), ended):
         names = tuple(member.name for member in members if member.name in healthy)
         for first, last in _without((start, end), membership):
             if last - first >= least:
@@ -166,7 +166,7 @@ def healthy_spans(
     return [HealthySpan(*span, names_by_span[span]) for span in sorted(names_by_span)]
 
 
-def _stretches(
+def _intervals(
     reaches: Sequence[Reach], serving: Serving, ended: int
 ) -> Iterator[tuple[int, int, frozenset[str]]]:
     """Yield the maximal stretches in which some set of members serves, each with that set.

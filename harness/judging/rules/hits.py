@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
     from splitbrain.systems.contract import Member
 
-    from ...backends.lives import NodeRecord
+    from ...backends.incarnations import NodeRecord
     from ...faults.occurrence import FaultRecord
     from .facts import Facts
 
@@ -51,7 +51,7 @@ def misses(facts: Facts) -> dict[str, str]:
 
 def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) -> bool:
     """Return whether a server was at work when a fault hit it at `time`. A life is one of its processes."""
-    lives = node.lives[: bisect_right(node.lives, time, key=lambda life: life.started)]
+    lives = node.lives[: bisect_right(node.lives, time, key=lambda incarnation: incarnation.started)]
     if not lives or (lives[-1].finished and lives[-1].end <= time):
         return False
     if node.name in facts.jobs:
@@ -60,7 +60,10 @@ def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) 
         worked = facts.first_work(node.name, lives[-1].started)
         return worked is not None and worked <= until
     if node.up_when == "running":  # only its running process shows that it is up
-        return any(life.up is not None and min(life.end, time) - life.up >= SETTLE for life in lives)
+        return any(
+            incarnation.up is not None and min(incarnation.end, time) - incarnation.up >= SETTLE
+            for incarnation in lives
+        )
     # A standby or a database behind a gateway works when the system does.
     served = facts.attempts.all.first_served()
     return not facts.claims_to_serve or (served is not None and served.ended <= time)

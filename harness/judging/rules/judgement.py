@@ -5,8 +5,8 @@ silent. Then come whole nodes, single keys, rates of failure and short stalls, e
 found a violation. The objections of a rule become one `CheckResult`: false if there is a violation among
 them, and unknown if there are only doubts.
 
-A `Gate` is a sanity check: a condition without which a pass would mean nothing. A *running system* is one
-that somebody else has started, so that only its clients see what happens. It has some rules of its own
+A `SanityCheck` is a sanity check: a condition without which a pass would mean nothing. A *running system* is
+one that somebody else has started, so that only its clients see what happens. It has some rules of its own
 (`parts.running_rules`).
 """
 
@@ -20,7 +20,7 @@ from splitbrain.checkers.liveness import CHECKER as LIVENESS
 from splitbrain.checkers.result import CheckResult, Violation
 
 from ... import parts
-from ...verdict import Cause, Gate
+from ...verdict import Cause, SanityCheck
 from .availability import remarks_on_late_recoveries, remarks_on_slower_recoveries
 from .cut_off import judge_cut_off
 from .default_claims import remarks_on_default_claims
@@ -40,7 +40,7 @@ from .workers import judge_workers
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
 
     from .facts import Facts
 
@@ -57,7 +57,7 @@ class Judgement:
     """The parts of a run's verdict. `verdict.conclude` makes one of them."""
 
     checks: list[CheckResult]
-    gates: list[Gate]
+    gates: list[SanityCheck]
     remarks: list[str]
     facts: Facts
     """The facts as they were judged. For a running system they include the effects that its clients saw."""
@@ -83,21 +83,21 @@ def judge_facts(
         checks += _check_interrupted_run(facts, checks)
     else:
         cut = facts.ending.cut
-        gates.append(Gate("final-phase-completed", held=not cut, observed=cut or "to its end"))
+        gates.append(SanityCheck("final-phase-completed", held=not cut, observed=cut or "to its end"))
         is_silence_explained = any(
             check.checker in EXPLAINING_SILENCE and check.valid is False for check in checks
         )
         if not is_silence_explained:
             checks += _check_recovery(facts, checks)
     gates += final_reads_answered(facts)
-    gates = [gate for gate in gates if gate.gate not in facts.system.skipped_gates]
+    gates = [sanity_check for sanity_check in gates if sanity_check.gate not in facts.system.skipped_gates]
 
     remarks = [*exits.remarks, *_collect_remarks(facts, checks, gates, interrupted=interrupted)]
     return Judgement(checks, gates, remarks, facts)
 
 
 def _collect_remarks(
-    facts: Facts, checks: list[CheckResult], gates: list[Gate], *, interrupted: bool
+    facts: Facts, checks: list[CheckResult], gates: list[SanityCheck], *, interrupted: bool
 ) -> list[str]:
     """Return the remarks that suit the verdict. The nearer a run is to a pass, the more it has to explain."""
     remarks = remarks_on_faults(gates)
@@ -107,7 +107,7 @@ def _collect_remarks(
         remarks += remarks_on_default_claims(facts, checks, gates)
         remarks += remarks_on_slower_recoveries(facts, gates)
         remarks += [*remarks_on_what_was_not_tested(facts), *_remarks_on_the_machine(facts, gates)]
-    passes = all(check.valid is True for check in checks) and all(gate.held for gate in gates)
+    passes = all(check.valid is True for check in checks) and all(sanity_check.held for sanity_check in gates)
     if passes and not interrupted:  # in an interrupted run, failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
         remarks += remarks_on_late_recoveries(facts, gates)
@@ -132,8 +132,8 @@ def _with_crashes(
     ]
 
 
-def _remarks_on_the_machine(facts: Facts, gates: Sequence[Gate]) -> list[str]:
-    if not facts.ending.busy or all(gate.held for gate in gates):
+def _remarks_on_the_machine(facts: Facts, gates: Sequence[SanityCheck]) -> list[str]:
+    if not facts.ending.busy or all(sanity_check.held for sanity_check in gates):
         return []
     return [f"This may be due to the machine, and not to the system: {facts.ending.busy}."]
 

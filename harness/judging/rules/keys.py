@@ -29,11 +29,11 @@ from typing import TYPE_CHECKING, Any
 from splitbrain.checkers.result import Violation
 from splitbrain.checkers.values import listed, name_of_key
 
-from ...verdict import Cause, Gate
+from ...verdict import Cause, SanityCheck
 from .attempts import FOREVER, READS, WRITES, Attempt, commonest_errors
 from .excuses import excuse_for_errors, excuse_for_silence
-from .lapses import has_lasted
 from .objections import Doubt, Excuse, Objection, seconds, unless
+from .outages import has_lasted
 from .roles import holders_of_a_role, most_at_once
 from .thresholds import MIN_REFUSALS
 from .timeline import must_serve
@@ -174,8 +174,8 @@ def _judge_key(
     error = next((text for text, _ in commonest_errors(attempt.error for attempt in refusals)), "no error")
     summary = _describe_refusals(refusals, through, error, is_new_key=written is None)
     still_serves = facts.attempts.by_kind[last.kind][last.node].first_served(last.invoked) is not None
-    has_outlasted_patience = has_lasted(refusals, facts.patience, since=facts.horizon)
-    if not (has_outlasted_patience and still_serves):
+    has_outlasted_timeout = has_lasted(refusals, facts.liveness_timeout, since=facts.horizon)
+    if not (has_outlasted_timeout and still_serves):
         yield Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")
         return
 
@@ -261,7 +261,7 @@ def _may_be_deleted(attempts: Sequence[Attempt], written: Attempt) -> bool:
     )
 
 
-def final_reads_answered(facts: Facts) -> list[Gate]:
+def final_reads_answered(facts: Facts) -> list[SanityCheck]:
     """Check that every key was read at the end, and that every node which serves answered a final read.
 
     A run that owes neither keys nor answers has no such gate.
@@ -280,7 +280,7 @@ def final_reads_answered(facts: Facts) -> list[Gate]:
     have_all_nodes_answered = not missing_nodes
     were_all_keys_read = keys_read is None or keys_read >= ending.keys
     observed = _describe_final_reads(facts, keys_read, must_answer, missing_nodes)
-    return [Gate("final-reads-answered", were_all_keys_read and have_all_nodes_answered, observed)]
+    return [SanityCheck("final-reads-answered", were_all_keys_read and have_all_nodes_answered, observed)]
 
 
 def _count_keys_read_back(facts: Facts) -> int | None:

@@ -128,14 +128,14 @@ class Rise:
         # A baseline may be too small to show anything, but then it doesn't show a habit of failing either.
         return self.chance < CLEAR_RISE or (self.is_unheard_of and self.share.rate >= UNEXPLAINED_SHARE)
 
-    def is_proved(self, patience: int) -> bool:
+    def is_proved(self, liveness_timeout: int) -> bool:
         """Return whether the rise is a violation, unless it has an excuse.
 
         A node may always have failed more often than its peers, so the rise must also stand out against the
         group's own baseline.
         """
         return (
-            self.window.end - self.window.start >= patience
+            self.window.end - self.window.start >= liveness_timeout
             and self.lasts(PARTS_OF_A_PROOF)
             and self.chance < PROVED_RISE
             and chance_of_rise(self.before, self.share) < CLEAR_RISE
@@ -207,7 +207,7 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
     objection = _judge_span(facts, span)
     # Rare operations, such as runs of a load command, need longer to show whether their failures go on.
     has_recurred = any(rise.share.failed > 1 for rise in suspected)
-    time_to_watch = facts.patience * (SUSPICION_FACTOR if has_recurred else 1)
+    time_to_watch = facts.liveness_timeout * (SUSPICION_FACTOR if has_recurred else 1)
     if objection is None and span.end - span.start < time_to_watch:
         return Doubt(Cause.DID_NOT_SERVE, "Operations fail more often than before the faults.", is_open=True)
     return objection
@@ -285,20 +285,20 @@ def _find_clear_rises(facts: Facts, span: SpanToServe) -> Iterator[Rise]:
                 yield rise
 
 
-def _patience_with(facts: Facts, rise: Rise) -> int:
+def _liveness_timeout_of(facts: Facts, rise: Rise) -> int:
     """Return how long a rise may last. If only some nodes fail, they may be granted their time to start."""
-    return max(map(facts.patience_with, rise.nodes_to_blame), default=facts.patience)
+    return max(map(facts.liveness_timeout_of, rise.nodes_to_blame), default=facts.liveness_timeout)
 
 
 def _is_proved(facts: Facts, rise: Rise) -> bool:
-    return rise.is_proved(_patience_with(facts, rise))
+    return rise.is_proved(_liveness_timeout_of(facts, rise))
 
 
 def _may_settle_later(facts: Facts, span: SpanToServe, rises: Sequence[Rise]) -> bool:
     """Return whether waiting could still prove or dismiss the unproved rises of a span."""
     longest_window = max(rise.window.end - rise.window.start for rise in rises)
-    longest_patience = max(_patience_with(facts, rise) for rise in rises)
-    has_time_left = longest_window < longest_patience + facts.recovery
+    longest_liveness_timeout = max(_liveness_timeout_of(facts, rise) for rise in rises)
+    has_time_left = longest_window < longest_liveness_timeout + facts.recovery
     is_going_on_without_faults = not span.faults and span.end == facts.now
     return has_time_left and is_going_on_without_faults
 

@@ -1,8 +1,8 @@
 """Sanity checks: what must have happened in a run before it may be called valid.
 
 A valid verdict means that no violation was found; the sanity checks show that the run could have found one.
-Each is a `Gate`, with a name, a result and its observations. A failed one turns valid into unknown, and never
-hides invalid. `availability.py` has those on service, and this module has these:
+Each is a `SanityCheck`, with a name, a result and its observations. A failed one turns valid into unknown,
+and never hides invalid. `availability.py` has those on service, and this module has these:
 
     operations-completed      each kind of operation that was tried succeeded, unless chance explains it
     operations-overlapped     some operations were concurrent
@@ -30,16 +30,16 @@ from collections import Counter, defaultdict
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from splitbrain.checkers.values import listed
-from splitbrain.systems.promise import all_of_kind
+from splitbrain.systems.properties import all_of_kind
 
 from ... import parts
 from ...backends.capabilities import STEPS, can
 from ...faults.kinds.clock import too_small
-from ...verdict import Aside, Gate
+from ...verdict import Aside, SanityCheck
 from .attempts import FOREVER, READS, WRITES, Attempt, Track, not_tried, unseen
 from .availability import Availability
 from .facts import Facts, Span
-from .gaps import WHOLE_RUN, gate_with, with_gaps, without_any
+from .gaps import WHOLE_RUN, sanity_check_with, with_gaps, without_any
 from .hits import effective_faults, misses, only_killed
 from .roles import calm_spans
 from .thresholds import LONG_FAULT
@@ -47,7 +47,7 @@ from .thresholds import LONG_FAULT
 if TYPE_CHECKING:
     from collections.abc import Collection, Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import System
 
     from ...faults.occurrence import FaultRecord
@@ -55,7 +55,7 @@ if TYPE_CHECKING:
 REMARKS_SHOWN = 3
 
 
-def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list[Gate]:
+def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list[SanityCheck]:
     """Return the sanity checks that every run has. `notes` has each node's notes."""
     functions = {f: facts.attempts.by_function[f] for f in facts.functions}
     if facts.has_dense_faults:
@@ -83,11 +83,11 @@ def sanity_checks(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> list
     ]
 
 
-def _check_service(availability: Availability) -> list[Gate]:
+def _check_service(availability: Availability) -> list[SanityCheck]:
     return [availability.during_faults(), availability.after_faults(), availability.while_healthy()]
 
 
-def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> Gate:
+def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> SanityCheck:
     """Check that each kind of operation that was tried succeeded once, unless chance explains otherwise."""
     counts = Counter(attempt.status for attempt in facts.attempts.all)
     succeeded = {f: track.succeeded_during(0, FOREVER) for f, track in functions.items()}
@@ -106,8 +106,8 @@ def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> Gate:
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
     if unexcused:
         observed["never"] = unexcused
-    gate = Gate("operations-completed", counts["ok"] > 0 and not unexcused, observed)
-    return with_gaps(gate, {WHOLE_RUN: set(without_success)})
+    sanity_check = SanityCheck("operations-completed", counts["ok"] > 0 and not unexcused, observed)
+    return with_gaps(sanity_check, {WHOLE_RUN: set(without_success)})
 
 
 def _has_written(attempt: Attempt) -> bool:
@@ -120,7 +120,7 @@ def _failed_without_a_fault(track: Track, facts: Facts) -> bool:
     return any(not attempt.served for span in calm_spans(facts) for attempt in track.within(*span))
 
 
-def _check_overlap(attempts: Track, *, but_last_reads: bool) -> Gate:
+def _check_overlap(attempts: Track, *, but_last_reads: bool) -> SanityCheck:
     """Count the operations that were invoked before an earlier, completed one had returned.
 
     `but_last_reads` leaves out the reads after the last change, which overlap however idle the run was.
@@ -137,20 +137,22 @@ def _check_overlap(attempts: Track, *, but_last_reads: bool) -> Gate:
         if is_concurrent and attempt.invoked <= counts_until:
             overlapping += 1
         latest_completion = max(latest_completion, attempt.completion)
-    return Gate("operations-overlapped", overlapping > 0, {"overlapping": overlapping, "of": len(attempts)})
+    return SanityCheck(
+        "operations-overlapped", overlapping > 0, {"overlapping": overlapping, "of": len(attempts)}
+    )
 
 
-def _check_progress(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> Gate:
+def _check_progress(notes: Mapping[str, Sequence[NodeNote]], system: type[System]) -> SanityCheck:
     seen = {}
     for pattern in system.progress:
         title = " ".join([pattern.kind, *(f"{name}={value!r}" for name, value in pattern.where.items())])
         seen[title] = sum(
             pattern.matches(note.kind, note.fields) for note in all_of_kind(notes, pattern.kind)
         )
-    return Gate("protocol-moved", all(seen.values()), seen)
+    return SanityCheck("protocol-moved", all(seen.values()), seen)
 
 
-def _check_all_took_effect(facts: Facts) -> Gate:
+def _check_all_took_effect(facts: Facts) -> SanityCheck:
     """Check that each fault took effect, or at least another one of its kind.
 
     For example, kill-1 took effect, while kill-2 and pause-1 did not. Then kill-2 is excused, and pause-1
@@ -167,7 +169,7 @@ def _check_all_took_effect(facts: Facts) -> Gate:
         if fault.id not in why_ineffective:
             continue
         # A fault has lapsed if it ended by itself before its time. Nobody knows then when it was on.
-        if fault.fault in tested_kinds and not fault.lapsed:
+        if fault.fault in tested_kinds and not fault.ended_early:
             excused[fault.id] = why_ineffective[fault.id]
         else:
             unexcused[fault.id] = why_ineffective[fault.id]
@@ -177,7 +179,9 @@ def _check_all_took_effect(facts: Facts) -> Gate:
     if excused:
         counts["without effect"] = excused
     kinds_left_out = dict.fromkeys(facts.ending.left_out, "the run ended before its turn")
-    return gate_with("faults-took-effect", counts, missing=weak_clock_faults | unexcused | kinds_left_out)
+    return sanity_check_with(
+        "faults-took-effect", counts, missing=weak_clock_faults | unexcused | kinds_left_out
+    )
 
 
 def _why_faults_tested_nothing(facts: Facts, expected: Sequence[FaultRecord]) -> dict[str, str]:
@@ -237,20 +241,22 @@ def _could_not_reach(facts: Facts, fault: FaultRecord) -> bool:
     return fault.fault in facts.unclaimed_faults and went_as_planned and not fault.took_effect
 
 
-def _check_some_took_effect(facts: Facts) -> Gate:
+def _check_some_took_effect(facts: Facts) -> SanityCheck:
     """Check that at least one fault of a dense plan took effect, and that none has lapsed."""
     effective = effective_faults(facts)
     # A fault has lapsed if it ended by itself before its time. Nobody knows then when it was on.
     missing = {
-        fault.id: _why_no_effect(facts, fault) for fault in facts.faults if fault.lapsed or not effective
+        fault.id: _why_no_effect(facts, fault) for fault in facts.faults if fault.ended_early or not effective
     }
-    return gate_with("faults-took-effect", {"took effect": len(effective), "of": len(facts.faults)}, missing)
+    return sanity_check_with(
+        "faults-took-effect", {"took effect": len(effective), "of": len(facts.faults)}, missing
+    )
 
 
-def remarks_on_faults(gates: Sequence[Gate]) -> list[str]:
+def remarks_on_faults(gates: Sequence[SanityCheck]) -> list[str]:
     """Name the occurrences that had no effect, while others of their kind had one."""
     observed: dict[str, Any] = next(
-        (gate.observed for gate in gates if gate.gate == "faults-took-effect"), {}
+        (sanity_check.observed for sanity_check in gates if sanity_check.gate == "faults-took-effect"), {}
     )
     return [
         Aside(f"{name} tested nothing, although other faults of its kind did: {why.removesuffix('.')}.")
@@ -281,17 +287,17 @@ def _why_no_effect(facts: Facts, record: FaultRecord) -> str:
     return "it had no effect" if record.took_effect is False else "its effect could not be observed"
 
 
-def _check_faults_ended(records: Sequence[FaultRecord]) -> Gate:
+def _check_faults_ended(records: Sequence[FaultRecord]) -> SanityCheck:
     began = [record for record in records if record.began is not None]
     missing = {
         record.id: record.error or "its end could not be confirmed"
         for record in began
         if record.has_ended is not True
     }
-    return _gate_of_total("faults-ended", "ended", len(began), missing)
+    return _sanity_check_of_total("faults-ended", "ended", len(began), missing)
 
 
-def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> Gate:
+def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> SanityCheck:
     """Check that each trigger fired. `aimed_series` are the plan's entries that name a crash point."""
     with_trigger = [record for record in records if _has_trigger(record)]
     unfired = {
@@ -302,7 +308,9 @@ def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str
     unreached = {
         name: "its trigger never fired" for name in aimed_series if _struck_only_blindly(name, records)
     }
-    return _gate_of_total("triggers-fired", "fired", len(with_trigger) + len(unreached), unfired | unreached)
+    return _sanity_check_of_total(
+        "triggers-fired", "fired", len(with_trigger) + len(unreached), unfired | unreached
+    )
 
 
 def _struck_only_blindly(series: str, records: Sequence[FaultRecord]) -> bool:
@@ -320,8 +328,8 @@ def _struck_only_blindly(series: str, records: Sequence[FaultRecord]) -> bool:
     return bool(strikes) and not any(_has_trigger(strike) for strike in strikes)
 
 
-def _gate_of_total(name: str, word: str, total: int, missing: Mapping[str, Any]) -> Gate:
-    return gate_with(name, {word: total - len(missing), "of": total}, missing)
+def _sanity_check_of_total(name: str, word: str, total: int, missing: Mapping[str, Any]) -> SanityCheck:
+    return sanity_check_with(name, {word: total - len(missing), "of": total}, missing)
 
 
 class _Window(NamedTuple):
@@ -332,7 +340,7 @@ class _Window(NamedTuple):
     span: Span
 
 
-def _check_attempts(windows: Sequence[_Window], tracks: Mapping[str, Track]) -> Gate:
+def _check_attempts(windows: Sequence[_Window], tracks: Mapping[str, Track]) -> SanityCheck:
     """Check that clients tried each kind of operation under each kind of fault."""
     missing: dict[str, list[str]] = {}
     gaps: dict[str, set[str]] = {}
@@ -355,8 +363,10 @@ def _check_attempts(windows: Sequence[_Window], tracks: Mapping[str, Track]) -> 
                 gaps[f"any {fault_kind}"] = without_any(counts)
             if absent := not_tried(tracks, counts):
                 missing[fault_kind] = absent
-    gate = gate_with("attempted-during-faults", {"windows": len(windows), "of": len(windows)}, missing)
-    return with_gaps(gate, gaps)
+    sanity_check = sanity_check_with(
+        "attempted-during-faults", {"windows": len(windows), "of": len(windows)}, missing
+    )
+    return with_gaps(sanity_check, gaps)
 
 
 def _count_open_attempts(tracks: Mapping[str, Track], windows: Sequence[_Window]) -> dict[str, int]:
@@ -400,10 +410,10 @@ def _span_of(record: FaultRecord) -> Span | None:
     return Span(record.began, record.ended)
 
 
-def _check_soundness(records: Sequence[FaultRecord], remarks: Sequence[str]) -> Gate:
+def _check_soundness(records: Sequence[FaultRecord], remarks: Sequence[str]) -> SanityCheck:
     # A fault that never began (no leader, or no trigger) is not an error of the harness.
     errors = [
         f"{record.id}: {record.error}" for record in records if record.error and record.began is not None
     ]
     all_errors = [*remarks, *errors]
-    return Gate("harness-sound", not all_errors, {"errors": all_errors})
+    return SanityCheck("harness-sound", not all_errors, {"errors": all_errors})

@@ -23,12 +23,18 @@ from .excuses import excuse_for_crash_loop, excuse_for_exit, starvation
 from .exits import crash, never_came_up, never_worked
 from .facts import Facts, Span
 from .objections import Doubt, Excuse, Objection, seconds, unless
-from .thresholds import MAX_STAY_UP, MIN_EXITS_OF_A_LOOP, MIN_SHARE_OF_FIRST_LIFE, OUTLIVE_FACTOR, SETTLE
+from .thresholds import (
+    MAX_STAY_UP,
+    MIN_EXITS_OF_A_LOOP,
+    MIN_SHARE_OF_FIRST_INCARNATION,
+    OUTLIVE_FACTOR,
+    SETTLE,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from ...backends.lives import Life, NodeRecord
+    from ...backends.incarnations import IncarnationRecord, NodeRecord
 
 
 def stay_up_time(facts: Facts) -> int:
@@ -52,26 +58,30 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
     if not node.is_server or not node.lives or has_stopped_for_good:
         return None
     current = node.lives[-1]
-    patience = facts.patience_with(node.name)
+    liveness_timeout = facts.liveness_timeout_of(node.name)
     is_first_process = current.started <= 0 and current.ended is None  # nodes first start before time 0
     if is_first_process and node.shows_readiness:
         return None  # it was ready when the run began, and nothing has happened to it
-    restarted = [life for life in node.lives if life.restarts and life.end >= quiet.start]
+    restarted = [
+        incarnation for incarnation in node.lives if incarnation.restarts and incarnation.end >= quiet.start
+    ]
     if restarted and _was_recycled(facts, node, restarted[-1]):
         return None
 
-    short_lives = _last_short_lives(restarted, quiet, patience)
-    longest_short_life = max((_time_lived(life, quiet) for life in short_lives), default=0)
-    needed = max(at_least, min(OUTLIVE_FACTOR * longest_short_life, patience))
+    short_incarnations = _last_short_incarnations(restarted, quiet, liveness_timeout)
+    longest_of_the_short = max(
+        (_time_lived(incarnation, quiet) for incarnation in short_incarnations), default=0
+    )
+    needed = max(at_least, min(OUTLIVE_FACTOR * longest_of_the_short, liveness_timeout))
     has_stayed_up = current.ended is None and current.up is not None and facts.now - current.up >= needed
     if has_stayed_up:
         return None
-    if len(short_lives) >= MIN_EXITS_OF_A_LOOP:
-        first = short_lives[0]
-        latest = short_lives[-1]
+    if len(short_incarnations) >= MIN_EXITS_OF_A_LOOP:
+        first = short_incarnations[0]
+        latest = short_incarnations[-1]
         looped_for = latest.end - max(first.started, quiet.start)
-        if looped_for >= patience and _has_had_its_time(facts, latest, patience):
-            how = f"exited {len(short_lives)} times in {seconds(looped_for)}"
+        if looped_for >= liveness_timeout and _has_had_its_time(facts, latest, liveness_timeout):
+            how = f"exited {len(short_incarnations)} times in {seconds(looped_for)}"
             return _object_to_crash_loop(facts, node, latest, how)
     sentence = (
         f"The run ended before {node.name} had stayed up for {seconds(needed)}, so it may still be crashing."
@@ -79,32 +89,36 @@ def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least
     return Doubt(Cause.DID_NOT_SERVE, sentence, is_open=True)
 
 
-def _time_lived(life: Life, quiet: Span) -> int:
+def _time_lived(incarnation: IncarnationRecord, quiet: Span) -> int:
     """Return how long a process ran after the faults had ended, which was at the start of `quiet`."""
-    return life.end - max(life.started, quiet.start)
+    return incarnation.end - max(incarnation.started, quiet.start)
 
 
-def _last_short_lives(lives: Sequence[Life], quiet: Span, patience: int) -> list[Life]:
+def _last_short_incarnations(
+    lives: Sequence[IncarnationRecord], quiet: Span, liveness_timeout: int
+) -> list[IncarnationRecord]:
     """Return the lives after the last one that lasted for the whole patience, the oldest first."""
-    latest_first = list(takewhile(lambda life: _time_lived(life, quiet) < patience, reversed(lives)))
+    latest_first = list(
+        takewhile(lambda incarnation: _time_lived(incarnation, quiet) < liveness_timeout, reversed(lives))
+    )
     return latest_first[::-1]
 
 
-def _has_had_its_time(facts: Facts, latest: Life, patience: int) -> bool:
+def _has_had_its_time(facts: Facts, latest: IncarnationRecord, liveness_timeout: int) -> bool:
     """Return whether a server was still exiting when the time of `--skip-idle` and its patience were over.
 
     With that option the user grants a long time, in which a stale lock may expire. It is not granted before
     the nodes have first got to work.
     """
     is_warming_up = facts.ending.warm is None
-    return is_warming_up or latest.end - facts.horizon >= patience
+    return is_warming_up or latest.end - facts.horizon >= liveness_timeout
 
 
-def _was_recycled(facts: Facts, node: NodeRecord, life: Life) -> bool:
+def _was_recycled(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
     """Return whether a process worked and then made way for the next, as after a maximum number of jobs."""
-    worked = facts.first_work(node.name, life.started)
-    has_worked = worked is not None and worked <= life.end
-    has_exited_cleanly = life.obeyed
+    worked = facts.first_work(node.name, incarnation.started)
+    has_worked = worked is not None and worked <= incarnation.end
+    has_exited_cleanly = incarnation.obeyed
     if not (has_exited_cleanly and has_worked):
         return False
     # A server that only passes health checks shows no work done. It counts as recycled only if it already
@@ -114,23 +128,23 @@ def _was_recycled(facts: Facts, node: NodeRecord, life: Life) -> bool:
     )
     if node.name in facts.jobs or exited_before_faults:
         return True
-    return node.up_when == "listening" and _got_as_far_as_at_first(facts, node, life)
+    return node.up_when == "listening" and _got_as_far_as_at_first(facts, node, incarnation)
 
 
-def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, life: Life) -> bool:
+def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
     """Return whether a process lived half as long, or got half as many requests, as the first before faults.
 
     Then a limit on its age or its requests may have ended it, which the first process had not yet reached.
     """
     first = Span(node.lives[0].started, min(node.lives[0].end, facts.before_faults.end))
-    if life.end - life.started >= MIN_SHARE_OF_FIRST_LIFE * (first.end - first.start):
+    if incarnation.end - incarnation.started >= MIN_SHARE_OF_FIRST_INCARNATION * (first.end - first.start):
         return True
     requests_during = facts.attempts.by_node[node.name].invoked_during
-    requests = len(requests_during(life.up or life.started, life.end))
-    return requests >= MIN_SHARE_OF_FIRST_LIFE * len(requests_during(*first))
+    requests = len(requests_during(incarnation.up or incarnation.started, incarnation.end))
+    return requests >= MIN_SHARE_OF_FIRST_INCARNATION * len(requests_during(*first))
 
 
-def _object_to_crash_loop(facts: Facts, node: NodeRecord, last: Life, exits: str) -> Objection:
+def _object_to_crash_loop(facts: Facts, node: NodeRecord, last: IncarnationRecord, exits: str) -> Objection:
     if never_worked(facts, node, last) and not starvation(facts):
         return never_came_up(node, last, f"it {exits}")
     violation = crash(node.name, last.status, last.log, last.end, f"is in a crash loop: it {exits}")

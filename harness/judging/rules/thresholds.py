@@ -9,9 +9,9 @@ from splitbrain.systems.contract import SECOND
 
 # Service.
 
-PATIENCE_FACTOR = 3
+LIVENESS_TIMEOUT_FACTOR = 3
 """A system gets this many times its claim to recover: a correct Raft misses that once in 10,000 runs."""
-MIN_EXTRA_PATIENCE = 10 * SECOND
+MIN_EXTRA_WAIT = 10 * SECOND
 """Real processes get at least this on top of the claim, because TCP and client libraries back off."""
 MIN_REFUSALS = 3
 """Fewer failures in a row may be one broken connection for each of a node's clients."""
@@ -59,7 +59,7 @@ OUTLIVE_FACTOR = 2
 """A node that has exited by itself must then last this many times as long, to show that it is in no loop."""
 MIN_EXITS_OF_A_LOOP = 3
 """A restart policy is there to cover an exit, and another while what the node depends on comes back."""
-MIN_SHARE_OF_FIRST_LIFE = 0.5
+MIN_SHARE_OF_FIRST_INCARNATION = 0.5
 """A server that is recycled gets about as far each time, but may draw its limit at random."""
 
 # Sanity checks.
@@ -106,11 +106,11 @@ WAIT_FACTOR = 3
 """No wait lasts longer than this many times the longest patience, even if service comes and goes."""
 
 
-def simulated_patience(recovery: float) -> int:
+def simulated_liveness_timeout(recovery: float) -> int:
     """Return how long a simulated system that claims to recover in so many seconds may fail to serve."""
-    return round(PATIENCE_FACTOR * recovery * SECOND)
+    return round(LIVENESS_TIMEOUT_FACTOR * recovery * SECOND)
 
 
-def real_patience(recovery: float) -> int:
+def real_liveness_timeout(recovery: float) -> int:
     """Return the same for real processes."""
-    return max(simulated_patience(recovery), round(recovery * SECOND) + MIN_EXTRA_PATIENCE)
+    return max(simulated_liveness_timeout(recovery), round(recovery * SECOND) + MIN_EXTRA_WAIT)

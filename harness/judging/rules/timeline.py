@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from .facts import Facts
 
 
-class Stretch(NamedTuple):
+class Interval(NamedTuple):
     """A period from `start` to `end`, and the ids of the `faults` that are on throughout."""
 
     start: int
@@ -73,9 +73,9 @@ def must_serve(facts: Facts) -> bool:
 
 
 @once_for_facts
-def timeline_of(facts: Facts) -> list[Stretch]:
+def timeline_of(facts: Facts) -> list[Interval]:
     """Cut a run into stretches, up to its final operations."""
-    return list(_stretches(facts, facts.disturbances, since=0))
+    return list(_intervals(facts, facts.disturbances, since=0))
 
 
 @once_for_facts
@@ -86,31 +86,31 @@ def spans_to_serve(facts: Facts) -> list[SpanToServe]:
     """
     if not facts.had_faults:
         return []
-    stretches = _stretches(facts, facts.disturbances, since=0, with_restarts=True)
-    after_baseline = (stretch for stretch in stretches if stretch.start >= facts.quiet[0].end)
-    return [span for stretch in after_baseline if (span := _span_to_serve(facts, stretch))]
+    intervals = _intervals(facts, facts.disturbances, since=0, with_restarts=True)
+    after_baseline = (interval for interval in intervals if interval.start >= facts.quiet[0].end)
+    return [span for interval in after_baseline if (span := _span_to_serve(facts, interval))]
 
 
 def span_to_serve_now(facts: Facts) -> SpanToServe | None:
     """Return the last of the `spans_to_serve` if it has no fault and still lasts, without cutting all."""
     if facts.after_faults is None or not facts.had_faults:
         return None
-    stretches = list(_stretches(facts, (), since=facts.after_faults.start, with_restarts=True))
-    if not stretches or stretches[-1].faults or stretches[-1].end < facts.now:
+    intervals = list(_intervals(facts, (), since=facts.after_faults.start, with_restarts=True))
+    if not intervals or intervals[-1].faults or intervals[-1].end < facts.now:
         return None
-    return _span_to_serve(facts, stretches[-1])
+    return _span_to_serve(facts, intervals[-1])
 
 
-def _span_to_serve(facts: Facts, stretch: Stretch) -> SpanToServe | None:
-    if stretch.certain_nodes is None:
+def _span_to_serve(facts: Facts, interval: Interval) -> SpanToServe | None:
+    if interval.certain_nodes is None:
         return None
-    recovered = stretch.start + facts.time_to_recover
-    return SpanToServe(stretch.start, recovered, stretch.end, stretch.certain_nodes, stretch.faults)
+    recovered = interval.start + facts.time_to_recover
+    return SpanToServe(interval.start, recovered, interval.end, interval.certain_nodes, interval.faults)
 
 
-def _stretches(
+def _intervals(
     facts: Facts, faults: Sequence[FaultRecord], *, since: int, with_restarts: bool = False
-) -> Iterator[Stretch]:
+) -> Iterator[Interval]:
     """Yield the stretches from one change on. `faults` has at least those that were on since then."""
     end = facts.now if facts.ending.final is None else facts.ending.final
     records = [replace(fault, began=facts.injection_of(fault)) for fault in faults]
@@ -120,7 +120,7 @@ def _stretches(
     claims = _Claims(facts)
     periods = pairwise([*changes, end])
     for (start, stop), active in zip(periods, _active_faults(records, changes), strict=True):
-        yield Stretch(
+        yield Interval(
             start,
             stop,
             tuple(fault.id for fault in active),
@@ -228,13 +228,13 @@ def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultReco
     """
     yield from _waits_at_triggers(facts)
     for node in facts.nodes.values():
-        up_times = sorted(life.up for life in node.lives if life.up is not None)
-        for life in node.lives:
-            if life.left_node_down or (with_restarts and life.restarts):
-                next_up = bisect_right(up_times, life.end)
+        up_times = sorted(incarnation.up for incarnation in node.lives if incarnation.up is not None)
+        for incarnation in node.lives:
+            if incarnation.left_node_down or (with_restarts and incarnation.restarts):
+                next_up = bisect_right(up_times, incarnation.end)
                 back = up_times[next_up] if next_up < len(up_times) else None
                 yield FaultRecord(
-                    f"exit of {node.name}", "exit", silent=(node.name,), began=life.end, cleared=back
+                    f"exit of {node.name}", "exit", silent=(node.name,), began=incarnation.end, cleared=back
                 )
 
 

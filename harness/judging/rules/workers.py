@@ -4,7 +4,7 @@ No client talks to a worker, so it can't refuse anything. It shows that it works
 other nodes, a standby may take the place of one that worked before.
 
 An idle worker is a violation only if it must have had a turn: the others ended many jobs meanwhile, or no
-worker ended any although clients were served. The run must also have waited for `job_patience`, the time for
+worker ended any although clients were served. The run must also have waited for `job_timeout`, the time for
 which a queue may hold a job back. Otherwise it is a doubt, which makes the run unknown.
 
 `facts.jobs` has the times at which each worker ended its jobs, in order.
@@ -53,7 +53,7 @@ def judge_workers(facts: Facts) -> list[Objection]:
     had_work = facts.attempts.all.first_served(since) is not None
     # If no worker ends any job, the idle ones have not just lost the jobs to faster ones.
     had_a_turn = by_others >= MIN_JOBS_OF_OTHERS or (by_others == 0 and had_work)
-    if not had_a_turn or facts.now - max(since, facts.horizon) < facts.job_patience:
+    if not had_a_turn or facts.now - max(since, facts.horizon) < facts.job_timeout:
         return [Doubt(Cause.DID_NOT_SERVE, f"{summary} That is too little evidence to call it a violation.")]
     violation = Violation("IDLE", summary, {"nodes": idle, "time": last})
     return [unless(excuse_for_silence(facts, last, idle), violation)]

@@ -45,7 +45,7 @@ class StoredCheck(Document, frozen=True, kw_only=True):
     cause: str = ""
 
 
-class StoredGate(Document, frozen=True, kw_only=True):
+class StoredSanityCheck(Document, frozen=True, kw_only=True):
     """A sanity check. What it has `observed` differs from check to check."""
 
     gate: str
@@ -196,7 +196,7 @@ class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
     operations: int = 0
     method: str | None = None
     checks: tuple[StoredCheck, ...] = ()
-    gates: tuple[StoredGate, ...] = ()
+    gates: tuple[StoredSanityCheck, ...] = ()
     measurements: dict[str, object] = {}
     sensitivity: Sensitivity | None = None
     coverage: RunCoverage = RunCoverage()

@@ -20,8 +20,8 @@ from .phrases import Words, words_of
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
+    from ...backends.sim.invariant_records import InvariantRecord
     from ...backends.sim.trace import TraceEntry
-    from ...backends.sim.word_records import WordRecord
     from ...simulation.check_case import Assessment
     from ...simulation.simulate import SimulatedOutcome
     from ...spec.run_spec import RunSpec
@@ -137,7 +137,7 @@ class RunEvents:
     """The system's phrases for its messages and notes."""
     writes: Sequence[NodeEvent] = ()
     """Records that nodes appended ("persist"), and logs that they replaced ("replace")."""
-    broken_rules: Sequence[WordRecord] = ()
+    broken_rules: Sequence[InvariantRecord] = ()
     """The rule that a node broke, if that is the leading violation."""
 
     @property

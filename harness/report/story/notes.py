@@ -30,7 +30,7 @@ from .rows import Row
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import Leader
 
     from ..documents.evidence import Evidence

@@ -25,7 +25,7 @@ from splitbrain.systems.contract import SECOND
 from ...backends.sim.environment import Disk, Environment, Network
 from ...backends.sim.overrides import Address, CrashPoint, Override
 from ...faults.targets import Cluster
-from ...judging.rules.thresholds import PATIENCE_FACTOR
+from ...judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR
 from ...plugins.loaded_code import forget_on_reload
 from ...simulation.follow_up import as_on_processes
 from ...simulation.simulate import simulate
@@ -151,7 +151,7 @@ def draw(space: Space, seed: Seed) -> RunSpec:
     cluster = Cluster(members, tuple(space.described.leaders))
     workload = shape.choice(sorted(space.workloads))
 
-    patience = PATIENCE_FACTOR * space.described.recovery
+    patience = LIVENESS_TIMEOUT_FACTOR * space.described.recovery
     is_lasting = _has_lasting_faults(space, shape, kind, len(members))
     duration = _duration(shape, patience, is_lasting=is_lasting, is_pilot=is_pilot)
     scenario = draw_scenario(space, seed, cluster)

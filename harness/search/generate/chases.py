@@ -17,7 +17,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...backends.sim.environment import Disk, Environment, Network
 from ...faults.plan import MOVED, SERVED, Plan, PlannedFault, Trigger
-from ...judging.rules.thresholds import PATIENCE_FACTOR
+from ...judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR
 from ...spec.run_spec import RunSpec, places
 from .aimed import smallest_settings
 from .distributions import draws
@@ -105,7 +105,7 @@ def draw_chase(space: Space, seed: int) -> RunSpec:
             **(smallest_settings(space, these) if these.sometimes(theme.small_settings) else {}),
             **space.settings,
         },
-        patience=PATIENCE_FACTOR * system.recovery,
+        patience=LIVENESS_TIMEOUT_FACTOR * system.recovery,
         concurrency=these.choice([6, 9, 12]),
         rate=round(min(these.spread(*theme.rates), most_rate), 2),
         operation_timeout=round(these.spread(0.1, 0.5), 3),

@@ -27,7 +27,7 @@ from ...backends.capabilities import any_can
 from ...backends.sim.environment import Disk, Environment, Network, SlowLink
 from ...backends.sim.overrides import CrashPoint
 from ...faults.plan import Plan, PlannedFault
-from ...judging.rules.thresholds import PATIENCE_FACTOR
+from ...judging.rules.thresholds import LIVENESS_TIMEOUT_FACTOR
 from ...spec.run_spec import RunSpec, places
 from . import recoveries
 from .cases import MIN_SURVIVABLE_SIZE, draw_settings
@@ -100,7 +100,7 @@ def _calm_case(space: Space, seed: int, random: Draws) -> RunSpec:
         plan=Plan(random.getrandbits(32), SETTLED, recovery=0.0),
         probes=False,
         settings=space.settings,
-        patience=PATIENCE_FACTOR * system.recovery,
+        patience=LIVENESS_TIMEOUT_FACTOR * system.recovery,
         environment=Environment(Network(spread=MILLISECOND), Disk(spread=MILLISECOND)),
     )
 

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from splitbrain.systems.contract import SECOND
 
-from ...judging.rules.thresholds import real_patience
+from ...judging.rules.thresholds import real_liveness_timeout
 
 if TYPE_CHECKING:
     from splitbrain.systems.system import System
@@ -44,7 +44,7 @@ class Budget:
 
     def warning(self, system: type[System]) -> str:
         """Say that the search may take longer than its time, if one run can. That run is then finished."""
-        patience = real_patience(system.recovery) / SECOND
+        patience = real_liveness_timeout(system.recovery) / SECOND
         startup = getattr(system, "startup", START_SECONDS)
         if self.seconds is None or self.seconds >= startup + system.recovery + patience:
             return ""

@@ -27,7 +27,7 @@ from splitbrain.systems.contract import SECOND
 
 from ...faults.plan import Plan
 from ...judging.judge import judge_and_keep
-from ...judging.rules.thresholds import MIN_RISE, real_patience
+from ...judging.rules.thresholds import MIN_RISE, real_liveness_timeout
 from ...judging.second_runs import SecondRun
 from ...runner.longer_faults import MAX_FOLLOW_UPS, SLACK_SECONDS, lengthened
 from ...spec.options import run_words
@@ -73,7 +73,7 @@ class PlannedRun:
         plan = structs.replace(self.plan, recovery=max(self.plan.recovery, system.recovery))
         # An outage of single nodes gets as long as their start, which the first follow-up doesn't spend.
         patience = max(
-            real_patience(system.recovery) / SECOND, getattr(system, "startup", 0) * bool(self.number)
+            real_liveness_timeout(system.recovery) / SECOND, getattr(system, "startup", 0) * bool(self.number)
         )
         for faults in context.get("outage", {}).get("during", ()):
             plan = lengthened(plan, faults, system.recovery + patience + SLACK_SECONDS)
@@ -146,7 +146,11 @@ def has_served_throughout(control: Mapping[str, Any]) -> bool:
     """Return whether the verdict of a control, which was interrupted, shows that the machine could serve."""
     if "outage" in (control.get("context") or {}):
         return False
-    counts = (gate["observed"] for gate in control.get("gates", ()) if gate["gate"] == "served-while-healthy")
+    counts = (
+        sanity_check["observed"]
+        for sanity_check in control.get("gates", ())
+        if sanity_check["gate"] == "served-while-healthy"
+    )
     return any(each["ok"] + each["aborted"] > (1 - MIN_RISE) * each["of"] for each in counts)
 
 

@@ -21,7 +21,7 @@ from ...conclusion.suspicions import has_outage
 from ...errors import HarnessError, UndecidedError, UsageError
 from ...findings.known import NO_MARKS, Marks
 from ...judging.judge import judge_and_keep
-from ...judging.rules.thresholds import real_patience
+from ...judging.rules.thresholds import real_liveness_timeout
 from ...judging.signatures import HEADLINE, hidden_shape
 from ...plugins.revisions import revision_of
 from ...runner.run import FAILED_START
@@ -320,7 +320,7 @@ class RealSearch:
             is_harsh=bool(plan.safety_only),
         )
         # The run may wait for a node before its faults, after each episode, and twice at its end.
-        patience = max(real_patience(system.recovery) / SECOND, getattr(system, "startup", 0.0))
+        patience = max(real_liveness_timeout(system.recovery) / SECOND, getattr(system, "startup", 0.0))
         longest = plan.duration + plan.recovery + (len(case.episodes or plan.faults) + 3) * patience
         longest += usual.skip_idle / SECOND
         longest += sum(trial.patience for trial in plan.trials or ())

@@ -47,7 +47,7 @@ class MariaDB(Servers):
         "expect": "snapshot-isolation",
         "innodb_snapshot_isolation": False,
     }
-    promises = ("snapshot-isolation",)
+    checked_properties = ("snapshot-isolation",)
     tolerates = ("kill", "pause", "power-cut")
     defaults = {"concurrency": 8}
 

@@ -53,7 +53,7 @@ class PostgreSQL(Servers):
     workloads: ClassVar[tuple[str, ...]] = ("rw-register", "list-append", "predicates", "set", "set-full")
     takes: ClassVar[str | tuple[str, ...]] = ("int64", "negative", "repeated")
     settings = {"isolation": "serializable", "expect": "serializable", "synchronous_commit": "on"}
-    promises = ("serializable",)
+    checked_properties = ("serializable",)
     tolerates = ("kill", "pause", "power-cut")
     recovery = 10.0  # after a crash it syncs a thousand files, one by one
     defaults = {"concurrency": 8}

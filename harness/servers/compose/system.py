@@ -54,7 +54,7 @@ class Project(Servers):
 
     nodes = ServerRole()
     workloads = ("test-commands", "health")
-    promises = ()
+    checked_properties = ()
     settings: ClassVar[Mapping[str, Any]] = {
         "template": "",
         "setup_complete": "auto",

@@ -10,7 +10,7 @@ from random import Random
 from typing import Any
 
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.promise import Broken, Promise, Run
+from splitbrain.systems.properties import Broken, Property, Run
 
 from ... import generators as gen
 from ...errors import UsageError
@@ -66,7 +66,7 @@ class TestCommands(Workload):
     summary = "the test commands in the images of a compose project"
     functions = ("run",)
     other_functions = ("first", "final-health", *AT_THE_END)
-    promises = ("commands-succeed", "healthy-again")
+    checked_properties = ("commands-succeed", "healthy-again")
     longest_silence = 3600.0  # each command ends by its own timeout
     options = {"commands": [], "nodes": [], "patience": 30.0}
     cannot_show = "what the commands don't check themselves"
@@ -109,7 +109,7 @@ class Load(Workload):
     summary = "the command of --load, against the published ports of a compose project"
     functions = ("load",)
     other_functions = ("final-health", "check")
-    promises = ("load-passes", "healthy-again")
+    checked_properties = ("load-passes", "healthy-again")
     longest_silence = 3600.0  # each command ends by its own timeout
     options = {"node": "load", "check": False, "settle": 2.0, "nodes": [], "patience": 30.0}
     cannot_show = "wrong answers during a fault; lost data, unless --check looks for it"
@@ -136,7 +136,7 @@ class Load(Workload):
         return gen.phases(*steps)
 
 
-class CommandsSucceed(Promise):
+class CommandsSucceed(Property):
     """No test command exits with a status other than 0."""
 
     name = "commands-succeed"
@@ -191,7 +191,7 @@ class Health(Workload):
     summary = "the health checks of a compose project, and no other load"
     functions = ("health",)
     other_functions = ("final-health",)
-    promises = ("healthy-again",)
+    checked_properties = ("healthy-again",)
     longest_silence = 3600.0  # the final checks have a time limit of their own
     options = {"nodes": [], "patience": 30.0}
     cannot_show = "wrong answers or lost data"
@@ -215,7 +215,7 @@ def _health_checks(options: Mapping[str, Any]) -> gen.Generator:
     return gen.any_of(*(gen.until_ok(gen.delay(HEALTH_RETRY_SECONDS, check)) for check in checks))
 
 
-class HealthyAgain(Promise):
+class HealthyAgain(Property):
     """Each service passes its health check once all faults have ended."""
 
     name = "healthy-again"

@@ -128,7 +128,8 @@ class Server(Process, frozen=True, kw_only=True, forbid_unknown_fields=True):
     ship: str | tuple[str, ...] | None = None
     workloads: tuple[str, ...] | None = None
     takes: str | tuple[str, ...] | None = None
-    promises: tuple[str, ...] | None = None
+    checked_properties: tuple[str, ...] | None = None
+    promises: tuple[str, ...] | None = None  # its earlier name
     recovery: Timespan | None = None
     one_leader_per_term: bool | None = None
 

@@ -43,7 +43,7 @@ class TrialChecks:
         self._workload = workload
         self._phases = phases
         self._history = history
-        of_operations = [promise for promise in resolved.promises if not promise.reads]
+        of_operations = [prop for prop in resolved.promises if not prop.reads]
         self._resolved = replace(resolved, promises=of_operations)
         self._checks_all = len(of_operations) == len(resolved.promises)
         self._broken_keys: list[Any] = []

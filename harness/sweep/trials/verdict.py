@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from ...support.typed_json import to_json
-from ...verdict import Gate
+from ...verdict import SanityCheck
 from .log import read_trials
 
 if TYPE_CHECKING:
@@ -27,7 +27,7 @@ OF_A_LOAD = (
 """Sanity checks that count on a steady load. Each trial sees to it that the system serves after its fault."""
 
 
-def gates_for_trials(gates: Sequence[Gate], plan: Plan, directory: RunDirectory) -> list[Gate]:
+def gates_for_trials(gates: Sequence[SanityCheck], plan: Plan, directory: RunDirectory) -> list[SanityCheck]:
     """Return the sanity checks of a run with trials: each one has to reach its steps, and be judged."""
     assert plan.trials
     records = read_trials(directory).trials
@@ -41,8 +41,8 @@ def gates_for_trials(gates: Sequence[Gate], plan: Plan, directory: RunDirectory)
             missing.append(f"in trial {number}, {trial.operation.f} had no answer: {record.result}")
     if len(records) < len(plan.trials):
         missing.append(f"only {len(records)} of {len(plan.trials)} trials were begun")
-    trials_ran = Gate(TRIALS_RAN, held=not missing, observed=missing or f"{len(records)} trials")
-    return [*(gate for gate in gates if gate.gate not in OF_A_LOAD), trials_ran]
+    trials_ran = SanityCheck(TRIALS_RAN, held=not missing, observed=missing or f"{len(records)} trials")
+    return [*(sanity_check for sanity_check in gates if sanity_check.gate not in OF_A_LOAD), trials_ran]
 
 
 def context_of_trials(plan: Plan, directory: RunDirectory) -> dict[str, Any]:

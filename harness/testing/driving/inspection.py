@@ -25,7 +25,7 @@ from .lifecycle import Lifecycle
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from splitbrain.systems.promise import NodeNote
+    from splitbrain.systems.properties import NodeNote
     from splitbrain.systems.system import System
 
     from ...faults.occurrence import Occurrence

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from pathlib import Path
     from types import TracebackType
 
-    from ...backends.lives import NodeRecord
+    from ...backends.incarnations import NodeRecord
     from ...faults.occurrence import Occurrence
     from ...spec.resolve import Resolved
     from ...spec.run_spec import RunSpec

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
     from splitbrain.checkers.result import CheckResult
 
-    from ...backends.lives import NodeRecord
+    from ...backends.incarnations import NodeRecord
     from ...spec.resolve import Resolved
     from ..arguments import OddValue
     from .real_run import RealRun
@@ -104,8 +104,8 @@ class RealEnding:
                 raise UsageError(
                     f"{check.reason}\nThat was after the test's last step, in {self._folder.path}."
                 )
-        are_gates_held = all(gate.held for gate in self._verdict.gates)
-        if not (are_gates_held and all(map(self._had_nothing_to_decide, undecided))):
+        are_sanity_checks_held = all(sanity_check.held for sanity_check in self._verdict.gates)
+        if not (are_sanity_checks_held and all(map(self._had_nothing_to_decide, undecided))):
             is_broken = any(check.checker == CLOSING for check in undecided)
             raise Inconclusive(f"{self._in_words()}\n{IF_MEANT}" if is_broken else self._in_words())
         self._store.discard()

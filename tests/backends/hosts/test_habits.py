@@ -93,7 +93,9 @@ def test_it_is_valid_and_its_log_is_whole_plain_and_in_order(run, project, concl
     assert not re.search("[\x1b\r]", log), "not plain"
     _, *lives = log.split("started\n")
     assert len(lives) == 2, "not whole"
-    logged = [list(map(int, re.findall(r"^request (\d+)\n", life, re.MULTILINE))) for life in lives]
+    logged = [
+        list(map(int, re.findall(r"^request (\d+)\n", incarnation, re.MULTILINE))) for incarnation in lives
+    ]
     assert all(numbers == [*range(1, len(numbers) + 1)] for numbers in logged), "not in order"
     answered = (stored / "history.jsonl").read_text().count('"type":"ok"')
     assert sum(map(len, logged)) >= answered > 0, "not whole"

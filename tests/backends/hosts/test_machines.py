@@ -298,5 +298,5 @@ def test_a_node_that_crashes_for_good_stays_down_and_the_others_serve(machines, 
     assert verdict["valid"] is True, verdict["reason"]
     outcome = json.loads(runs.stored("run.json"))["outcome"]
     (dead,) = outcome["faults"][0]["dead"]
-    (life,) = next(node["lives"] for node in outcome["nodes"] if node["name"] == dead)
-    assert life["ended"] < outcome["ending"]["healed"]
+    (incarnation,) = next(node["lives"] for node in outcome["nodes"] if node["name"] == dead)
+    assert incarnation["ended"] < outcome["ending"]["healed"]

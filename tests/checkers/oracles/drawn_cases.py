@@ -15,11 +15,11 @@ from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.isolation.levels import LEVELS
 from splitbrain.checkers.linearizability.methods import METHODS
 from splitbrain.checkers.models import ModelMismatch
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify, verify_notes
 from splitbrain.histories import HistoryError, build_history
 from splitbrain.plugins import registry
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 from tests.checkers.differential.many_histories import Histories
 from tests.checkers.differential.sequential_types import TYPES
 from tests.checkers.isolation.small_transactions import lines_of

@@ -5,7 +5,7 @@ from collections import Counter
 
 import pytest
 
-from splitbrain.checkers.verifier.promises.check import rules
+from splitbrain.checkers.verifier.properties.check import rules
 from tests.checkers.oracles.drawn_cases import (
     draw_cases,
     of_data_types,

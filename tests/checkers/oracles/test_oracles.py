@@ -22,12 +22,12 @@ import pytest
 from splitbrain.checkers.decide import check_history
 from splitbrain.checkers.linearizability.fast import banks
 from splitbrain.checkers.models import BUILT_IN, WORKLOADS
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify, verify_notes
-from splitbrain.checkers.verifier.promises.check import rules
+from splitbrain.checkers.verifier.properties.check import rules
 from splitbrain.histories import build_history
 from splitbrain.plugins import registry
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 from tests.checkers.differential.every_algorithm import algorithms_of
 from tests.checkers.differential.sequential_types import TYPES
 from tests.checkers.oracles import properties
@@ -135,7 +135,7 @@ def test_etcd_is_not_refuted_for_a_wrong_guess_that_only_a_later_read_exposes():
 @pytest.mark.parametrize("name", properties.ORACLES)
 def test_a_property_and_the_verifier_agree_with_the_oracle(name, seeds):
     (draw, allows) = properties.ORACLES[name]
-    promise = registry.find("promises", name).value()
+    prop = registry.find("promises", name).value()
     counts = Counter()
     for seed in seeds:
         lines, noted = draw(Random(f"{name} {seed}"))
@@ -144,7 +144,7 @@ def test_a_property_and_the_verifier_agree_with_the_oracle(name, seeds):
         for moment, (node, kind, fields, again) in enumerate(noted):
             own = notes.setdefault(node, [])
             own.append(NodeNote(node, len(own), moment, kind, fields, again))
-        result = decide(promise, Run((), history, notes, epoch=properties.EPOCH))
+        result = decide(prop, Run((), history, notes, epoch=properties.EPOCH))
         truth = allows(history, noted)
         told = "\n".join([f"seed {seed}: {result.reason}", *map(json.dumps, [*lines, *noted])])
         assert result.valid == truth or "nothing was tested" in result.reason, told

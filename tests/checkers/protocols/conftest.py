@@ -9,7 +9,7 @@ import pytest
 
 from splitbrain.checkers.protocols.raft.check import RaftSafety
 from splitbrain.checkers.verifier import verify_notes
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 
 if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult

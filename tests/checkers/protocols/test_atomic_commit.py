@@ -10,9 +10,9 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from splitbrain.checkers.protocols.atomic_commit import AtomicCommitment
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 
 def voted(node, yes, txn="t"):

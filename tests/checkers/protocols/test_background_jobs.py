@@ -5,11 +5,11 @@ from random import Random
 
 import pytest
 
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
 from splitbrain.plugins import registry
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 PROPERTIES = ("jobs-end", "jobs-were-submitted", "jobs-run-once", "jobs-exclusive", "workers-recover")
 WORKERS = ("w1", "w2")
@@ -82,12 +82,12 @@ class Story:
 @pytest.mark.every_push
 @pytest.mark.parametrize("name", PROPERTIES)
 def test_each_verdict_is_what_really_happened(name):
-    promise = registry.find("promises", name).make()
+    prop = registry.find("promises", name).make()
     verdicts = set()
     for seed in range(120):
         lag = seed % 2 * 300
         story = Story(Random(seed), lag)
-        result = decide(promise, Run((), story.history, story.notes))
+        result = decide(prop, Run((), story.history, story.notes))
         verdicts.add(result.valid)
         # Late looks and kills hide some overlaps. Nothing else is hidden.
         is_hidden = name == "jobs-exclusive" and (lag or any(end is None for *_, end in story.executions))

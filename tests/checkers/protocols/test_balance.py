@@ -19,10 +19,10 @@ from splitbrain.checkers.protocols.balance import (
     Balance,
     probability,
 )
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.promise import Disturbance, NodeNote, Run
+from splitbrain.systems.properties import Disturbance, NodeNote, Run
 
 WEIGHTS = {"s1": 4, "s2": 3, "s3": 2, "s4": 1}
 

@@ -8,11 +8,11 @@ from __future__ import annotations
 import pytest
 
 from splitbrain.checkers.protocols.convergence import Convergence
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
 from splitbrain.systems.contract import SECOND
-from splitbrain.systems.promise import FaultSpan, NodeNote, Run
+from splitbrain.systems.properties import FaultSpan, NodeNote, Run
 
 NOTES = {"n1": [NodeNote("n1", 0, 0, "started", {})]}
 

@@ -8,10 +8,10 @@ from __future__ import annotations
 import pytest
 
 from splitbrain.checkers.protocols.exactly_once import ExactlyOnce
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 
 def checked(kind, *notes):

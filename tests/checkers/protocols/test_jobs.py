@@ -12,10 +12,10 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from splitbrain.checkers.protocols.jobs import Jobs
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 from splitbrain.workloads.jobs import LINES
 
 COUNT = "word-count", ["the cat", "the dog the"]

@@ -10,7 +10,7 @@ import pytest
 from splitbrain.checkers.protocols.notes import NoteFile, count_kinds, load_notes, read_notes
 from splitbrain.checkers.protocols.raft import pages
 from splitbrain.checkers.protocols.raft.check import RaftSafety
-from splitbrain.systems.promise import of_kind
+from splitbrain.systems.properties import of_kind
 
 
 def write(path, text):

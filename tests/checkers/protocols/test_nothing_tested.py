@@ -2,11 +2,11 @@
 
 import pytest
 
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
 from splitbrain.plugins import registry
-from splitbrain.systems.promise import NodeNote, Promise, Run
+from splitbrain.systems.properties import NodeNote, Property, Run
 
 NOTES = {"n1": [NodeNote("n1", 0, 0, "started", {})]}
 HISTORY = build_history(
@@ -22,9 +22,9 @@ def promises():
     return [each.make() for each in found]
 
 
-@pytest.mark.parametrize("promise", promises(), ids=lambda promise: promise.name)
-def test_a_run_of_another_kind_of_system_decides_nothing(promise):
-    assert decide(promise, Run(members=(), operations=HISTORY, notes=NOTES)).valid == "unknown"
+@pytest.mark.parametrize("promise", promises(), ids=lambda prop: prop.name)
+def test_a_run_of_another_kind_of_system_decides_nothing(prop):
+    assert decide(prop, Run(members=(), operations=HISTORY, notes=NOTES)).valid == "unknown"
 
 
 @pytest.mark.parametrize("name", ["jobs", "timestamps"])
@@ -36,7 +36,7 @@ def test_the_verifier_takes_no_certificate_that_says_otherwise(name):
 
 @pytest.mark.parametrize(("looks_at", "valid"), [("operations", True), ("notes", "unknown")])
 def test_a_property_needs_notes_only_if_it_looks_at_them(looks_at, valid):
-    class Mine(Promise):
+    class Mine(Property):
         name = summary = "mine"
 
         def check(self, run):

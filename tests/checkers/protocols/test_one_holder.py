@@ -6,10 +6,10 @@ from random import Random
 import pytest
 
 from splitbrain.checkers.protocols.one_holder import OneHolder
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
-from splitbrain.systems.promise import Run
+from splitbrain.systems.properties import Run
 
 NOTES = {"n1": []}  # a server notes nothing
 WORDS = {"a": "acquire", "r": "read", "w": "write", "x": "release"}

@@ -7,9 +7,9 @@ from itertools import product
 import pytest
 
 from splitbrain.checkers.protocols.placement import Placement, necessary_moves
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 
 def checked(before, owners, groups="ab", times=1):

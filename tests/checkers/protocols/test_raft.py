@@ -6,7 +6,7 @@ import pytest
 
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.checkers.verifier.raft_notes import NAMES
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 
 
 def check(notes):

@@ -2,10 +2,10 @@
 
 import pytest
 
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.plugins import registry
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 KEPT = {
     "atomic-commitment": {"decided": {"txn": "t", "outcome": "commit"}, "voted": {"txn": "t", "yes": True}},

@@ -10,11 +10,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.protocols.session_guarantees import SessionGuarantees
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 NOTES = {"n1": [NodeNote("n1", 0, 0, "started", {})]}
 

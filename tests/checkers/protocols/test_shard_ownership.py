@@ -2,10 +2,10 @@
 
 from __future__ import annotations
 
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.protocols.shard_ownership import ShardOwnership
 from splitbrain.checkers.verifier import verify_notes
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 
 def checked(*claims):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from splitbrain.checkers.verifier import verify_notes
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 
 A, B, C, D = (1, "a"), (1, "b"), (2, "c"), (2, "d")
 OTHER = (1, "other")

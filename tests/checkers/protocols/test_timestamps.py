@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
-from splitbrain.checkers.protocols.promises import decide
+from splitbrain.checkers.protocols.properties import decide
 from splitbrain.checkers.protocols.timestamps import Timestamps
 from splitbrain.checkers.verifier import verify_notes
 from splitbrain.histories import build_history
-from splitbrain.systems.promise import NodeNote, Run
+from splitbrain.systems.properties import NodeNote, Run
 
 NOTES = {"a": [NodeNote("a", 0, 0, "started", {})]}
 EPOCH = 1_000_000_000_000

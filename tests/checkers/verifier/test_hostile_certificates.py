@@ -8,7 +8,7 @@ import pytest
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.verifier import limited, verify, verify_notes
-from splitbrain.systems.promise import NodeNote
+from splitbrain.systems.properties import NodeNote
 
 
 def nested(levels: int) -> list[Any]:

@@ -7,7 +7,7 @@ from pathlib import Path
 
 from splitbrain import generators as gen
 from splitbrain.servers import ServerRole, Servers
-from splitbrain.systems import Broken, Promise
+from splitbrain.systems import Broken, Property
 from splitbrain.workloads import Workload
 
 APP = ServerRole(2, port=8000, after="store")
@@ -131,7 +131,7 @@ class Stamping(InTurn):
     functions = ("stamp",)
 
 
-class Distinct(Promise):
+class Distinct(Property):
     name = "distinct"
     summary = "no order has a number twice"
     method = "operations"
@@ -142,7 +142,7 @@ class Distinct(Promise):
                 yield Broken("TWICE", f"{op.key} has a number twice.", ((op, "sees it"),))
 
 
-class Numbered(Promise):
+class Numbered(Property):
     name = "numbered"
     summary = "no number is given twice"
     method = "operations"
@@ -156,7 +156,7 @@ class Numbered(Promise):
                 )
 
 
-class PaidOnce(Promise):
+class PaidOnce(Property):
     name = "paid-once"
     summary = "one request makes at most one payment"
     method = "operations"
@@ -167,7 +167,7 @@ class PaidOnce(Promise):
                 yield Broken("TWICE", f"One request paid {op.key} twice.", ((op, "pays"),))
 
 
-class ShippedOnce(Promise):
+class ShippedOnce(Property):
     name = "shipped-once"
     summary = "no order is shipped twice"
     method = "operations"

@@ -1,0 +1,157 @@
+"""The processes that each node has had, as its agent reported them. `judging/rules/exits.py` judges them.
+
+A *life* is one process of a node, from its start to its end. It ends in one of four ways:
+
+- A fault kills or stops it (`asked`).
+- It exits, and the node's restart policy starts another (`restarts`).
+- It is a job, and is done (`finished`).
+- It exits, and the node stays down (`left_node_down`).
+
+Times are nanoseconds since the run began, by the controller's clock. Nodes first start before that.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING, Any
+
+from msgspec import Struct
+from msgspec.structs import replace
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+KILL, STOP = "kill", "stop"
+OWN_PROTOCOL = "own"
+"""The `protocol` of an unmodified server, which speaks none of ours."""
+STEPS_PROTOCOL = "steps"
+"""The `protocol` of a node that is written against our node API, and runs in our runtime."""
+_FOREVER = 2**63 - 1
+
+
+class ChildCrash(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
+    """A process that a node's program had started, and that crashed, as by SIGSEGV or SIGABRT."""
+
+    time: int
+    status: str
+    log: str
+    was_up: bool
+    """Whether the node had come up by then."""
+
+
+class IncarnationRecord(Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True):
+    """One process of a node."""
+
+    started: int
+    up: int | None = None
+    """When it was ready to serve, if it ever was."""
+    ended: int | None = None
+    status: str = ""
+    """How it ended, in words such as "exit status 1"."""
+    log: str = ""
+    """The lines of its log that say why it ended."""
+
+    # What we did to end it.
+    asked: str = ""
+    """`KILL` or `STOP` if a fault ended it. Otherwise it ended by itself."""
+    obeyed: bool = False
+    """Whether it ended with status 0, or by the signal with which it was asked to stop."""
+    overdue: bool = False
+    """Whether it was killed because it took too long to come up, or to stop."""
+
+    # What follows if it ended by itself.
+    restarts: bool = False
+    """Whether its restart policy starts another."""
+    finished: bool = False
+    """Whether it may be a job, and ended with status 0. It is then never run again."""
+
+    # What may excuse its end.
+    had_bad_disk: bool = False
+    """Whether a fault made its disk full or failing while it ran."""
+    error: str = ""
+    """A cause outside the node's code: a failed call of our runtime, or a signal that we did not send."""
+
+    child_crashes: tuple[ChildCrash, ...] = ()
+
+    @property
+    def end(self) -> int:
+        """`ended`, or later than any time."""
+        return _FOREVER if self.ended is None else self.ended
+
+    @property
+    def left_node_down(self) -> bool:
+        """Whether it ended by itself, and nothing but the end of a fault would start another."""
+        return self.ended is not None and not (self.asked or self.restarts or self.finished)
+
+
+class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
+    """The lives of a node, oldest first. The fields before them are those of its `agent.launch.Launch`."""
+
+    name: str
+    protocol: str
+    startup: float
+    up_when: str = "ready"
+    lives: list[IncarnationRecord] = []
+    has_hidden_children: bool = False
+    """Whether it has started processes whose exits this machine does not report."""
+
+    @property
+    def is_server(self) -> bool:
+        """Whether it is an unmodified program, which doesn't tell us when it is ready."""
+        return self.protocol == OWN_PROTOCOL
+
+    @property
+    def is_running_system(self) -> bool:
+        """Whether it is only the endpoint of a running system, whose processes we don't see."""
+        return self.up_when == "attached"
+
+    @property
+    def shows_readiness(self) -> bool:
+        """Whether more than its running process tells that it is up, such as a port or a health check."""
+        return self.up_when != "running"
+
+    @property
+    def is_one_off_job(self) -> bool:
+        """Whether other nodes wait for it to finish."""
+        return self.up_when == "finished"
+
+    @property
+    def writes_own_files(self) -> bool:
+        """Whether it uses its disk without our runtime, so that only its exit tells of a failed call."""
+        return self.protocol != STEPS_PROTOCOL
+
+    @property
+    def is_down(self) -> bool:
+        """Whether it has exited by itself, and was not started again."""
+        return bool(self.lives) and self.lives[-1].left_node_down
+
+    @property
+    def has_finished(self) -> bool:
+        """Whether it has ended as a job does."""
+        return bool(self.lives) and self.lives[-1].finished
+
+    def start(self, now: int) -> None:
+        """Record a new process.
+
+        A job that has finished gets no further life. What is started for it then only answers our probes.
+        """
+        if not self.has_finished:
+            self.lives.append(IncarnationRecord(started=now))
+
+    def update(self, fields: Mapping[str, Any]) -> IncarnationRecord | None:
+        """Set some fields of the current life, and return it. Return None if no process is running."""
+        if not self.lives or self.lives[-1].ended is not None:
+            return None
+        self.lives[-1] = replace(self.lives[-1], **fields)
+        return self.lives[-1]
+
+    def add_crash(self, crash: ChildCrash) -> None:
+        """Record that a child of the current process crashed. That may be heard of after its parent's end."""
+        self.lives[-1] = replace(self.lives[-1], child_crashes=(*self.lives[-1].child_crashes, crash))
+
+    def count_from(self, origin: int) -> None:
+        """Subtract `origin`, the moment at which the run begins, from all times so far."""
+        for number, incarnation in enumerate(self.lives):
+            times = {"started": incarnation.started, "up": incarnation.up, "ended": incarnation.ended}
+            shifted = {name: time - origin for name, time in times.items() if time is not None}
+            crashes = tuple(replace(crash, time=crash.time - origin) for crash in incarnation.child_crashes)
+            self.lives[number] = replace(incarnation, **shifted, child_crashes=crashes)

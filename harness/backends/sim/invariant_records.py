@@ -1,0 +1,76 @@
+"""What a simulated run records of its nodes' invariants. Times are nanoseconds since it began."""
+
+from __future__ import annotations
+
+from textwrap import shorten
+from typing import TYPE_CHECKING
+
+from msgspec import Struct
+
+from splitbrain.systems.invariant import name_of
+from splitbrain.systems.json_text import encode
+
+if TYPE_CHECKING:
+    from splitbrain.systems.invariant import Invariant, Outgoing
+
+MAX_VALUE_CHARACTERS = 40
+MAX_EXPLANATION_CHARACTERS = 500
+UNTOLD_FIELDS = ("type", "in_reply_to", "digest", "round")
+
+
+class Breach(Struct, frozen=True, forbid_unknown_fields=True):
+    """A broken word. The node did `what` at `said_at`, and the disks did not back that at `time`.
+
+    `after` is the event that took the word back, such as "a restart", or "" if it was untrue at once.
+    `explanation` is the rule's own sentence on what was true instead.
+    """
+
+    node: str
+    what: str
+    said_at: int
+    time: int
+    after: str
+    explanation: str = ""
+
+    @staticmethod
+    def of(said: Outgoing, *, time: int, after: str, explanation: str) -> Breach:
+        """Return the breach of something that was said."""
+        verb, _, kind = said.label.partition(" ")
+        fields = ", ".join(
+            f"{name} {_shortened(encode(value))}"
+            for name, value in said.fields.items()
+            if name not in UNTOLD_FIELDS
+        )
+        details = f" ({fields})" if fields else ""
+        what = {
+            "send": f"sent `{kind}`{details} to {said.dest}",
+            "note": f"noted `{kind}`{details}",
+            "answer": f"answered a client with `{said.fields.get('type')}`{details}",
+        }
+        return Breach(
+            said.node, what[verb], said.time, time, after, shorten(explanation, MAX_EXPLANATION_CHARACTERS)
+        )
+
+
+class InvariantRecord(Struct, frozen=True, forbid_unknown_fields=True):
+    """A word in a group of nodes: how many `claims` were checked, its first `breach`, or its `error`."""
+
+    name: str
+    rule: str
+    is_built_in: bool
+    claims: int
+    breach: Breach | None = None
+    error: str = ""
+
+    @staticmethod
+    def of(invariant: type[Invariant], claims: int, breach: Breach | None, error: str) -> InvariantRecord:
+        """Return the record of a word."""
+        first_paragraph = (invariant.__doc__ or "").strip().partition("\n\n")[0]
+        is_built_in = invariant.__module__.startswith("splitbrain.systems.")
+        return InvariantRecord(
+            name_of(invariant), shorten(first_paragraph, 300), is_built_in, claims, breach, error
+        )
+
+
+def _shortened(text: str) -> str:
+    return text if len(text) <= MAX_VALUE_CHARACTERS else f"{text[: MAX_VALUE_CHARACTERS - 1]}…"

@@ -1,0 +1,304 @@
+"""Checks each node's invariants (`systems/invariant.py`) against what a power cut would leave of it.
+
+This module knows no protocol. It only looks on: it draws no random number, and adds nothing to the trace or
+the notes, so a run takes the same steps with and without it.
+
+A node's *twin* is a second object of its class, which replays each record once that is synced. A claim is
+checked on the twin as its message leaves. If it lasts, it then *stands*: the newest claim of each word is
+checked again after each sync, and all standing ones after a compaction and a restart.
+
+A twin is cheap, but it is not a whole restart, since `started` may repair what the records leave open. So a
+claim counts as broken only if it also fails on nodes that were really started from the synced records.
+
+A disk that loses syncs or records takes the blame from its node, so nothing more is checked in that run. A
+machine that is replaced in a system with changes of membership only starts without the old one's claims.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from typing import TYPE_CHECKING, Any, NamedTuple
+
+from splitbrain.systems.contract import Note, Received, Reply, Send, Started
+from splitbrain.systems.crash import describe_crash
+from splitbrain.systems.earlier_names import attribute_of
+from splitbrain.systems.invariant import Outgoing
+
+from .invariant_records import Breach, InvariantRecord
+from .json_copy import read_record
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Hashable, Mapping, Sequence
+
+    from splitbrain.systems.contract import BaseNode, Member
+    from splitbrain.systems.invariant import Invariant
+
+    from .event_queue import EventQueue
+    from .host import Host
+
+MAX_STANDING = 16
+"""The subjects that stand for each node and word. Checking older ones too would make long runs quadratic."""
+UNMETERED = "_unmetered"
+"""The attribute in which a class that records its calls names the original, of which twins are made."""
+
+
+class _NoDiskError(Exception):
+    """What a power cut would leave of a node is not known."""
+
+
+class _Standing(NamedTuple):
+    claim: Any
+    said: Outgoing
+
+
+class _Rule:
+    """A word in one group of nodes, and what has become of it."""
+
+    def __init__(self, invariant: Invariant) -> None:
+        self.word = invariant
+        self.claims = 0
+        self.breach: Breach | None = None
+        self.error = ""
+        self.is_open = True
+
+
+class _Speaker:
+    """A node that keeps words, with its twin."""
+
+    def __init__(self, host: Host, node: type[BaseNode], member: Member, members: Sequence[Member]) -> None:
+        self.host = host
+        self.node = vars(node).get(UNMETERED, node)
+        self.arguments = member, tuple(members)
+        self.rules: dict[tuple[type, str], list[tuple[str, _Rule]]] = defaultdict(list)
+        """By the class of an effect and its type or kind: the rules about it, each with that label."""
+        self.standing: dict[_Rule, dict[Hashable, _Standing]] = {}
+        self.last_sent: Any = None
+        """The body of the last message that a rule has heard."""
+        self._twin: Any = None
+        self._log: list[Any] | None = None
+        """The list of records that the twin follows. A compaction gives the disk another."""
+        self._replayed = 0
+
+    def twin(self) -> Any:
+        """Return the twin, after it has replayed all synced records."""
+        records = self.host.disk.records
+        if records is self._log and len(records) == self._replayed and self._twin is not None:
+            return self._twin
+        try:
+            if records is not self._log:
+                self._log = records
+                self._replayed = 0
+                self._twin = self._new_node()
+            if self._twin is not None:
+                self._twin.effects = []
+                self._twin._replay(list(map(read_record, records[self._replayed :])))  # noqa: SLF001  as its driver
+                self._replayed = len(records)
+        except Exception:  # noqa: BLE001  only a real restart may convict the node of that
+            self._twin = None
+        if self._twin is None:
+            raise _NoDiskError
+        return self._twin
+
+    def restarted(self) -> Any:
+        """Return a new node that was started from the synced records."""
+        started = Started(tuple(map(read_record, self.host.disk.records)), None, 0)
+        try:
+            node = self._new_node()
+            node.step(started, self.host.clock.read(0))
+        except Exception as error:  # as for the twin
+            raise _NoDiskError from error
+        return node
+
+    def _new_node(self) -> Any:
+        node = self.node(*self.arguments)
+        node.has_original_disk = self.host.disk.is_original
+        return node
+
+
+class InvariantMonitor:
+    """The words of a cluster's nodes, as far as `is_checked` accepts them.
+
+    `replaces_machines` says that a new disk is within the fault model.
+    """
+
+    def __init__(
+        self,
+        queue: EventQueue,
+        hosts: Mapping[str, Host],
+        members: Sequence[Member],
+        classes: Mapping[str, type[BaseNode]],
+        *,
+        is_checked: Callable[[type[Invariant]], bool],
+        replaces_machines: bool,
+    ) -> None:
+        self._queue = queue
+        self._replaces_machines = replaces_machines
+        self._speakers: dict[str, _Speaker] = {}
+        self._rules: dict[tuple[type[Invariant], str], _Rule] = {}
+        self._asking: _Rule | None = None
+        """The rule that is being checked."""
+        self._restarted: dict[str, Any] | None = None
+        """While a claim is checked on nodes that were really started: those, by name."""
+        for member in members:
+            node = classes[member.role]
+            if words := list(filter(is_checked, attribute_of(node, "checked_invariants"))):
+                speaker = self._speakers[member.name] = _Speaker(hosts[member.name], node, member, members)
+                for invariant in words:
+                    self._add(speaker, invariant, member.group)
+                heard = ("" if effect is Reply else kind for effect, kind in speaker.rules)
+                speaker.host.listened_to = frozenset(heard)
+
+    def _add(self, speaker: _Speaker, invariant: type[Invariant], group: str) -> None:
+        if (invariant, group) not in self._rules:
+            self._rules[invariant, group] = _Rule(invariant())
+            self._rules[invariant, group].word.disk_of = self._disk_of
+        rule = self._rules[invariant, group]
+        speaker.standing[rule] = {}
+        for label in (invariant.about,) if isinstance(invariant.about, str) else invariant.about:
+            verb, _, kind = label.partition(" ")
+            effect = {"send": Send, "note": Note, "answer": Reply}[verb]
+            speaker.rules[effect, f"{kind}_ok" if kind and effect is Reply else kind].append((label, rule))
+
+    def records(self) -> tuple[InvariantRecord, ...]:
+        """Return what has become of each word."""
+        return tuple(
+            InvariantRecord.of(invariant, rule.claims, rule.breach, rule.error)
+            for (invariant, _), rule in self._rules.items()
+        )
+
+    # What the simulator reports.
+
+    def leaves(self, name: str, effect: Send | Reply | Note, kind: str, fields: Any, event: Any) -> None:
+        """Check an effect of this type or kind, which leaves a node now, while that handles `event`."""
+        speaker = self._speakers[name]
+        rules = speaker.rules.get((type(effect), kind), [])
+        dest = None if type(effect) is Note else effect[0]
+        request = None
+        if type(effect) is Send:
+            if fields == speaker.last_sent:
+                rules = [pair for pair in rules if pair[1].word.hears_each_copy]
+            speaker.last_sent = fields
+        elif type(effect) is Reply:
+            if kind != "error":
+                rules = [*rules, *speaker.rules.get((Reply, ""), ())]
+            if type(event) is Received and (event.src, event.body.get("msg_id")) == (dest, effect.msg_id):
+                request = event.body
+        now = self._queue.time
+        for label, rule in rules:
+            if rule.is_open:
+                self._hear(speaker, rule, tuple.__new__(Outgoing, (label, name, dest, fields, request, now)))
+
+    def synced(self, name: str, *, was_compacted: bool) -> None:
+        """Check that the records which a node has just synced don't take its word back."""
+        speaker = self._speakers[name]
+        for rule, standing in speaker.standing.items():
+            if was_compacted:
+                for earlier in standing.values():
+                    self._check(speaker, rule, earlier, "a compaction")
+            elif standing:
+                self._check(speaker, rule, next(reversed(standing.values())), "a later write")
+
+    def restarted(self, name: str, node: BaseNode | None) -> None:
+        """Check that a node which has just recovered has all that it has said. None has crashed again."""
+        if node is None:
+            return
+        speaker = self._speakers[name]
+        for rule, standing in speaker.standing.items():
+            for earlier in standing.values():
+                self._check(speaker, rule, earlier, "a restart", node)
+
+    def disk_failed(self, name: str, *, is_replaced: bool) -> None:
+        """Release the nodes from their words, since a disk has lost what it had reported as synced."""
+        if not (is_replaced and self._replaces_machines):
+            for rule in self._rules.values():
+                rule.is_open = False
+        elif name in self._speakers:
+            for standing in self._speakers[name].standing.values():
+                standing.clear()
+
+    # Checking.
+
+    def _hear(self, speaker: _Speaker, rule: _Rule, said: Outgoing) -> None:
+        invariant = rule.word
+        self._asking = rule
+        try:
+            claim = invariant.claim(said, speaker.host.node)
+            if claim is None:
+                return
+            statement = tuple.__new__(_Standing, (claim, said))
+            if invariant.lasts:
+                subject = invariant.subject(claim)
+                standing = speaker.standing[rule]
+                standing.pop(subject, None)  # so that it becomes the newest
+                standing[subject] = statement
+                if len(standing) > MAX_STANDING:
+                    del standing[next(iter(standing))]
+        except _NoDiskError:
+            return
+        except Exception as error:  # noqa: BLE001  the rule's mistake must not crash the node
+            self._give_up(rule, error)
+            return
+        rule.claims += 1
+        self._check(speaker, rule, statement, "")
+
+    def _check(
+        self, speaker: _Speaker, rule: _Rule, statement: _Standing, after: str, recovered: Any = None
+    ) -> None:
+        """Record a breach if a claim fails on the twins, or on a `recovered` node, and on restarted nodes."""
+        if not rule.is_open:
+            return
+        self._asking = rule
+        name = speaker.host.name
+        try:
+            try:
+                if rule.word.is_kept(statement.claim, speaker.twin() if recovered is None else recovered):
+                    return
+            except _NoDiskError:
+                raise
+            except Exception:  # noqa: BLE001, S110  the twin may lack what `started` sets up
+                pass
+            self._restarted = {} if recovered is None else {name: recovered}
+            disk = self._disk_of(name)
+            if rule.word.is_kept(statement.claim, disk):
+                return
+            rule.breach = self._breach(rule.word, statement, disk, after)
+        except _NoDiskError:
+            return
+        except Exception as error:  # noqa: BLE001  as in `_hear`
+            self._give_up(rule, error)
+            return
+        finally:
+            self._restarted = None
+        rule.is_open = False  # what follows a breach would only repeat it
+
+    def _breach(self, invariant: Invariant, statement: _Standing, disk: Any, after: str) -> Breach:
+        """Return the evidence of a broken claim. The breach stands even if its explanation fails."""
+        cause = None
+        try:
+            cause = invariant.earlier_cause(statement.claim, disk)
+            explanation = str(invariant.explain(statement.claim, disk) or "")
+        except _NoDiskError:
+            explanation = ""
+        except Exception as error:  # noqa: BLE001  as in `_hear`
+            explanation = f"The rule's explanation raised {describe_crash(error)}."
+        # `after` is an event on the node that made the claim, and would be taken for one on the blamed node.
+        return Breach.of(
+            cause or statement.said,
+            time=self._queue.time,
+            after="" if cause else after,
+            explanation=explanation,
+        )
+
+    def _disk_of(self, name: str) -> Any:
+        speaker = self._speakers.get(name)
+        if speaker is None or self._asking not in speaker.standing:
+            raise _NoDiskError  # a node of another make, whose messages the word has not heard
+        if self._restarted is None:
+            return speaker.twin()
+        if name not in self._restarted:
+            self._restarted[name] = speaker.restarted()
+        return self._restarted[name]
+
+    def _give_up(self, rule: _Rule, error: Exception) -> None:
+        rule.error = describe_crash(error)
+        rule.is_open = False

@@ -1,0 +1,106 @@
+"""Turns what the simulator saw of the nodes' words (`systems/invariant.py`) into the result of a check.
+
+A broken word is a violation although no client may have noticed. Any other violation of the run leads, and
+decides its finding (`findings/fingerprint.py`).
+
+A word that raises has checked nothing. If it is the user's own, the run is undecided. A built-in one may just
+not fit what a subclass has made of the node, so the run can pass, and says what was left out.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from splitbrain.checkers.result import CheckResult, Violation
+from splitbrain.checkers.values import listed
+from splitbrain.histories.errors import Caveat
+from splitbrain.systems.claims import lost_claims_in_words
+from splitbrain.systems.contract import SECOND
+from splitbrain.systems.earlier_names import attribute_of
+from splitbrain.systems.invariant import name_of
+
+from ..plugins.source_files import is_ours
+from ..verdict import Cause
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from splitbrain.systems.system import System
+
+    from ..backends.sim.invariant_records import Breach, InvariantRecord
+
+CHECK, KIND, METHOD = "kept-words", "WORD", "simulation"
+
+
+def check_invariants(
+    system: type[System], words: Sequence[InvariantRecord], others: Sequence[CheckResult]
+) -> list[CheckResult]:
+    """Return the result for a run whose nodes keep words. `others` are the results of all other checks."""
+    breaches = sorted(
+        ((invariant, invariant.breach) for invariant in words if invariant.breach),
+        key=lambda pair: pair[1].time,
+    )
+    if breaches:
+        violations = [_violation(system, invariant, breach, _harm(others)) for invariant, breach in breaches]
+        return [CheckResult(CHECK, False, METHOD, violations[0].summary, violations)]
+    if failed := next(
+        (invariant for invariant in words if invariant.error and not invariant.is_built_in), None
+    ):
+        reason = f"The rule {failed.name} can't be checked: it raised {failed.error}."
+        return [CheckResult(CHECK, "unknown", METHOD, reason, cause=Cause.SET_UP)]
+    is_tested = any(invariant.claims for invariant in words)
+    return [CheckResult(CHECK, True, METHOD, "No node broke its word.")] if is_tested else []
+
+
+def remarks_on_breaches(violations: Sequence[Violation]) -> list[str]:
+    """Tell of the first broken word if another violation leads, since it is often the cause of that."""
+    broken = [violation.summary for violation in violations if violation.kind == KIND]
+    return broken[:1] if len(broken) < len(violations) else []
+
+
+def remarks_on_unchecked(system: type[System], words: Sequence[InvariantRecord]) -> list[str]:
+    """Name the claims and words that a run without a violation has not checked. A real run has no `words`."""
+    sentences = [lost_claims_in_words(system)]
+    if unfit := sorted({invariant.name for invariant in words if invariant.error}):
+        sentences.append(f"These rules don't fit the nodes, and were not checked: {listed(unfit)}.")
+    reached = {invariant.name for invariant in words if invariant.claims or invariant.error}
+    if idle := sorted({invariant.name for invariant in words if not invariant.is_built_in} - reached):
+        sentences.append(f"No node said anything that falls under the rule {listed(idle)}.")
+    kept = (
+        invariant
+        for role in system.roles.values()
+        for invariant in attribute_of(role.node, "checked_invariants")
+    )
+    if not words and any(
+        not is_ours(invariant) and name_of(invariant) not in system.skipped_invariants for invariant in kept
+    ):
+        sentences.append("The nodes' `checked_invariants` were not checked. That needs `--on sim`.")
+    return [Caveat(sentence) for sentence in sentences if sentence]
+
+
+def _harm(others: Sequence[CheckResult]) -> str:
+    """Say that no client was hurt, if that is known. Otherwise the other violations tell."""
+    if any(check.violations for check in others):
+        return ""
+    if all(check.valid is True for check in others):
+        return "No client was hurt in this run."
+    return "No harm to a client was proved in this run."
+
+
+def _violation(system: type[System], invariant: InvariantRecord, breach: Breach, harm: str) -> Violation:
+    said = f"At {breach.said_at / SECOND:.3f} s it {breach.what}"
+    if breach.after:
+        after = f"after {breach.after} at {breach.time / SECOND:.3f} s"
+        how = f"{said}, and {after} its disk no longer backed that."
+    else:
+        how = f"{said}." if breach.explanation else f"{said}, although its disk did not back that."
+    rule = f": {invariant.rule.removesuffix('.')}." if invariant.rule else "."
+    sentences = [f"{breach.node} broke the rule {invariant.name}{rule}", how, breach.explanation, harm]
+    if invariant.is_built_in and not is_ours(system):
+        skipped = ", ".join(f'"{name}"' for name in (*system.skipped_invariants, invariant.name))
+        sentences.append(
+            f"{system.__name__} has inherited this rule. If your protocol doesn't need it, add "
+            f"`skipped_invariants = [{skipped}]` to that class."
+        )
+    summary = " ".join(filter(None, sentences))
+    return Violation(KIND, summary, {"word": invariant.name, "speaker": breach.node, "time": breach.time})

@@ -1,0 +1,91 @@
+"""`Invariant`: a rule on what a node's messages promise, which the simulator checks as each message leaves.
+
+A node that confirms a write before it is synced hurts a client only if the power fails just then, and the
+other copies are lost too. A search seldom has that much bad luck. So a `Invariant` compares the message
+itself with what a power cut would leave of the node. `backends/sim/invariants.py` does the checking.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING, Any, ClassVar, NamedTuple
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Hashable, Iterable, Mapping
+
+    from .contract import Json
+
+
+class Outgoing(NamedTuple):
+    """A message, an answer or a note as it leaves its `node`.
+
+    `label` is the entry of `Invariant.about` that matches it, and `dest` is None for a note. An answer's
+    `fields` have `in_reply_to`. `request` is the client's request if the node answers in the very step in
+    which it got that, and otherwise None. `time` is in nanoseconds since the run began.
+    """
+
+    label: str
+    node: str
+    dest: str | None
+    fields: Mapping[str, Json]
+    request: Mapping[str, Json] | None = None
+    time: int = 0
+
+
+class Invariant:
+    """A rule on what a node's messages vouch for. List your subclass in the node's `checked_invariants`.
+
+    The first line of its docstring is shown when it is broken. The simulator makes one instance for a run and
+    a group of nodes, so it can remember what they have said. Real runs don't check it.
+    """
+
+    about: ClassVar[str | tuple[str, ...]]
+    """What it looks at: `"send TYPE"`, `"note KIND"`, `"answer TYPE"`, or `"answer"` for each request."""
+    lasts: ClassVar[bool] = True
+    """Whether the disk has to go on backing a claim, also after a restart or a compaction."""
+    hears_each_copy: ClassVar[bool] = True
+    """Whether it gets a broadcast once for each receiver. If the receiver doesn't matter, False is faster."""
+
+    disk_of: Callable[[str], Any]
+    """Returns the `disk` of another node that keeps this word, by its name."""
+
+    def claim(self, said: Outgoing, node: Any) -> Any:
+        """Return what `is_kept` has to check, or None if this claims nothing. By default it is the fields.
+
+        `node` is the running node, which may have gone on since it made the message. Don't change it.
+        """
+        del node
+        return said.fields
+
+    def is_kept(self, claim: Any, disk: Any) -> bool:
+        """Return whether a claim is true of `disk`, a node that has only the speaker's synced records."""
+        raise NotImplementedError(f"{type(self).__name__} has no method `is_kept`")
+
+    def explain(self, claim: Any, disk: Any) -> str:
+        """Return a sentence for the verdict that says what was true instead, such as what the disk has.
+
+        It is called only after `is_kept` has returned False, with the same arguments.
+        """
+        del claim, disk
+        return ""
+
+    def earlier_cause(self, claim: Any, disk: Any) -> Outgoing | None:
+        """Return another node's message if that is to blame for a broken claim, for the verdict to name."""
+        del claim, disk
+        return None
+
+    def subject(self, claim: Any) -> Hashable:
+        """Return what a claim is about, such as a key. It replaces the node's last claim on that subject."""
+        del claim
+        return None
+
+
+def name_of(invariant: type[Invariant]) -> str:
+    """Return the name that verdicts use: `durable-vote` for the class `DurableVote`."""
+    return re.sub(r"\B(?=[A-Z])", "-", invariant.__name__).lower()
+
+
+def named(nodes: Iterable[str]) -> str:
+    """Return some nodes for an explanation, such as "n1, n2 and n3", or "no node"."""
+    *others, last = sorted(nodes) or ["no node"]
+    return f"{', '.join(others)} and {last}" if others else last

@@ -1,0 +1,394 @@
+"""Each word of a reference system is broken by a scenario, which the reference itself passes."""
+
+import re
+from ast import literal_eval
+from pathlib import Path
+
+import pytest
+
+from splitbrain.replay.file import read_replay
+from splitbrain.replay.replay import repeat
+from splitbrain.search.generate.cases import surveyed
+from splitbrain.search.generate.space import Limits
+from splitbrain.search.task import Task
+from splitbrain.systems.kv.node import KvNode
+from splitbrain.systems.kv.system import KvSystem
+from splitbrain.systems.multipaxos import MultiPaxos, Server
+from splitbrain.systems.paxos import Paxos
+from splitbrain.systems.paxos.acceptor import Acceptor
+from splitbrain.systems.paxos.proposer import Proposer
+from splitbrain.systems.raft import RaftSystem
+from splitbrain.systems.raft.node import RaftNode
+from splitbrain.systems.two_phase_commit import TwoPhaseCommit
+from splitbrain.systems.two_phase_commit.coordinator import Coordinator
+from splitbrain.systems.two_phase_commit.participant import Participant
+from splitbrain.testing import Cluster, ViolationFound
+from tests.systems.lawful import with_node, without_waiting
+
+ADD_TO_TWO = [["append", "a", 1], ["append", "b", 1]]
+
+
+def hasty(node, kind):
+    """Return a node class that sends one type of message without waiting for its disk."""
+
+    def end_step(self):
+        node.end_step(self)
+        without_waiting(self, kind)
+
+    return type("Hasty", (node,), {"end_step": end_step})
+
+
+def write(cluster):
+    cluster.call("write", "x", 1, at=cluster.leader())
+
+
+def write_once(cluster):
+    cluster.call("write", "x", 1)
+
+
+def propose(cluster):
+    cluster.call("propose", "k", "A")
+
+
+def transact(cluster):
+    cluster.call("txn", "k", ADD_TO_TWO)
+    cluster.run(0.1)
+
+
+def lose_votes(cluster):
+    cluster.drop("request_vote")
+    cluster.run(2)
+
+
+def lose_acknowledgements(cluster):
+    leader = cluster.leader()
+    cluster.drop("append_entries", source=leader)
+    cluster.invoke("write", "x", 1, at=leader)
+    cluster.run(0.1)
+
+
+def decide_without_the_first_acceptor(cluster):
+    rule = cluster.drop(dest="acceptor1")
+    cluster.call("propose", "old", "A", at="proposer1")
+    cluster.call("propose", "old", "B", at="proposer2")
+    cluster.end(rule)
+
+
+def lose_promises(cluster):
+    decide_without_the_first_acceptor(cluster)
+    cluster.drop("prepare", dest=["acceptor2", "acceptor3"])
+    cluster.drop("accept")
+    cluster.invoke("propose", "k", "A")
+    cluster.run(0.5)
+
+
+def lose_acceptances(cluster):
+    rule = cluster.drop(dest="acceptor1")
+    cluster.drop("accepted", dest="learner")
+    accepts = cluster.drop("accept")
+    cluster.invoke("propose", "old", "A")
+    cluster.run(0.5)
+    cluster.kill("proposer1", "proposer2")
+    cluster.restart("proposer1", "proposer2")
+    cluster.end(rule)
+    cluster.end(accepts)
+    cluster.drop("accept", dest=["acceptor2", "acceptor3"])
+    cluster.invoke("propose", "k", "A")
+    cluster.run(0.04)
+
+
+def propose_another(cluster):
+    cluster.call("propose", "old", "A", at="proposer1")  # which shows a quorum
+    cluster.drop("accepted")
+    cluster.invoke("propose", "k", "A", at="proposer1")
+    cluster.run(0.04)
+    cluster.kill("proposer1")
+    cluster.invoke("propose", "k", "B", at="proposer2")
+    cluster.run(0.5)
+
+
+def fail_over_with_an_open_slot(cluster):
+    old = cluster.leader()
+    cluster.drop("accepted", dest=old)
+    cluster.invoke("write", "x", 1, at=old)
+    cluster.run(0.05)
+    cluster.kill(old)
+    cluster.leader(other_than=old)
+
+
+def lose_a_prepare(cluster):
+    cluster.drop("prepare", dest="participant2")
+    cluster.invoke("txn", "k", ADD_TO_TWO)
+    cluster.run(0.1)
+
+
+class LeadsAlone(RaftNode):
+    def count_votes(self):
+        if self.role == "candidate":
+            self.begin_leadership()
+
+
+class CommitsAlone(RaftNode):
+    def leader_commit(self, leadership):
+        return self.durability.index
+
+
+class ForgetsTheTail(RaftNode):
+    def surviving(self, started):
+        return started.records[:-1]
+
+
+def restart_a_follower(cluster):
+    write(cluster)
+    cluster.run(0.1)
+    cluster.restart(cluster.others(cluster.leader())[0])
+
+
+class TrustsOnePromise(Proposer):
+    def on_promise(self, src, key, ballot, accepted):
+        for acceptor in [src] if key == "old" else self.of_role("acceptor"):
+            super().on_promise(acceptor, key, ballot, accepted)
+
+
+class TrustsOneAcceptance(Proposer):
+    def on_accepted(self, src, key, ballot, value):
+        self.learn(key, value)
+
+
+class ProposesItsOwn(Proposer):
+    def value_to_propose(self, own, accepted):
+        return own
+
+
+class CompactsPromisesAway(Acceptor):
+    def compact_state(self):
+        return [("snapshot", {"promised": {}, "accepted": self.accepted})]
+
+
+class ReportsNothing(Server):
+    def send(self, dest, kind, /, **fields):
+        super().send(dest, kind, **fields | ({"accepted": []} if kind == "promise" else {}))
+
+
+class VotesFromMemory(Participant):
+    def prepare(self, txn, values, results):
+        self.wrote_prepared(txn, values, results)
+
+
+class CommitsFromMemory(Coordinator):
+    def commit(self, txn):
+        voting = self.voting.pop(txn)
+        self.wrote_commit(txn, voting.request, voting.actions)
+
+
+class TrustsOneYes(Coordinator):
+    def on_vote(self, src, txn, yes, results):
+        if txn in self.voting:
+            self.commit(txn)
+
+
+class AnswersAtOnce(KvNode):
+    def reply(self, request, body, /, *, after=None):
+        super().reply(request, body, after=None)
+
+
+class ReadsAtOnce(KvNode):
+    def serve_any(self, request, operation):
+        if self.machine.is_read(operation):
+            self.reply(request, self.machine.apply(operation), after=None)
+        else:
+            super().serve_any(request, operation)
+
+
+def read_an_unsynced_write(cluster):
+    cluster.begin("slow-disk", "n1", delay=0.1)
+    cluster.invoke("write", "x", 1)
+    cluster.run(0.01)
+    cluster.call("read", "x")
+
+
+def forget_a_commit(cluster):
+    call = cluster.invoke("txn", "k", ADD_TO_TWO)
+    decisions = cluster.hold("decision")
+    cluster.wait(call)
+    cluster.begin("slow-disk", "participant2", delay=0.5)
+    cluster.end(decisions)
+    cluster.run(0.3)
+
+
+OPTIONS = {
+    RaftSystem: {"nodes": 3},
+    Paxos: {"settings": {"compact_after": 2}},
+    MultiPaxos: {},
+    TwoPhaseCommit: {"workload": "list-append"},
+    KvSystem: {"workload": "register"},
+}
+SCENARIOS = [
+    (
+        "durable-vote",
+        RaftSystem,
+        "server",
+        hasty(RaftNode, "vote"),
+        write,
+        r"voted for n\d in term 1, with term 0 and no vote on disk",
+    ),
+    (
+        "durable-acknowledgement",
+        RaftSystem,
+        "server",
+        hasty(RaftNode, "appended"),
+        write,
+        "acknowledged index 1, with 0 on disk",
+    ),
+    (
+        "durable-acknowledgement",
+        RaftSystem,
+        "server",
+        ForgetsTheTail,
+        restart_a_follower,
+        r"acknowledged index \d, with \d on disk",
+    ),
+    (
+        "elected-by-majority",
+        RaftSystem,
+        "server",
+        LeadsAlone,
+        lose_votes,
+        "votes of no node, of the members n1, n2 and n3",
+    ),
+    (
+        "committed-by-majority",
+        RaftSystem,
+        "server",
+        CommitsAlone,
+        lose_acknowledgements,
+        r"on the disk of n\d, of the members",
+    ),
+    ("durable-promise", Paxos, "acceptor", hasty(Acceptor, "promise"), propose, "with no ballot on disk"),
+    ("durable-promise", Paxos, "acceptor", CompactsPromisesAway, propose, "with no ballot on disk"),
+    ("durable-acceptance", Paxos, "acceptor", hasty(Acceptor, "accepted"), propose, "has accepted no ballot"),
+    (
+        "quorums-intersect",
+        Paxos,
+        "proposer",
+        TrustsOnePromise,
+        lose_promises,
+        "promise of acceptor1. .* only acceptor2 and acceptor3",
+    ),
+    (
+        "quorums-intersect",
+        Paxos,
+        "proposer",
+        TrustsOneAcceptance,
+        lose_acceptances,
+        "more than acceptor1 accept.* only acceptor2 and acceptor3",
+    ),
+    ("safe-proposal", Paxos, "proposer", ProposesItsOwn, propose_another, 'another value than "A"'),
+    (
+        "durable-promise",
+        MultiPaxos,
+        "server",
+        hasty(Server, "promise"),
+        write,
+        r"promised ballot \[1,.* with ballot \[0,",
+    ),
+    ("durable-acceptance", MultiPaxos, "server", hasty(Server, "accepted"), write, "has accepted no ballot"),
+    (
+        "complete-promise",
+        MultiPaxos,
+        "server",
+        ReportsNothing,
+        fail_over_with_an_open_slot,
+        "reported no ballot there",
+    ),
+    ("durable-yes", TwoPhaseCommit, "participant", VotesFromMemory, transact, "neither the prepared writes"),
+    (
+        "durable-commit",
+        TwoPhaseCommit,
+        "coordinator",
+        CommitsFromMemory,
+        transact,
+        "^coordinator: Its disk has no commit",
+    ),
+    (
+        "durable-commit",
+        TwoPhaseCommit,
+        "participant",
+        hasty(Participant, "done"),
+        forget_a_commit,
+        "^participant2: It acknowledged the commit",
+    ),
+    (
+        "committed-by-all",
+        TwoPhaseCommit,
+        "coordinator",
+        TrustsOneYes,
+        lose_a_prepare,
+        "no yes of participant2",
+    ),
+    (
+        "durable-answer",
+        KvSystem,
+        "server",
+        AnswersAtOnce,
+        write_once,
+        '"x" was 1 in its memory, and null on its disk',
+    ),
+    ("durable-answer", KvSystem, "server", ReadsAtOnce, read_an_unsynced_write, "null on its disk"),
+]
+
+
+def words_after(scenario, system, **options):
+    """Return the broken words, each with the node that is blamed and the explanation."""
+    cluster = Cluster(system, **options).start()
+    scenario(cluster)
+    words = cluster._run.world.words.records()
+    cluster.close()
+    assert [invariant.error for invariant in words if invariant.error] == []
+    return {
+        invariant.name: f"{invariant.breach.node}: {invariant.breach.explanation}"
+        for invariant in words
+        if invariant.breach
+    }
+
+
+@pytest.mark.parametrize(("word", "system", "role", "node", "scenario", "explanation"), SCENARIOS)
+def test_a_word_is_broken_at_its_step(invariant, system, role, node, scenario, explanation):
+    broken = words_after(scenario, with_node(system, role, node), **OPTIONS[system])
+    assert re.search(explanation, broken[invariant])
+    assert words_after(scenario, system, **OPTIONS[system]) == {}
+
+
+def test_a_subclass_that_tolerates_no_power_cut_is_not_held_to_durability():
+    mine = with_node(KvSystem, "server", AnswersAtOnce)
+    mine.tolerates = ("kill", "pause")
+    assert words_after(write_once, mine, workload="register") == {}
+
+
+@pytest.mark.costly
+def test_a_verdict_gives_the_line_that_drops_an_inherited_word_and_marks_its_step():
+    mine = with_node(KvSystem, "server", AnswersAtOnce)
+    with pytest.raises(ViolationFound) as failure, Cluster(mine, workload="register") as cluster:
+        write_once(cluster)
+    said = " ".join(str(failure.value).split())
+    assert ">> n1 answered a client with `write_ok`, and the rule durable-answer is broken." in said
+    (line,) = set(re.findall(r"WithAnswersAtOnce has inherited this rule\..*?add `(.*?)`", said))
+    name, _, value = line.partition(" = ")
+    setattr(mine, name, literal_eval(value))
+    with Cluster(mine, workload="register") as cluster:
+        write_once(cluster)
+
+
+def test_the_commit_of_figure_8_is_not_final():
+    repeated = repeat(read_replay(Path(__file__).parents[1] / "replays/raft-figure-8.json"))
+    breaches = {invariant.name: invariant.breach for invariant in repeated.outcome.words}
+    assert "lacks that entry, and can still win an election" in breaches["commit-is-final"].explanation
+    assert repeated.same
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["EagerRaft", "EagerMultiPaxos", "EagerCommit"])
+def test_a_lawful_optimisation_is_not_convicted(name):
+    system = f"tests.systems.lawful:{name}"
+    run = Task(system, (), Limits(), surveyed(system, (), Limits()).vocabulary).prepare()
+    assert [result.reason for result in map(run, range(6)) if result.verdict != "valid"] == []
