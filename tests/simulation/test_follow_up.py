@@ -9,6 +9,9 @@ from msgspec.structs import replace
 from splitbrain.backends.sim.overrides import CrashPoint
 from splitbrain.faults.plan import Plan, PlannedFault
 from splitbrain.runner.prepare import RunOptions, prepare
+from splitbrain.search.generate.cases import surveyed
+from splitbrain.search.generate.space import Limits
+from splitbrain.search.task import Task
 from splitbrain.shrink.shrinker import shrink
 from splitbrain.simulation.check_case import assess
 from splitbrain.simulation.follow_up import nth_follow_up, settle
@@ -105,6 +108,14 @@ def test_a_repeat_that_was_not_decided_clears_no_outage(monkeypatch):
     system = f"{STALLING}:ShakenByEarlyRestart"
     _, settled = judged(short_case(system, "lag=0.4", faults=(kill,), duration=0.15, operation_timeout=0.25))
     assert "did-not-serve" in settled.assessment.doubts
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seed", [11, 24], ids=["no cas reached the leader", "its client was idle"])
+def test_a_short_case_in_which_only_standbys_failed_is_explained(seed):
+    system = f"{LESSENED.with_name('habits.py')}:KeepsClientsAtOneNode"
+    result = Task(system, (), Limits(), surveyed(system, (), Limits()).vocabulary).prepare()(seed)
+    assert (result.verdict, result.cleared_outage) == ("valid", "")
 
 
 @pytest.mark.costly
