@@ -54,11 +54,11 @@ def _find_unfinished_outages(facts: Facts) -> Iterator[Doubt]:
     for view in facts.with_and_without_aborts:
         for outage in outages(view, whole_run, since=0):
             # The outage began when the last of its nodes stopped serving.
-            began = max(lapse.start for lapse in outage.lapses.values())
-            ended = max(lapse.end for lapse in outage.lapses.values())
+            began = max(lapse.start for lapse in outage.by_node.values())
+            ended = max(lapse.end for lapse in outage.by_node.values())
             time_without_faults = sum(_overlap(span, Span(began, ended)) for span in spans_without_faults)
             if time_without_faults > facts.recovery:
-                where = "" if outage.is_total else f" at {listed(sorted(outage.lapses))}"
+                where = "" if outage.is_total else f" at {listed(sorted(outage.by_node))}"
                 yield Doubt(
                     Cause.DID_NOT_SERVE, f"No {outage.kind} had succeeded{where} since {seconds(began)}."
                 )
