@@ -1,4 +1,4 @@
-"""The store of `copies.py` with a rule on what its messages promise, and a follower that breaks it."""
+"""The store of `copies.py` with an invariant on its messages, and a follower that breaks it."""
 
 from copies import Copies, Copy
 
@@ -24,7 +24,7 @@ class CarefulCopy(Copy):
 
 
 class Careful(Copies):
-    """Its nodes keep their word."""
+    """Its nodes meet the invariant."""
 
     name = "careful-copies"
     roles = {"server": Role(CarefulCopy, 3, least=2)}
@@ -40,7 +40,7 @@ class HastyCopy(CarefulCopy):
 
 
 class Hasty(Copies):
-    """Its followers break their word."""
+    """Its followers break the invariant."""
 
     name = "hasty-copies"
     roles = {"server": Role(HastyCopy, 3, least=2)}

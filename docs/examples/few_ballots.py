@@ -1,6 +1,6 @@
 """A property of one's own: two proposers of Paxos don't outbid each other for ever.
 
-splitbrain run paxos --promise docs/examples/few_ballots.py:FewBallots --faults kill --time-limit 8
+splitbrain run paxos --property docs/examples/few_ballots.py:FewBallots --faults kill --time-limit 8
 """
 
 from collections import defaultdict
