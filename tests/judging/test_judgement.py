@@ -273,7 +273,7 @@ def test_a_search_does_not_pass_while_a_suspicious_cause_recurs_whatever_its_wor
 
 
 @pytest.mark.parametrize(
-    ("gate", "suspicious"), [("protocol-moved", ()), ("faults-ended", ("did-not-serve",))]
+    ("sanity_check", "suspicious"), [("protocol-moved", ()), ("faults-ended", ("did-not-serve",))]
 )
 def test_the_journal_of_an_earlier_release_has_its_causes_in_words(sanity_check, suspicious):
     run = RunResult(

@@ -81,7 +81,7 @@ COMMIT, ABORT = (("decided", {"txn": "t", "outcome": outcome}) for outcome in ("
 
 
 @pytest.mark.parametrize(
-    ("promise", "note", "contradiction", "incomplete"),
+    ("prop", "note", "contradiction", "incomplete"),
     [
         (Consensus, ("chosen", {"value": 1}), ("chosen", {"value": 2}), ("proposed", {"value": 2})),
         (AtomicCommitment, COMMIT, ABORT, ("voted", {"txn": "t", "yes": False})),

@@ -73,3 +73,18 @@ def test_a_label_keeps_whole_elements_however_many_are_mentioned():
     numbers = list(range(1000, 1500))
     *first, gap, last = value_text(numbers, set(map(str, numbers))).strip("[]").split(", ")
     assert (first, gap, last) == (list(map(str, numbers[: len(first)])), "…", "1499")
+
+
+def test_a_member_that_stays_behind_is_dated_by_its_stall_and_not_by_a_peer_s_note():
+    note = {
+        "node": "n1",
+        "line": 3,
+        "time": 897_000_000,
+        "kind": "applied",
+        "fields": {},
+        "says": "it is ahead",
+    }
+    evidence = {"notes": [note], "nodes": ["n2"], "from": 2_800_000_000, "time": 9_000_000_000}
+    violation = {"kind": "LAG", "summary": "n2 did not catch up.", "evidence": evidence}
+    verdict = {"valid": False, "reason": "", "violations": [violation], "context": {"faults": []}}
+    assert "The stall began at 2.8" in render_verdict(verdict, width=200)

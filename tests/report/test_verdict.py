@@ -163,7 +163,7 @@ def test_a_history_in_which_no_bug_would_have_shown_says_so():
 
 
 @pytest.mark.parametrize(
-    ("gate", "observed", "told"),
+    ("sanity_check", "observed", "told"),
     [
         ("operations-completed", {"ok": 0, "fail": 3, "info": 9}, "no operation succeeded: 3 failed, 9 had"),
         ("operations-completed", {"ok": 5, "fail": 3, "info": 0, "never": ["cas"]}, "no cas succeeded."),

@@ -352,7 +352,7 @@ def words_after(scenario, system, **options):
     }
 
 
-@pytest.mark.parametrize(("word", "system", "role", "node", "scenario", "explanation"), SCENARIOS)
+@pytest.mark.parametrize(("invariant", "system", "role", "node", "scenario", "explanation"), SCENARIOS)
 def test_a_word_is_broken_at_its_step(invariant, system, role, node, scenario, explanation):
     broken = words_after(scenario, with_node(system, role, node), **OPTIONS[system])
     assert re.search(explanation, broken[invariant])

@@ -320,6 +320,9 @@ def _where(
         where, _ = stall_in_words(moment, moment + FAULT_LAG_SECONDS, [WitnessEvent("", time=moment)], faults)
     elif evidence.is_of_stall:
         where, moment = stall_in_words(evidence.began / 1e9, evidence.ended / 1e9, events, faults)
+    elif evidence.notes and evidence.nodes and evidence.began:  # a member stays behind; its peers are well
+        moment = evidence.began / 1e9
+        where, _ = stall_in_words(moment, moment, [WitnessEvent(evidence.nodes[0], time=moment)], faults)
     else:
         where, moment = where_and_when(events, edges, faults)
     if where and moment is not None and context.mishaps is not None:

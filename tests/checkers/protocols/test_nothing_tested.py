@@ -22,7 +22,7 @@ def promises():
     return [each.make() for each in found]
 
 
-@pytest.mark.parametrize("promise", promises(), ids=lambda prop: prop.name)
+@pytest.mark.parametrize("prop", promises(), ids=lambda prop: prop.name)
 def test_a_run_of_another_kind_of_system_decides_nothing(prop):
     assert decide(prop, Run(members=(), operations=HISTORY, notes=NOTES)).valid == "unknown"
 
