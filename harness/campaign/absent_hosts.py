@@ -1,4 +1,4 @@
-"""Waits for hosts that are away, so that they cost a campaign no runs.
+"""Waits for SSH hosts that are unavailable, so that a campaign loses no runs to them.
 
 A run that a host refused, or lost before it had shown anything, is made again. Each absence is written to the
 campaign's `outages.json`, so that its verdict names the host also after it was resumed.
@@ -27,7 +27,10 @@ HOST_WAIT_SECONDS = 300.0
 """Default seconds to wait for a host. That is enough for a reboot."""
 FIRST_PAUSE_SECONDS, LONGEST_PAUSE_SECONDS = 2.0, 30.0
 MAX_LOSSES = 3
-"""A run that has lost a host this often counts, as UNKNOWN: it may be what takes the host down."""
+"""A run that has lost a host this many times is not made again, but counts as UNKNOWN.
+
+The run itself may be what takes the host down.
+"""
 
 
 class HostLostError(Exception):
@@ -57,7 +60,10 @@ def read_absences(campaign: Path) -> list[Absence]:
 
 
 class Absences:
-    """The absences of a campaign. It waits up to `seconds` for each, and `tell` gets the news."""
+    """Tracks the times in which a campaign's hosts were unavailable, and waits for those hosts.
+
+    Each wait lasts up to `seconds`. `tell` gets a message when a host is lost and when it is back.
+    """
 
     def __init__(self, campaign: Path, seconds: float, tell: Callable[[str], object]) -> None:
         self._file = campaign / FILE
@@ -68,7 +74,7 @@ class Absences:
         self._losses: Counter[int] = Counter()
 
     def spoiled(self, run: RunResult, hosts: Collection[str]) -> bool:
-        """Return whether a run on some hosts has to be made again. If so, pause first.
+        """Return whether a run has to be made again because a host was away. If so, pause first.
 
         Raises:
             HostLostError: the time to wait is over.
@@ -84,7 +90,10 @@ class Absences:
         return True
 
     def wait(self, hosts: Collection[str], away: Mapping[str, str]) -> None:
-        """Pause before the next try, for longer each time. Raises HostLostError when the time is over."""
+        """Pause before the `away` hosts are tried again, for longer each time.
+
+        Raises HostLostError once a host has been awaited for the whole time allowed.
+        """
         self.saw(hosts, away)
         host = min(away, key=self._waiting_since.__getitem__)
         waited = monotonic() - self._waiting_since[host]
@@ -93,10 +102,10 @@ class Absences:
         sleep(min(max(FIRST_PAUSE_SECONDS, waited / 2), LONGEST_PAUSE_SECONDS, self._seconds - waited))
 
     def saw(self, hosts: Collection[str], away: Mapping[str, str]) -> None:
-        """Record that of some hosts, only those in `away` could not be used, and why."""
+        """Record which of the `hosts` could not be used: `away` maps each of those to the reason."""
         now = f"{datetime.now(UTC):%Y-%m-%d %H:%M:%S} UTC"
         lasting = self._open()
-        back = [each for host, each in lasting.items() if host in hosts and host not in away]
+        back = [absence for host, absence in lasting.items() if host in hosts and host not in away]
         for absence in back:
             absence.until = now
             self._waiting_since.pop(absence.host, None)
@@ -109,4 +118,4 @@ class Absences:
             replace_file(self._file, json.dumps({"version": 1, "outages": to_json(self._absences)}, indent=1))
 
     def _open(self) -> dict[str, Absence]:
-        return {each.host: each for each in self._absences if not each.until}
+        return {absence.host: absence for absence in self._absences if not absence.until}

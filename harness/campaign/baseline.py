@@ -1,7 +1,8 @@
 """Checks a plan's performance bounds against its real runs, and stores the baseline for later campaigns.
 
-The baseline is the store's file `baseline.json`. It holds the measurements of each test, keyed by the command
-that runs it. The first campaign with a relative bound writes those, and `--new-baseline` rewrites them.
+The baseline is the store's file `baseline.json`. It holds the performance measurements of each test, keyed by
+the command that runs it. The first campaign with a relative bound writes those, and `--new-baseline` rewrites
+them.
 
 The statistical test may find enough evidence in a few slow runs, however fast the others are. So a bound is
 missed only if the night as a whole misses it too: a relative one by its median, and a limit in more than one
@@ -52,15 +53,15 @@ class _File(Struct, frozen=True):
     campaign: str
     tests: Baseline
     version: int = 1
-    """Since version 2, `tests` were measured until the end of the load."""
+    """The file's format. Since version 2, the measurements in `tests` stop when the load ends."""
     outdated: Baseline = {}
-    """What `tests` had in version 1."""
+    """Measurements from a file of version 1, which also covered the phase after the load."""
 
 
 def judge_bounds(campaign: Campaign, runs: Iterable[RunResult] | None = None) -> list[dict[str, Any]]:
-    """Return each bound of each test, and whether it was missed.
+    """Return each performance bound of each test, and whether it was kept, missed or is undecided.
 
-    All bounds share the rate of false alarms, so it holds for the campaign as a whole.
+    The plan's allowed rate of false alarms is divided among the bounds, so it holds for the whole campaign.
 
     Raises:
         UsageError: the baseline can't be read.
@@ -159,7 +160,7 @@ def _measured(
 
 
 def _read_file(path: Path) -> _File:
-    """Return a baseline in the present version. It is empty if the file does not exist."""
+    """Read a baseline file, converted to the current format. A missing file gives an empty baseline."""
     if not path.exists():
         return _File("", {}, VERSION)
     document = load_json(path, "The baseline")
@@ -173,7 +174,10 @@ def _merged(older: Baseline, newer: Baseline) -> Baseline:
 
 
 def keep_baseline(campaign: Campaign, runs: Iterable[RunResult] | None = None, *, renew: bool) -> bool:
-    """Write baselines for tests that have none, or with `renew` for all. Return whether any were."""
+    """Store this campaign's measurements as the baseline of each test that has none yet.
+
+    With `renew`, existing baselines are replaced too. Returns whether anything was stored.
+    """
     measured = _measured(campaign, runs)
     stored = _read_file(campaign.baseline)
     before = {} if renew else stored.tests

@@ -1,18 +1,18 @@
 """Sequential statistical tests of performance bounds, with a stated rate of false alarms.
 
 One slow run proves little on a shared machine, and retrying until a run is fast proves nothing. So each run
-bets against the claim that the bound is kept. If the claim holds the bets are fair, so the stake grows by
-more than 1 / a in at most a share `a` of campaigns, however often it is inspected and whenever the campaign
-ends (Ville 1939; Shafer 2021, "Testing by betting"). That multiple is the evidence.
+bets against the hypothesis that the bound is kept. If the hypothesis holds the bets are fair, so the stake
+grows by more than 1 / a in at most a share `a` of campaigns, however often it is inspected and whenever the
+campaign ends (Ville 1939; Shafer 2021, "Testing by betting"). That multiple is the evidence.
 
-*A limit* (`p99<=50ms`) claims that at most one run in ten misses it. The stake is spread evenly over all
-higher shares of misses.
+For a fixed limit (`p99<=50ms`), the hypothesis is that at most one run in ten misses it. The stake is spread
+evenly over all higher shares of misses.
 
-*A share of the baseline* (`throughput>=90%`) claims that these runs are no worse than the baseline scaled by
-that share. If so, the rank of each new run among all earlier ones, baseline included, is uniformly random
-(Vovk, Gammerman & Shafer 2005), and the bets are on bad ranks. Runs that beat the baseline only reduce the
-evidence. The only assumption about the distribution is that the runs of one claim are exchangeable, so a
-machine that has become slower since the baseline looks like a regression.
+For a share of the baseline (`throughput>=90%`), the hypothesis is that these runs are no worse than the
+baseline scaled by that share. If so, the rank of each new run among all earlier ones, baseline included, is
+uniformly random (Vovk, Gammerman & Shafer 2005), and the bets are on bad ranks. Runs that beat the baseline
+only reduce the evidence. The only assumption about the distribution is that the runs that are compared are
+exchangeable, so a machine that has become slower since the baseline looks like a regression.
 """
 
 from __future__ import annotations
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 
 SHARE = re.compile(r"^\s*([\w-]+)\s*(>=|<=)\s*(\d+(?:\.\d+)?)\s*%\s*$")
 ALLOWED_MISS_SHARE = 0.1
-"""The share of runs that may miss a limit which is kept."""
+"""A performance limit still counts as kept if at most this share of the runs misses it."""
 GRID_POINTS = 50
-"""Shares of misses over which a stake is spread."""
+"""The test of a limit bets on this many possible miss rates, spaced evenly above the allowed rate."""
 MARKS = (0.0, 0.25, 0.5)
 """The bets are that a run is worse than the baseline's worst run, its lower quartile, or its median."""
 SHARES_AT_RISK = (0.25, 0.5, 0.75, 0.95)
@@ -41,21 +41,21 @@ SHARES_AT_RISK = (0.25, 0.5, 0.75, 0.95)
 
 
 class Bound(NamedTuple):
-    """A bound as the plan has it: a limit in the measurement's own unit, or a share of the baseline."""
+    """A performance bound of a campaign: a limit in the measurement's unit, or a share of the baseline."""
 
     text: str
     measurement: str
-    """Its name in the measurements of a run."""
+    """The key of the bounded value among the measurements of a run."""
     at_least: bool
     limit: float
     relative: bool
 
 
 def read_bound(text: str) -> Bound:
-    """Read "p99<=50ms", or "throughput>=90%" of the baseline.
+    """Parse a performance bound, such as "p99<=50ms", or "throughput>=90%" of the baseline.
 
     Raises:
-        UsageError: it is none.
+        UsageError: the text is not a valid bound.
     """
     if found := SHARE.match(text):
         name, comparison, share = found.groups()
@@ -80,7 +80,10 @@ def misses(bound: Bound, measured: Sequence[float | None]) -> list[bool]:
 
 
 def evidence_of_misses(missed: Sequence[bool]) -> float:
-    """Return the peak multiple of the stake from betting on more than one miss in ten."""
+    """Return the evidence that more than one run in ten misses a limit.
+
+    The evidence is the highest multiple that a stake reaches when it is bet on such misses, run after run.
+    """
     shares = [
         ALLOWED_MISS_SHARE + (1 - ALLOWED_MISS_SHARE) * (step + 0.5) / GRID_POINTS
         for step in range(GRID_POINTS)
@@ -99,12 +102,14 @@ def evidence_of_misses(missed: Sequence[bool]) -> float:
 def evidence_of_change(
     bound: Bound, baseline: Sequence[float], measured: Sequence[float | None], random: Random
 ) -> float:
-    """Return the peak multiple of the stake from betting on runs worse than the baseline.
+    """Return the evidence that the measured runs are worse than the baseline allows.
+
+    The evidence is the highest multiple that a stake reaches when it is bet on worse runs, run after run.
 
     `random` breaks ties, without which equal measurements would count as evidence.
     """
     worse = 1.0 if bound.at_least else -1.0
-    earlier = sorted(worse * each * bound.limit for each in baseline)
+    earlier = sorted(worse * earlier_value * bound.limit for earlier_value in baseline)
     marks = [earlier[int(share * len(earlier))] for share in MARKS]
     bets = list(product(marks, SHARES_AT_RISK))
     stakes = [1.0 / len(bets)] * len(bets)

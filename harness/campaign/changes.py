@@ -32,7 +32,7 @@ MAX_COMMITS = 30
 
 
 def keep_changes(systems: Iterable[str], folder: Path, before: Path | None) -> None:
-    """Keep the sources of some systems in a campaign's folder, and their difference from an earlier one's.
+    """Copy the systems' source files into a campaign's folder, with a diff from the campaign `before`.
 
     Raises:
         UsageError: the folder can't be written.
@@ -56,13 +56,13 @@ def commits_since_campaign(before: Path | None, systems: Iterable[str]) -> dict[
     if before is None or not (before / SUMMARY).is_file():
         return {}
     then = {
-        each["system"]: each["revision"]
-        for each in load_json(before / SUMMARY, "The summary").get("systems", ())
+        entry["system"]: entry["revision"]
+        for entry in load_json(before / SUMMARY, "The summary").get("systems", ())
     }
     found = {}
     for system in (registry.find("systems", name).value for name in systems):
         since, now = (
-            each.removesuffix("-dirty") for each in (then.get(system.name, ""), revision_of(system))
+            revision.removesuffix("-dirty") for revision in (then.get(system.name, ""), revision_of(system))
         )
         if since and now and since != now:
             listed = commits_since(since, system)
@@ -72,13 +72,13 @@ def commits_since_campaign(before: Path | None, systems: Iterable[str]) -> dict[
 
 
 def _sources(system: type) -> Iterator[tuple[Path, Path]]:
-    """Yield the user's source files of a system, each after its path from the folder that holds them."""
+    """Yield the user's source files of a system, as pairs of a relative path and the file itself."""
     file = Path(source_of(system))
     if file.is_file() and not is_ours(system):
         for root in roots_of(file):
-            for each in code_files(root):
-                if each.suffix in (".py", ".toml"):
-                    yield each.relative_to(root.parent), each
+            for source in code_files(root):
+                if source.suffix in (".py", ".toml"):
+                    yield source.relative_to(root.parent), source
 
 
 def _difference(then: Path, now: Path) -> Iterator[str]:

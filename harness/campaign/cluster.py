@@ -1,9 +1,9 @@
 """Executes runs on the workers of a Dask cluster (https://distributed.dask.org).
 
-Each worker has one batch of simulated runs at a time. For real runs each host has one slice of a search at a
-time, whose runs are fetched as they end. The other runs of a lost worker are reassigned, and a worker that
-joins gets new ones. Without any worker, or without the scheduler, the campaign waits for a while and then
-stops so that it can be resumed.
+Each worker has one batch of simulated runs at a time. For real runs each host has one slice (up to ten
+minutes of one test's search) at a time, whose runs are fetched as they end. The other runs of a lost worker
+are reassigned, and a worker that joins gets new ones. Without any worker, or without the scheduler, the
+campaign waits for a while and then stops so that it can be resumed.
 
 Run directories come back zipped, so the machines need no shared disk. They do need the same code
 (`spec/code_identity.py`), and the files that the plan names at the same paths. A worker loads those anew for
@@ -51,7 +51,7 @@ RUNS_PER_BATCH = 8
 POLL_SECONDS = 1.0
 """Seconds between polls of the worker list."""
 MAX_LOST_WORKERS = 3
-"""Number of workers that a run may lose before it counts as the cause."""
+"""A run during which this many workers were lost is taken to be the cause, and is not tried again."""
 LOST = f"{MAX_LOST_WORKERS} Dask workers in turn were lost during this run."
 FIRST_WORKER_SECONDS = 30
 """Seconds to wait for the first worker."""
@@ -71,7 +71,7 @@ class ClusterLostError(Exception):
 
 
 class DaskCluster:
-    """Executes runs on a cluster, and is used as `ThisMachine` is."""
+    """Executes a campaign's runs on a Dask cluster. It has the same interface as `ThisMachine`."""
 
     def __init__(
         self,
@@ -147,7 +147,10 @@ class DaskCluster:
                 )
 
     def real(self, slices: Iterable[Slice], report: Report) -> Iterator[Slice]:
-        """Run a slice on each host, and yield each that has ended or was lost. Raises ClusterLostError."""
+        """Run batches of real runs (`slices`), one on each host, and yield each once it ends or is lost.
+
+        Raises ClusterLostError if the cluster is lost and does not come back.
+        """
         rest = iter(slices)
         while True:
             workers = self._workers()
@@ -167,14 +170,20 @@ class DaskCluster:
                     yield task.piece
 
     def _with_our_code(self, run: RunResult, worker: str) -> RunResult:
-        """Return a real run. Raises UsageError if its nodes ran other source files than this machine has."""
+        """Return a worker's real run, after checking that it ran the same source files as this machine.
+
+        Raises UsageError if the files differ.
+        """
         run, stale = from_worker(run, self._runs.tests[run.number % len(self._runs.tests)])
         if stale:
             raise UsageError(OTHER_CODE.format(worker=_host_of(worker), part=stale))
         return run
 
     def _last_runs(self, task: _SliceTask) -> list[Done]:
-        """Return the rest of a slice that is over. One that keeps losing its worker gets a failed run."""
+        """Return the runs that have not been fetched yet from a task that is over.
+
+        If tasks with the same first run keep losing their worker before any result, a failed run is returned.
+        """
         if (done := task.result()) is not None:
             return done[task.fetched :]
         number = task.piece.number
@@ -212,7 +221,7 @@ class DaskCluster:
         return None
 
     def _await_workers(self, seconds: float) -> list[str] | None:
-        """Ask until there are workers or the time is over; return the last answer."""
+        """Poll the scheduler until it has workers or the time is over, and return its last answer."""
         deadline = monotonic() + seconds
         while not (
             workers := self._ask(min(SCHEDULER_TIMEOUT_SECONDS, max(POLL_SECONDS, deadline - monotonic())))
@@ -223,7 +232,10 @@ class DaskCluster:
         return workers
 
     def _workers(self) -> list[str]:
-        """Return at least one worker. Raises ClusterLostError if none comes in time."""
+        """Return the addresses of the workers, after waiting for one if there is none.
+
+        Raises ClusterLostError if no worker joins in time.
+        """
         workers = self._ask(SCHEDULER_TIMEOUT_SECONDS)
         if workers:
             return workers
@@ -318,7 +330,10 @@ class _Task:
 
 
 class _SliceTask(_Task):
-    """A slice on a worker. Its runs are fetched as they end, so that a lost worker takes none along."""
+    """A task that makes a batch of real runs (a `Slice`) on a worker.
+
+    The runs are fetched as they end, so that finished runs are not lost with the worker.
+    """
 
     def __init__(
         self, client: Client | None, worker: str, runs: Runs, code: CodeIdentity, piece: Slice
@@ -338,7 +353,10 @@ class _SliceTask(_Task):
         self._call(POLL_SECONDS, stop_slice)
 
     def _call(self, seconds: float, function: Callable[..., Any], *arguments: object) -> Any:
-        """Call a function beside the slice. If that fails, the next look at the cluster finds out why."""
+        """Call a function on the worker while the task runs, and return its result.
+
+        If the call fails, the result is None, and the next poll of the cluster finds out why.
+        """
         with suppress(Exception, CancelledError):
             answers = self.client.run(
                 function, self._ticket, *arguments, workers=[self.worker], callback_timeout=seconds

@@ -1,4 +1,4 @@
-"""The code that a campaign tests: whether other processes, and its earlier runs, have the same."""
+"""Identifies the code that a campaign tests, to check that its workers and earlier runs have the same."""
 
 from __future__ import annotations
 
@@ -47,11 +47,11 @@ class ProgramsOfRuns:
                 self._seen[run.number % len(tests)] += executed
 
     def changed_in(self, run: RunResult) -> str:
-        """Return which program of a later run is not as it was, or ""."""
+        """Return the name of a program that differs between a new run and the earlier runs, or ""."""
         return _first_change(self._seen.get(run.number % len(self._tests), ()), _executed_in(run))
 
     def changed_here(self) -> str:
-        """Return which program was replaced between the runs, or is another on this machine now, or ""."""
+        """Return the name of a program that changed between the runs or since then, or "" if none did."""
         changes = (
             _first_change(seen, programs_now(seen, _system_of(self._tests[place])))
             for place, seen in self._seen.items()
@@ -60,7 +60,10 @@ class ProgramsOfRuns:
 
 
 def from_worker(run: RunResult, test: Test) -> tuple[RunResult, str]:
-    """Return a run of another machine without the programs that it compiled itself, and what is stale there.
+    """Compare the programs of a run from another machine with those on this machine.
+
+    Returns the run without the programs that the worker compiled itself, and the name of a source file that
+    differs there, or "".
 
     A worker may have a binary of its own, but a source file must be the same as on this machine.
     """

@@ -1,4 +1,4 @@
-"""What a campaign would do, for `campaign --dry-run`. Reading the plan has found its mistakes already."""
+"""Describes what a campaign would do, for `campaign --dry-run`. The campaign file is already validated."""
 
 from __future__ import annotations
 
@@ -52,7 +52,10 @@ def _warnings(plan: CampaignPlan, tests: Sequence[Test]) -> Iterator[str]:
 
 
 def _about_hosts(tests: Sequence[Test]) -> Iterator[str]:
-    """Look the hosts up as a run does, but log in to none. Raises UsageError if one can't work."""
+    """Yield warnings about the tests' SSH hosts, which are looked up but not logged in to.
+
+    Raises UsageError if a host can never work as it is given.
+    """
     groups = {test.hosts for test in tests if test.hosts}
     if not groups:
         return

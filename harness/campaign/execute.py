@@ -52,7 +52,7 @@ MAX_RUNS_KEPT_PER_FINDING = 100
 """Maximum run directories kept for each finding. A frequent one would fill the disk overnight."""
 MIN_RUNS_KEPT_PER_NIGHT = 3
 STAMP = "%Y-%m-%dT%H-%M-%S"
-"""Begins the name of a campaign's folder, so that names are in the order of time."""
+"""The time format that begins the name of a campaign's folder, so that names sort by time."""
 
 SEEDS_A_DAY = 1_000_000
 """Seeds begin with the date, so that nights differ where each begins with an empty store, as in CI."""
@@ -72,7 +72,7 @@ class Campaign(NamedTuple):
     tests: tuple[Test, ...]
     goes_on: bool
     remark: str = ""
-    """Why an interrupted campaign is not resumed."""
+    """Why the last campaign, which was interrupted, is not resumed. It is shown to the user."""
 
     @property
     def baseline(self) -> Path:
@@ -81,7 +81,7 @@ class Campaign(NamedTuple):
 
     @property
     def known_until(self) -> dict[str, dt.date]:
-        """The last day of each finding that the plan knows by its ID."""
+        """The expiry date of each known finding that the campaign file lists by ID."""
         return {current_id(entry.finding): entry.until for entry in self.plan.known if entry.finding}
 
 
@@ -134,7 +134,7 @@ def open_campaign(path: Path, store: Path, now: dt.datetime) -> Campaign:
 def _why_not_resumed(
     folder: Path, record: CampaignRecord, text: str, tests: Sequence[Test], tested: CodeIdentity
 ) -> str:
-    """Return why a campaign can't go on with a plan of this text and with this code, or ""."""
+    """Return why a campaign can't be resumed with this campaign file and this code, or "" if it can."""
     if record.plan != text:
         return "its file has changed"
     if record.tested is None:
@@ -213,7 +213,7 @@ def conduct(
 
 
 def _begin(campaign: Campaign) -> None:
-    """Take over from the campaign before: what it found and never reported, and its code."""
+    """Start a new campaign: take over the previous one's unreported failures, and diff the sources."""
     record, folder = campaign.record, campaign.folder
     before = folder.with_name(record.before) if record.before else None
     if before is not None:
@@ -248,7 +248,10 @@ def _carry_out(
     failed: Iterable[RunResult],
     progress: Callable[[Schedule, RunResult], object],
 ) -> None:
-    """Make the remaining runs, after those that have `failed` so far. `progress` gets each of them."""
+    """Make the campaign's remaining runs, and call `progress` with each.
+
+    `failed` are the runs that have failed so far. They count towards the limit of runs kept for a finding.
+    """
     kept = _kept_on_earlier_nights(campaign.store)
     kept.update(finding for run in failed for finding in run.findings)
     earlier = ProgramsOfRuns(campaign.tests, read_runs(campaign.folder))
@@ -286,7 +289,7 @@ def _carry_out(
 
 
 def _kept_on_earlier_nights(store: Path) -> Counter[str]:
-    """Count the stored runs of each finding, but leave room for a few of this night's."""
+    """Count the stored runs of each finding, capped so that this campaign can still keep a few more."""
     with closing(Index(store)) as index:
         index.refresh(time_ns())
         counts = index.count(Query(verdict="invalid"), "finding")
@@ -299,7 +302,7 @@ def keep(
 ) -> RunResult:
     """Move the directory of a finished run into the store, or delete it if its finding is seen `often`.
 
-    `record` gets the result before that, so that a kill can't leave a failure that is on no record.
+    `record` is called with the result first, so that a failure is on record even if the campaign is killed.
     """
     if run.where and Path(run.where).name == FAILED_START:
         logs = campaign.folder / f"{FAILED_START}-{run.number}"

@@ -64,7 +64,7 @@ class Done(NamedTuple):
 
 
 class FreshProcess:
-    """A new process for the code with an identity. It ends when it is closed, or when this one ends."""
+    """A new process that makes runs of the given code. It ends when it is closed or its parent ends."""
 
     def __init__(self, code: CodeIdentity) -> None:
         self._pipe, there = multiprocessing.Pipe()
@@ -93,7 +93,7 @@ class FreshProcess:
         return done
 
     def run_slice(self, runs: Runs, piece: Slice, is_stopped: Callable[[], bool]) -> Iterator[Done]:
-        """Yield the runs of a slice as they end. Raises as `simulate` does."""
+        """Make a batch of real runs, and yield each as it ends. Raises the same errors as `simulate`."""
 
         def pass_stop_on() -> None:
             if is_stopped():
@@ -162,7 +162,7 @@ def _refusal(runs: Runs, code: CodeIdentity) -> str:
 
 
 def _carry_out(runs: Runs, work: int | Slice, searches: Searches, pipe: Connection) -> str | None:
-    """Send the runs of a request, and return why the rest can't be made, if so."""
+    """Make the requested runs and send each through the pipe. Return an error message, or None."""
     if isinstance(work, Slice):
         try:
             # During a slice the worker sends nothing but STOP, so anything in the pipe means that.

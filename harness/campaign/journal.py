@@ -38,11 +38,11 @@ class CampaignJournal(JournalFile):
         super().__init__(folder / RUNS, "version", VERSION)
         self._first: dict[int, int] = {}
         self.listener: Callable[[RunResult], object] = lambda _: None
-        """It gets each run that is appended."""
+        """A function that is called with each run that is appended."""
 
     def append(self, run: RunResult) -> None:
         """Record a finished run. Raises UndecidedError if the disk is full."""
-        new = tuple(each for each in run.states if run.number <= self._first.get(each, run.number))
+        new = tuple(state for state in run.states if run.number <= self._first.get(state, run.number))
         self._first.update(dict.fromkeys(new, run.number))
         self.write(msgspec.structs.replace(run, states=new))
         self.listener(run)

@@ -21,11 +21,14 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 _OPEN: set[int] = set()
-"""The descriptors of this process's journals."""
+"""The file descriptors of the journals that this process has open."""
 
 
 def _close_in_fork() -> None:
-    """A forked run may outlive a campaign that was killed. With the lock, it would keep it from resuming."""
+    """Close the journals in a forked child.
+
+    A forked run may outlive a campaign that was killed, and its lock would keep that campaign from resuming.
+    """
     while _OPEN:
         os.close(_OPEN.pop())
 
@@ -85,7 +88,10 @@ class JournalFile:
 
 
 def read_lines(path: Path) -> Iterator[tuple[str, dict[str, Any]]]:
-    """Yield each complete line of a journal, after its location for messages. A missing file has none."""
+    """Yield each complete line of a journal, as a pair of its location (for messages) and its content.
+
+    A missing file yields nothing.
+    """
     if not path.exists():
         return
     with path.open("rb") as lines:

@@ -1,8 +1,8 @@
 """Saves what a campaign had found when it was interrupted or killed.
 
-Its folder `work` has a store for each run in progress, named after the run's number, and one for each replay.
-A result is first written down, and only then is its run moved out of there. So whenever a campaign is killed,
-a failed run is either in `work` or on record, and doing all this again changes nothing.
+The campaign's folder `work` has a store for each run in progress, named after the run's number, and one for
+each replay. A result is first written down, and only then is its run moved out of there. So whenever a
+campaign is killed, a failed run is either in `work` or on record, and doing all this again changes nothing.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def place_of(campaign: Path, run: RunResult) -> str:
 
 
 def move_to(directory: RunDirectory, store: Path, where: str) -> None:
-    """Move a run to the place that is on record for it."""
+    """Move a run's directory to `where`, the path in the store that its recorded result names."""
     move_run(directory, store, where.partition("/")[2])
 
 
@@ -95,11 +95,11 @@ def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
 
 def _with_findings(run: RunResult, verdict: Mapping[str, Any]) -> RunResult:
     found = fingerprints(run.system, verdict.get("violations", ()))
-    return run.with_verdict(verdict, *(each.id for each in found))
+    return run.with_verdict(verdict, *(fingerprint.id for fingerprint in found))
 
 
 def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
-    """Let a campaign report what the one before it found, if that can't be resumed and never said so.
+    """Carry the failures that an unfinished campaign never reported over to the next campaign.
 
     Raises:
         UsageError: the earlier campaign is still running, or its files are damaged.
@@ -109,8 +109,10 @@ def inherit(earlier: Path, campaign: Path, store: Path, started: str) -> None:
     with CampaignJournal(earlier) as journal:
         rescue(earlier, store, journal)
     summary = load_json(earlier / SUMMARY, "The summary") if (earlier / SUMMARY).is_file() else {}
-    failing = [each for each in summary.get("findings", ()) if each.get("wanting")]
-    reported = {name for each in failing for name in (each["id"], *each["also"], *broader_ids(each["id"]))}
+    failing = [finding for finding in summary.get("findings", ()) if finding.get("wanting")]
+    reported = {
+        name for finding in failing for name in (finding["id"], *finding["also"], *broader_ids(finding["id"]))
+    }
     reason = (
         f"The failure occurred in the campaign {earlier.name}, which was stopped before it could report it."
     )

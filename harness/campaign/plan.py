@@ -46,7 +46,7 @@ from ..support.typed_json import Count, Positive
 More = Annotated[float, Meta(gt=0)]
 Several = str | tuple[str, ...]
 Choices = str | Annotated[tuple[str, ...], Meta(min_length=1)]
-"""An empty choice would yield no test, and the campaign would pass without running the entry."""
+"""One value or a list of them. The list can't be empty, or the entry would pass without being run."""
 
 
 NUMBERS = {
@@ -54,7 +54,7 @@ NUMBERS = {
     for name, option in OPTIONS.items()
     if isinstance(option.takes, Bounds) and name != "seed" and not option.is_setting
 }
-"""The options of a real run that an entry takes as they are. The seed is the campaign's."""
+"""The numeric options of `splitbrain run` that a `[[tests]]` entry accepts. The campaign sets the seed."""
 
 
 def _within(bounds: Bounds) -> Any:
@@ -77,7 +77,10 @@ else:
 
 
 class Entry(_Numbers, frozen=True, kw_only=True, forbid_unknown_fields=True, rename="kebab"):
-    """A `[[tests]]` entry, which yields all combinations of its values. It also has the `NUMBERS`."""
+    """A `[[tests]]` entry of a campaign file, which yields a test for each combination of its values.
+
+    It inherits a field for each numeric option in `NUMBERS`.
+    """
 
     system: Choices
     on: Choices | None = None
@@ -112,7 +115,10 @@ class Entry(_Numbers, frozen=True, kw_only=True, forbid_unknown_fields=True, ren
 
 
 class Known(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """An expected finding, or all of one kind in a system, up to and including the day `until`."""
+    """A `[[known]]` entry: a finding, or all of one kind in a system, that doesn't fail the campaign.
+
+    The entry holds up to and including the day `until`, and then expires.
+    """
 
     finding: str | None = None
     system: str | None = None
@@ -131,7 +137,7 @@ class Canary(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
 
 class CampaignPlan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename="kebab"):
-    """A plan as it is written."""
+    """The content of a campaign file, before its entries are expanded into tests."""
 
     hours: More | None = None
     runs: Positive | None = None
@@ -140,16 +146,19 @@ class CampaignPlan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True
     guided: bool = False
     """Accepted for the files of earlier releases (`compat/guided.py`)."""
     false_alarms: Annotated[float, Meta(gt=0, le=0.5)] = 0.01
-    """The allowed share of campaigns that report a kept bound as missed."""
+    """The allowed share of campaigns that wrongly report a performance bound as missed."""
     shrink: Annotated[float, Meta(ge=0)] = 30.0
-    """Processor seconds for shrinking each finding in the end. A real one gets four times that."""
+    """Processor seconds for shrinking each finding after the runs. A real finding gets four times that."""
     tests: Annotated[tuple[Entry, ...], Meta(min_length=1)]
     known: tuple[Known, ...] = ()
     canary: tuple[Canary, ...] = ()
 
 
 class Test(Struct, frozen=True, kw_only=True):
-    """One combination of an entry: the options that its runs share. File references are absolute."""
+    """One test of a campaign: the options that all its runs share.
+
+    A `[[tests]]` entry yields one for each combination of its values. File references are absolute.
+    """
 
     system: str
     on: str
@@ -160,19 +169,19 @@ class Test(Struct, frozen=True, kw_only=True):
     promises: tuple[str, ...] = ()
     hosts: tuple[NamedHost, ...] = ()
     numbers: tuple[tuple[str, int | float], ...] = ()
-    """Those of the `NUMBERS` that it has, by name."""
+    """The numeric options (`NUMBERS`) that the test sets, as pairs of name and value."""
     bounds: tuple[str, ...] = ()
     weight: float = 1.0
     runs: int | None = None
     canary: bool = False
     settings: tuple[str, ...] = ()
-    """As after --setting."""
+    """The system's settings, each written as the value of `--setting`."""
     plan: str | None = None
     """The path of a fault plan."""
     workload_options: tuple[str, ...] = ()
-    """As after --workload-option."""
+    """The workload's options, each written as the value of `--workload-option`."""
     jobs: int | None = None
-    """How many of its clusters run at once."""
+    """How many clusters of this test may run at once."""
 
     @property
     def is_of_running_system(self) -> bool:
@@ -180,12 +189,16 @@ class Test(Struct, frozen=True, kw_only=True):
 
     @property
     def is_searched(self) -> bool:
-        """Whether its real runs may vary as those of `explore` do. Bounds compare runs with each other."""
+        """Whether the test's real runs may vary as those of `explore` do.
+
+        They may not if the test has performance bounds, which compare runs with each other, or a fault plan,
+        or if it is a canary or tests a running system.
+        """
         return not (self.bounds or self.plan or self.canary or self.is_of_running_system)
 
     @property
     def has_usual_runs(self) -> bool:
-        """Whether it asks for real runs that only `splitbrain run` makes, such as those of some length."""
+        """Whether the test needs real runs as `splitbrain run` makes them, such as of a set length."""
         has_plan_of_bug = bool(self.bugs) and self.faults is None
         is_timed = not {"time_limit", "fault_interval"}.isdisjoint(dict(self.numbers))
         return has_plan_of_bug or is_timed or not self.is_searched
@@ -204,7 +217,7 @@ class Test(Struct, frozen=True, kw_only=True):
 
     @property
     def shares_machine(self) -> bool:
-        """Whether its runs measure nothing, so that they are drawn from seeds and made side by side."""
+        """Whether the test is simulated. Its runs then measure no speed, and can be made in parallel."""
         return is_simulated(self.on)
 
     def options(self, seed: int | None) -> RunOptions:

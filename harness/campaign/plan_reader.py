@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
     from msgspec import Struct
 
-WORDS = [each.encode_name for each in fields(Entry)]
+WORDS = [key_field.encode_name for key_field in fields(Entry)]
 OPTION = re.compile(r"--([a-z][a-z-]+)")
 
 COMBINED = ("system", "on", "bug", "workload", "faults")
@@ -53,7 +53,7 @@ SHARED = (
 """The keys that all tests of an entry share, and that a system may refuse."""
 
 USUAL_CANARY = ("kv", "ack-before-sync")
-"""The canary for each backend on which the plan names none."""
+"""The system and seeded bug that serve as the canary on a backend for which the plan names none."""
 SIMULATED_TRIES, REAL_TRIES = 100, 5
 """Number of runs within which a canary must be detected."""
 
@@ -109,7 +109,7 @@ class _Reader:
             return self.mistake(error.sentence if "tests" in self._document else missing, ())
         tables: dict[Any, type[Struct]] = {"tests": Entry, "known": Known, "canary": Canary}
         table = tables.get(error.path[0], CampaignPlan)
-        known = [each.encode_name for each in fields(table)]
+        known = [key_field.encode_name for key_field in fields(table)]
         word = str(error.path[-1])
         if word == "until":
             return self.mistake("`until` must be a date, such as 2027-01-31.", error.path)
@@ -128,7 +128,9 @@ class _Reader:
             raise self.mistake(_for_a_plan(error, system), path) from error
 
     def _check(self, test: Test, entry: Entry, number: int, *path: str | int) -> None:
-        """Check a test that has just got the key at `path` of its entry. Raises UsageError with a position.
+        """Validate a test to which the key at `path` of its entry has just been applied.
+
+        Raises UsageError with a position in the file.
 
         The keys that all tests of an entry share can be checked only once there is a system. So if the test
         would do without one of those, the error points there.
@@ -151,17 +153,17 @@ class _Reader:
         return True
 
     def _check_whole(self, plan: CampaignPlan) -> None:
-        """Check what needs no system to be loaded."""
-        if plan.hours is None and plan.runs is None and any(each.runs is None for each in plan.tests):
+        """Make those checks of a campaign file for which no system has to be loaded."""
+        if plan.hours is None and plan.runs is None and any(entry.runs is None for entry in plan.tests):
             raise self.mistake("the campaign has no limit: set `hours` or `runs` at its top.", ("tests",))
         count = sum(
-            math.prod(len(_several(getattr(each, name) or "")) for name in COMBINED)
+            math.prod(len(_several(getattr(entry, name) or "")) for name in COMBINED)
             * math.prod(
                 len(values)
-                for values in (*each.settings.values(), *each.workload_options.values())
+                for values in (*entry.settings.values(), *entry.workload_options.values())
                 if isinstance(values, list)
             )
-            for each in plan.tests
+            for entry in plan.tests
         )
         if count > TESTS.most:
             raise self.mistake(f"{TESTS.exceeded(count)}; combine fewer choices.", ("tests",))
@@ -193,7 +195,7 @@ class _Reader:
         for number, canary in enumerate(plan.canary):
             with self._at("canary", number, "bug"):
                 yield self._canary(canary, backends[canary.on].hosts if canary.on in backends else ())
-        for on in sorted(backends.keys() - {each.on for each in plan.canary}):
+        for on in sorted(backends.keys() - {canary.on for canary in plan.canary}):
             system, bug = USUAL_CANARY
             yield self._canary(Canary(system=system, bug=bug, on=on), backends[on].hosts)
 
@@ -238,8 +240,8 @@ class _Reader:
             for test in found:
                 with self._at("tests", number, "plan", system=test.system):
                     test.check()
-        for each in found:
-            yield replace(each, weight=entry.weight / len(found))
+        for combination in found:
+            yield replace(combination, weight=entry.weight / len(found))
 
     def _with_settings(self, tests: list[Test], name: str, given: Any, *path: str | int) -> Iterator[Test]:
         for test in tests:
@@ -249,7 +251,7 @@ class _Reader:
     def _with_workload_options(self, tests: list[Test], entry: Entry, number: int) -> list[Test]:
         for name, given in entry.workload_options.items():
             with self._at("tests", number, "workload-options", name):
-                tests = [each for test in tests for each in _with_workload_option(test, name, given)]
+                tests = [variant for test in tests for variant in _with_workload_option(test, name, given)]
         return tests
 
     def _common(self, entry: Entry, number: int) -> Test:
@@ -262,10 +264,10 @@ class _Reader:
             names = (*_several(entry.promise), *_several(entry.properties))
             promises = find_properties([self._beside(name) for name in names])
         with self._at("tests", number, "hosts"):
-            hosts = tuple(host for each in _several(entry.hosts) for host in self._hosts(each))
+            hosts = tuple(host for text in _several(entry.hosts) for host in self._hosts(text))
         with self._at("tests", number, "bounds"):
-            for each in _several(entry.bounds):
-                read_bound(each)
+            for bound in _several(entry.bounds):
+                read_bound(bound)
         with self._at("tests", number, "at" if entry.at else "system"):
             refuse_secrets(_several(entry.at), "A campaign file")
             commands = entry.commands and self._path.parent / entry.commands
@@ -316,8 +318,8 @@ class _Reader:
         if name == "system":
             return _reference(registry.find("systems", self._beside(word)))
         if name == "faults":
-            words = [each.strip() for each in word.split(",")]
-            return () if words == ["none"] else tuple(self._beside(each) for each in words)
+            words = [fault.strip() for fault in word.split(",")]
+            return () if words == ["none"] else tuple(self._beside(fault) for fault in words)
         return self._beside(word)
 
     def _beside(self, name: str) -> str:
@@ -330,7 +332,7 @@ class _Reader:
 
 
 def _for_a_plan(error: UsageError, system: str) -> str:
-    """Return an error's message with keys in place of the options of `run`, and with the system's name."""
+    """Reword an error for a campaign file: name keys instead of `--options`, and name the system."""
     sentence = OPTION.sub(lambda option: f"`{option[1]}`" if option[1] in WORDS else option[0], str(error))
     name = registry.find("systems", system).value.name if system else ""
     return sentence if sentence.startswith(name) else f"{name}: {sentence}"
@@ -355,7 +357,9 @@ def _with_setting(test: Test, name: str, given: Any) -> Iterator[Test]:
         UsageError: the system has no such setting, or can't work with a value.
     """
     takes_list = isinstance(registry.find("systems", test.system).value.settings.get(name), list | tuple)
-    several = isinstance(given, list) and (not takes_list or any(isinstance(each, list) for each in given))
+    several = isinstance(given, list) and (
+        not takes_list or any(isinstance(element, list) for element in given)
+    )
     if several and not given:
         raise UsageError(f"the setting {name} has no value; give at least one.")
     for value in given if several else [given]:

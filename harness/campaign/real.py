@@ -1,7 +1,7 @@
-"""The real runs of a campaign: slices of the search that `explore` makes.
+"""Makes the real runs of a campaign, with the search of `explore`, in slices of up to ten minutes.
 
-A test keeps its search from slice to slice, and with it what that has learnt. After a restart only the open
-outages are left, which come from the journal.
+A test keeps its search from slice to slice, and so keeps what the search has learnt. After a restart only the
+outages that are neither proved nor cleared are left, which come from the journal.
 
 A test is not searched if its runs have to be alike, or may do only what its owner has planned
 (`Test.is_searched`). It then has the runs of `splitbrain run`, one cluster at a time.
@@ -38,17 +38,20 @@ if TYPE_CHECKING:
     from .runs import Runs
 
     Report = Callable[[RunResult], Path | None]
-    """Takes a finished run, whose `where` is a folder that is worth keeping. Returns where that went."""
+    """The type of a callback that gets a finished run, and returns where its folder was moved, if anywhere.
+
+    The run's `where` is set only if the folder is worth keeping.
+    """
 
 
 class Slice(NamedTuple):
-    """A part of a test's search: at most so many `cases` from the run `number` on, begun within `seconds`."""
+    """A batch of real runs of one test: at most `cases` runs from `number` on, begun within `seconds`."""
 
     number: int
     cases: int
     seconds: float
     unsettled: tuple[RunResult, ...] = ()
-    """The runs of each outage whose follow-up is due."""
+    """The earlier runs of each outage that a longer repeat has yet to prove or clear."""
     has_come_up: bool = False
 
 
@@ -75,7 +78,7 @@ class Searches:
     def run_slice(
         self, runs: Runs, piece: Slice, report: Report, is_stopped: Callable[[], bool] = lambda: False
     ) -> None:
-        """Make the runs of a slice, and report each as it ends. It ends early if a run can't be made."""
+        """Make a batch of real runs, and report each as it ends. Stop early if a run can't be made."""
         place = piece.number % len(runs.tests)
         seed = runs.seed_of(piece.number)
         test = runs.tests[place]
@@ -111,7 +114,7 @@ class Searches:
 
 
 class _SliceRecords:
-    """Gives the runs of a slice their numbers, and reports them."""
+    """Gives the real runs of one batch (a `Slice`) their numbers in the campaign, and reports them."""
 
     def __init__(self, runs: Runs, place: int, report: Report) -> None:
         self._runs = runs

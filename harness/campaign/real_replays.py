@@ -15,21 +15,21 @@ if TYPE_CHECKING:
     from ..findings.replay_rate import ReplayRate
 
 REAL_TRIES = 3
-"""A real finding is replayed until it shows, or has passed so often."""
+"""A real finding is replayed until a replay fails, or until this many replays have not."""
 FAILURES_FOR_A_RATE = 5
-"""Its replays go on after a failure until they have shown it so often in all, which gives it a rate."""
+"""Replays go on until they have shown a finding this many times in all, to estimate how often it shows."""
 MAX_PASSES_A_NIGHT = 100
-"""A finding that lacks more passes than these gets only its usual tries."""
+"""If it would take more passes than this to call a finding gone, it gets no replays beyond `REAL_TRIES`."""
 CONFIRMING_SECONDS = 1200.0
-"""The time that one command spends on further replays of real findings. The others have to wait."""
+"""The seconds that one command may spend on replays beyond `REAL_TRIES`, for all real findings together."""
 
 
 @dataclass
 class Tried:
-    """What one command has replayed on real processes."""
+    """The real replays that one command has made so far, and the time that it has left for more."""
 
     verdicts: dict[str, list[Mapping[str, Any]]] = field(default_factory=dict)
-    """Those of the replays of each run, by its specification. One may stand for many repetitions."""
+    """The verdicts of each run's replays, by the run's specification. One may stand for many repeats."""
     seconds_left: float = CONFIRMING_SECONDS
 
 
@@ -58,7 +58,7 @@ def replays_of_a_night(
 
 
 def _wants_more_failures(finding: Finding, rate: ReplayRate, verdicts: Sequence[Mapping[str, Any]]) -> bool:
-    """Return whether the finding has shown tonight, but too seldom for its rate to be known."""
+    """Return whether tonight's replays showed the finding, but more are needed to estimate how often."""
     failures = failures_among(verdicts)
     shows_only_this = bool(failures) and all(shows(finding, verdict) for verdict in failures)
     is_unsure = rate.shown + len(failures) < FAILURES_FOR_A_RATE
@@ -80,7 +80,10 @@ def failures_among(verdicts: Sequence[Mapping[str, Any]]) -> list[Mapping[str, A
 
 
 def count_passes(verdicts: Sequence[Mapping[str, Any]]) -> int:
-    """Count the runs that passed. A `regression` stands for many, of which only the last may have failed."""
+    """Count the replays that passed.
+
+    A verdict with a `regression` field stands for many runs, of which only the last may have failed.
+    """
     return sum(
         verdict["regression"]["runs"] - (verdict["valid"] is False)
         if "regression" in verdict
@@ -90,7 +93,10 @@ def count_passes(verdicts: Sequence[Mapping[str, Any]]) -> int:
 
 
 def is_series_of_passes(verdict: Mapping[str, Any]) -> bool:
-    """Return whether a run was repeated to the end, also at any new disk calls, without a failure."""
+    """Return whether a verdict is of a complete series of replays in which none failed.
+
+    The series includes faults at any disk calls that the code has gained since the original run.
+    """
     return verdict.get("regression", {}).get("result") in ("gone", "unchanged")
 
 

@@ -37,20 +37,23 @@ class CampaignRecord(Struct, frozen=True, kw_only=True):
     source: str
     """The path of the plan, as it was typed."""
     file: str = ""
-    """Its path from the store, which is the same in each checkout that holds both."""
+    """The plan's path relative to the store, which is the same in each checkout that holds both."""
     first: int
     """The first seed."""
     revisions: Mapping[str, str]
     """The revision of each system."""
     tested: CodeIdentity | None = None
-    """The code that it tests. Its programs are in the journal. Releases up to 0.11.0 did not record it."""
+    """The identity of the code under test. Releases up to 0.11.0 did not record it.
+
+    The programs that runs executed are recorded in the journal instead.
+    """
     started: str
     ended: str | None = None
-    """When its reports had been written."""
+    """When the campaign finished writing its reports, or None if it has not."""
     before: str | None = None
     """The name of the plan's campaign before this one."""
     commits: Mapping[str, Commits] = {}
-    """What was committed since that one, by the name of each system."""
+    """What was committed since the previous campaign, by the name of each system."""
 
 
 def read_record(folder: Path) -> CampaignRecord:
@@ -84,7 +87,9 @@ def last_campaign_of(file: Path, text: str, store: Path) -> Path | None:
     Raises:
         UsageError: the record of a campaign of that name is damaged.
     """
-    for folder in sorted((each.parent for each in (store / CAMPAIGNS).glob(f"*/{RECORD}")), reverse=True):
+    for folder in sorted(
+        (record_file.parent for record_file in (store / CAMPAIGNS).glob(f"*/{RECORD}")), reverse=True
+    ):
         has_name = folder.name.split("-", 5)[5:] == [file.stem]
         try:
             record = read_record(folder)
@@ -99,8 +104,10 @@ def last_campaign_of(file: Path, text: str, store: Path) -> Path | None:
 
 
 def finished_before(store: Path, moment: str) -> list[Path]:
-    """Return the folders of the campaigns that were summed up, and had ended before a moment."""
+    """Return the folders of the campaigns that have a summary and ended before `moment`."""
     folders = (path.parent for path in (store / CAMPAIGNS).glob(f"*/{SUMMARY}"))
     return [
-        each for each in folders if (each / RECORD).is_file() and (read_record(each).ended or moment) < moment
+        folder
+        for folder in folders
+        if (folder / RECORD).is_file() and (read_record(folder).ended or moment) < moment
     ]

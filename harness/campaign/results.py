@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     Shrink = Callable[[Path, Finding, float], object]
 
 REAL_SHRINK_FACTOR = 4
-"""A real finding gets so many times the seconds of a simulated one, since each of its runs takes seconds."""
+"""A real finding is shrunk this many times longer than a simulated one, since its runs are slow."""
 
 
 def finish(
@@ -64,7 +64,8 @@ def finish(
         summary = summarise(campaign, today, totals, interrupted=schedule.stopped, why=schedule.why_stopped)
         if not schedule.stopped:
             record_nights(
-                campaign.store, (from_json(Night, each["nights"][-1], "") for each in summary["findings"])
+                campaign.store,
+                (from_json(Night, finding["nights"][-1], "") for finding in summary["findings"]),
             )
             record_outages(campaign.store, totals.recurring_outages, campaign.folder.name)
         _write_summary(campaign, summary, junit)  # in case the shrinking is killed
@@ -102,26 +103,30 @@ def _explain(
     store = campaign.store
     seconds = campaign.plan.shrink
     plans = 0
-    failing = (each for each in findings if each["change"] in FAILING and each["state"] != "seeded")
-    for each in islice(failing, MAX_FINDINGS):
-        name = each["id"]
-        run = each["in_campaign"]["run"]
+    failing = (
+        finding for finding in findings if finding["change"] in FAILING and finding["state"] != "seeded"
+    )
+    for finding in islice(failing, MAX_FINDINGS):
+        name = finding["id"]
+        run = finding["in_campaign"]["run"]
         try:
             # The time of an earlier night may not have sufficed, and a small run is soon shown to be gone.
-            is_due = Path(each["replay"]).parent != store / SMALLEST or name in each["nights"][-1]["showed"]
-            if seconds and each["simulated"] and is_due:
+            is_due = (
+                Path(finding["replay"]).parent != store / SMALLEST or name in finding["nights"][-1]["showed"]
+            )
+            if seconds and finding["simulated"] and is_due:
                 tell(f"Looking for the smallest run that shows {name}")
                 shrink(store, look_up(store, name, datetime.now(UTC)), seconds)
             elif (
                 seconds
                 and run
                 and plans < MAX_REAL_SHRINKS
-                and each["wanting"]
-                and is_worth_shrinking(RunDirectory(Path(run)), name, each["kind"])
+                and finding["wanting"]
+                and is_worth_shrinking(RunDirectory(Path(run)), name, finding["kind"])
             ):
                 tell(f"Looking for the faults that {name} needs")
                 plans += 1
-                _shrink_plan(run, each["kind"], REAL_SHRINK_FACTOR * seconds)
+                _shrink_plan(run, finding["kind"], REAL_SHRINK_FACTOR * seconds)
             if run is not None:
                 write_report(RunDirectory(Path(run)))
         except UsageError as error:  # the finding is reported regardless

@@ -5,8 +5,8 @@ simulated finding is gone by the rule of `replay/regression.py`.
 
 A real run repeats only its faults, so a few passes mean no more than "not seen in N tries". Its finding is
 gone by the rule of `findings/replay_rate.py`, for which the nights count how often its replays show it. If
-enough passes are within reach, the run is repeated with `splitbrain replay`, which also strikes at the disk
-calls that a fix has added (`replay/real_failure.py`).
+enough passes are within reach, the run is repeated with `splitbrain replay`, which also injects faults at the
+disk calls that a fix has added (`replay/real_failure.py`).
 
 A run's copy of the old code is never replayed here, since the result would stand for today's code.
 """
@@ -68,9 +68,12 @@ NO_WORKING_COPY = (
     "once a run of today's code has shown it."
 )
 CLOSED_CPU_SECONDS = 2.0
-"""For a finding that is gone or fixed. Only a failure is news then, and most show in the first run."""
+"""Processor seconds for replaying a finding that is gone or fixed.
+
+A little is enough: only a failure would be news, and most failures show in the first run.
+"""
 TARGET_SETTINGS = ("server.at", "server.commands")
-"""They say which running system a run contacts, and what it does to that."""
+"""The settings that say which running system a run contacts, and which commands it runs against it."""
 
 
 class Retest(NamedTuple):
@@ -81,7 +84,10 @@ class Retest(NamedTuple):
 
 
 def is_worth_replaying(finding: Finding) -> bool:
-    """Return whether a finding may still show. A real run is too dear for one that was declared fixed."""
+    """Return whether a finding should be replayed: it has a violation, and needs no seeded bug.
+
+    A real finding that was declared fixed is not replayed, since real runs cost too much.
+    """
     is_a_bug = finding.is_proved and finding.state != "seeded"
     return is_a_bug and (finding.is_simulated or finding.state != "fixed")
 
@@ -116,7 +122,7 @@ def replay_finding(
     tell: Callable[[str], object] = lambda _: None,
     tried: Tried | None = None,
 ) -> Night | None:
-    """Replay a finding, and record and return what it showed. None: it was closed, and stays so.
+    """Replay a finding, and record and return the result. Return None if it was gone or fixed, and still is.
 
     One real run may have several findings. Calls that share `tried` replay its plan only once.
 
@@ -186,7 +192,7 @@ def _replay_of(path: Path) -> Replay:
 
 
 def _nearest(case: RunSpec, tests: Sequence[Test]) -> str:
-    """Return the system of the tests that a case is of. Subclasses may share a name."""
+    """Return which of the tests' systems a stored case belongs to. Subclasses may share a system's name."""
     attribute = case.system.rpartition(":")[2]
     return max(
         (test.system for test in tests), key=lambda name: (name == case.system, name.endswith(attribute))
@@ -220,7 +226,7 @@ def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
             if finding.state in CLOSED:
                 verdicts = [replay(None)]
             else:
-                # Others may use a running system, so only its owner can ask for more faults.
+                # Others may use a running system, so it gets no extra replays unless its owner asks.
                 verdicts = replays_of_a_night(
                     finding, rate, replay, Tried(seconds_left=0) if spec.endpoints else tried
                 )
@@ -234,7 +240,10 @@ def _real(store: Path, due: Retest, night: Night, tried: Tried) -> Night:
 
 
 def _run_to_replay(store: Path, finding: Finding) -> Path:
-    """Return a real finding's smallest run, unless the nights already know the rate of another."""
+    """Return which run of a real finding to replay.
+
+    That is the smallest, unless earlier nights have already measured how often another run shows the bug.
+    """
     runs = [folder_of(finding) or finding.replay, finding.newest]
     for night in finding.nights:
         if night.shown and night.where and rate_of(finding.nights, night.plan).shown >= FAILURES_FOR_A_RATE:
@@ -247,7 +256,7 @@ def _run_to_replay(store: Path, finding: Finding) -> Path:
 
 
 def _scratch(store: Path, campaign: str) -> AbstractContextManager[Path]:
-    """Return a folder for the runs of a replay. A campaign looks after its own (`leftovers.py`)."""
+    """Return a temporary folder for a replay's runs. In a campaign, `leftovers.py` cleans it up."""
     if not campaign:
         return scratch_store(store, "replay")
     work = store / CAMPAIGNS / campaign / WORK
@@ -270,7 +279,10 @@ def _kept(made: RunDirectory) -> RunDirectory:
 def outcome_of_replays(
     store: Path, verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night, rate: ReplayRate
 ) -> Night:
-    """Return what the replays of a plan say about one of its findings. `rate` is that of earlier replays."""
+    """Return what tonight's replays of a real run say about one of its findings.
+
+    `rate` is how often earlier replays showed the finding.
+    """
     failures = failures_among(verdicts)
     passed = count_passes(verdicts)
     shown = sum(shows(finding, verdict) for verdict in failures)
@@ -303,7 +315,10 @@ def outcome_of_replays(
 
 
 def _is_within(spec: RunSpec, test: Test) -> bool:
-    """Return whether a stored run touches only what a test does. A campaign must reach no other system."""
+    """Return whether a stored run has the same system, backend, hosts, URLs and commands as a test.
+
+    A campaign must not reach any system that its tests don't name.
+    """
     planned_spec = prepare(test.options(seed=0)).spec
     return (spec.system, spec.on, spec.hosts) == (
         planned_spec.system,
@@ -321,7 +336,10 @@ def _failed(
     showed: Sequence[str],
     run: RunDirectory,
 ) -> Night:
-    """Return the night of a replay that failed. Another kind of violation may hide the finding's own."""
+    """Return the record of a replay that failed.
+
+    If it failed with another kind of violation, which may hide the finding's own, it is "not replayed".
+    """
     night = replace(night, showed=tuple(showed), where=f"{run.path.parent.name}/{run.path.name}")
     if finding.kind not in kinds and finding.id not in showed:
         return replace(

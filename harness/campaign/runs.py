@@ -35,7 +35,7 @@ class Runs:
     first: int
     """The first seed of each test."""
     revisions: Mapping[str, str]
-    """By system."""
+    """The revision of each system's code, by system."""
     work: Path
     """Where runs leave their directories."""
     marks: Marks = NO_MARKS
@@ -43,7 +43,7 @@ class Runs:
     """The code that the campaign tests, if that is known."""
 
     def prepare(self) -> Callable[[int], RunResult]:
-        """Return the function from a number to its run, once that is over. It is called in a new process.
+        """Return a function that carries out the run with a given number. A new process calls this first.
 
         Raises:
             HarnessError: the code was edited after the campaign had loaded it.
@@ -81,7 +81,7 @@ class Runs:
         return replace(run, seconds=round(perf_counter() - begun, 4))
 
     def begun(self, number: int, reason: str = "") -> RunResult:
-        """Return a run that was not carried out, and why not."""
+        """Return the initial result of a run, before it is carried out. `reason` says why it can't be."""
         test = self.tests[number % len(self.tests)]
         return RunResult(
             number=number,

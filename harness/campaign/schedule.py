@@ -1,8 +1,8 @@
 """The scheduler of a campaign: decides which run comes next.
 
 Tests share core time by weight: the next run belongs to the test that has used the least of its share. A real
-test gets a slice of its search, for which it has a machine to itself. So simulated and real runs take turns.
-Canaries come before everything else, until each is detected.
+test gets a slice of its search, a batch of runs of up to ten minutes, for which it has a machine to itself.
+So simulated and real runs take turns. Canaries come before everything else, until each is detected.
 
 Each test goes through the seeds from the first one on. A run is a number: `number % tests` is its test, and
 `number // tests` its place among the seeds. So the remaining work follows from the finished numbers.
@@ -30,11 +30,20 @@ ASSUMED_TIME_LIMIT_SECONDS = 30.0
 MIN_RUNS_FOR_ESTIMATE = 10
 """Number of runs needed before the remaining time is estimated."""
 SHORTEST_SLICE_SECONDS, LONGEST_SLICE_SECONDS = 20.0, 600.0
-"""At the end of a slice the machine waits for its last run. But long ones would keep other tests waiting."""
+"""The limits on the duration of a batch of real runs (a slice).
+
+Short slices waste time, since each ends by waiting for its last run. Long ones keep other tests waiting.
+"""
 MAX_CASES_OF_A_SLICE = 1000
-"""So many seeds are set aside for it, since another machine may get the next slice meanwhile."""
+"""The most runs in one batch of real runs (a slice).
+
+Their seeds are reserved, since another machine may get the test's next slice meanwhile.
+"""
 MAX_FOLLOW_UPS_CARRIED = 3
-"""A slice makes these before any new case, so more of them have to wait for later slices."""
+"""The most unproved outages that one batch of real runs repeats before it starts on new cases.
+
+Any others wait for later batches.
+"""
 MAX_FAILED_STARTS = 5
 """A real test is given up when so many of its runs in a row could not be carried out."""
 
@@ -50,19 +59,19 @@ class Share:
         self.under_way = 0
         self.detected = False
         self.done: set[int] = set()
-        """Places among the seeds that are done, from `next_place` on."""
+        """The seeds that are done, as offsets from the first seed. Only those from `next_place` on matter."""
         self.next_place = 0
         self.slices: list[Slice] = []
-        """Those that are under way."""
+        """The test's batches of real runs that are in progress."""
         self.last_place = -1
         self.unsettled: dict[int, list[RunResult]] = {}
-        """The runs of each outage whose follow-up is due, by seed."""
+        """The runs of each outage that a longer repeat has yet to prove or clear, by seed."""
         self.has_come_up = False
         self.failed_starts = 0
 
     @property
     def each(self) -> float:
-        """Seconds that a run of it takes."""
+        """The mean seconds of a run of this test, or an assumed value before the first has ended."""
         if self.runs:
             return self.seconds / self.runs
         real = (self.test.time_limit or ASSUMED_TIME_LIMIT_SECONDS) + ASSUMED_OVERHEAD_SECONDS
@@ -78,13 +87,13 @@ class Share:
 
     @property
     def is_open(self) -> bool:
-        """Whether it wants more runs."""
+        """Whether the test should get more runs."""
         if (self.test.canary and self.detected) or self.failed_starts >= MAX_FAILED_STARTS:
             return False
         return self.test.runs is None or self.runs + self.under_way < self.test.runs
 
     def take(self) -> int:
-        """Return the next place among the seeds."""
+        """Reserve the test's next unused seed, and return its offset from the first seed."""
         while self.next_place in self.done:
             self.done.discard(self.next_place)
             self.next_place += 1
@@ -93,7 +102,7 @@ class Share:
         return self.next_place - 1
 
     def add_real(self, run: RunResult, place: int) -> None:
-        """Take note of what the next slice has to know of a real run."""
+        """Record a real run: that its seed is used, whether its cluster came up, and any unproved outage."""
         self.last_place = max(self.last_place, place)
         self.next_place = max(self.next_place, place + 1)
         self.has_come_up |= run.verdict != FAILED
@@ -124,19 +133,19 @@ class Schedule:
         self._seconds_before = 0.0
         self._machines = machines
         self._settling: set[Share] = set()
-        """The tests that have had their last slice, which is only for follow-ups."""
+        """The tests that have had their final batch, which only repeats runs with unproved outages."""
         self.shares = [Share(test, 1 if test.shares_machine else cores / machines) for test in tests]
         self.runs = 0
         self.stopped = False
         self.why_stopped = ""
-        """Empty if the user interrupted it."""
+        """Why the campaign was stopped early. It is empty if the user interrupted it."""
 
     def start_clock(self) -> None:
         """Count the campaign's time from now on."""
         self._begun = self._clock()
 
     def test_of(self, number: int) -> int:
-        """Return which test a run is of."""
+        """Return the index of the test to which the run with this number belongs."""
         return number % len(self.shares)
 
     def over(self, run: RunResult, *, before: bool = False) -> None:
@@ -161,12 +170,15 @@ class Schedule:
             share.under_way -= 1
 
     def numbers(self) -> Iterator[int]:
-        """Yield simulated runs for as long as it is their turn."""
+        """Yield the numbers of simulated runs, for as long as a simulated test is next in turn."""
         while (share := self._neediest()) is not None and share.test.shares_machine:
             yield share.take() * len(self.shares) + self.shares.index(share)
 
     def slices(self) -> Iterator[Slice]:
-        """Yield slices of real tests while it is their turn. Each has to come back to `slice_over`."""
+        """Yield batches of real runs, for as long as a real test is next in turn.
+
+        The caller must pass each batch to `slice_over` when it has ended.
+        """
         while self.turn() is False:
             if share := self._neediest():
                 cases, seconds = self._size_of_slice(share)
@@ -187,7 +199,7 @@ class Schedule:
             yield piece
 
     def slice_over(self, piece: Slice) -> None:
-        """Take back the seeds and the time that a slice has not used."""
+        """Record that a batch of real runs has ended, and release the seeds and time that it didn't use."""
         share = self.shares[self.test_of(piece.number)]
         share.slices.remove(piece)
         share.under_way -= piece.cases
@@ -205,7 +217,7 @@ class Schedule:
         return [share for share in idle if share.unsettled and share.failed_starts < MAX_FAILED_STARTS]
 
     def _size_of_slice(self, share: Share) -> tuple[int, float]:
-        """Return the cases and the seconds of a test's next slice, which leave the others their share."""
+        """Return how many runs and seconds a test's next batch gets, leaving other tests their share."""
         if share.test.canary:
             return 1, LONGEST_SLICE_SECONDS
         rivals = self._wanting()
@@ -228,7 +240,7 @@ class Schedule:
 
     @property
     def seconds_used(self) -> float:
-        """Seconds that the campaign has run so far, excluding the time before it was resumed."""
+        """Seconds that the campaign has run so far, with an estimate for its runs before it was resumed."""
         return self._seconds_before + self._clock() - self._begun
 
     @property
@@ -241,7 +253,7 @@ class Schedule:
         by_runs = None
         if most is not None and self.runs >= MIN_RUNS_FOR_ESTIMATE:
             by_runs = (most - self.runs) * self.seconds_used / self.runs
-        known = [each for each in (by_time, by_runs) if each is not None]
+        known = [estimate for estimate in (by_time, by_runs) if estimate is not None]
         return max(0.0, min(known)) if known else None
 
     def _neediest(self) -> Share | None:

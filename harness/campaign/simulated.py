@@ -38,7 +38,7 @@ JOURNALED = (
     "reached",
     "nodes",
 )
-"""What a campaign's journal keeps of a simulated run."""
+"""The fields of a simulated run's result that a campaign's journal keeps."""
 
 
 def simulate_one(

@@ -61,24 +61,27 @@ def summarise(
     interrupted: bool = False,
     why: str = "",
 ) -> dict[str, Any]:
-    """Return the summary of a campaign so far. `why` is what interrupted it, if not the user.
+    """Return the summary of a campaign so far.
 
-    That is a clause, or whole sentences if the campaign can't be resumed.
+    `why` says what interrupted the campaign, if it was not the user. It is a clause, or whole sentences if
+    the campaign can't be resumed.
 
     Raises:
         UsageError: its journal is damaged.
     """
     totals = totals or Totals.of_journal(campaign)
     tallies, broken = totals.tests, totals.broken
-    tests = [each for each in tallies if not each.test.canary]
-    runs = sum(each.outcomes.total() for each in tests)
+    tests = [test_counts for test_counts in tallies if not test_counts.test.canary]
+    runs = sum(test_counts.outcomes.total() for test_counts in tests)
     found, gone = what_was_found(campaign, totals.failing, totals.ran, today)
     totals.excuse(found)
     marks = dataclasses.replace(Marks.of_store(campaign.store), today=today)
     totals.excuse_outages(marks.with_known(campaign.known_until))
     bounds = judge_bounds(campaign, totals.real_runs)
-    begun = [each for each in tallies if each.outcomes or not interrupted]  # the others get their turn later
-    doubts = [doubt for each in reversed(begun) for doubt in each.doubts()]
+    begun = [
+        test_counts for test_counts in tallies if test_counts.outcomes or not interrupted
+    ]  # the others get their turn later
+    doubts = [doubt for test_counts in reversed(begun) for doubt in test_counts.doubts()]
     doubts += totals.doubts_about_night()
     if gone:
         doubts.insert(0, Doubt(Cause.HARNESS_ERROR, GONE.format(plural(gone, "run"))))
@@ -93,19 +96,19 @@ def summarise(
     verdict = _conclude(runs, found, broken, doubts, bounds, crash=crash, interrupted=interrupted)
     verdict = replace(verdict, has_usage_error=any(counts.is_set_up_wrongly for counts in tallies))
     excused = sum(test.excused for test in tests)
-    about_excused = about_known(excused, are_further=verdict.valid is False)
+    about_known_runs = about_known(excused, are_further=verdict.valid is False)
     code = verdict.exit_code
-    reason = f"{verdict.reason} {about_excused}".rstrip()
-    if code != UNKNOWN and (unknown := sum(each.outcomes["unknown"] for each in tests)):
+    reason = f"{verdict.reason} {about_known_runs}".rstrip()
+    if code != UNKNOWN and (unknown := sum(test_counts.outcomes["unknown"] for test_counts in tests)):
         reason += f" {unknown:,} of the runs {'was' if unknown == 1 else 'were'} UNKNOWN."
     if verdict.valid is True:
         reason += "".join(
             f" {test.title}:{told}" for test in tests if (told := about_cleared_outages(test.search))
         )
         reason += _undecided(bounds)
-        reason += _barely_searched([each for each in tests if each.too_few])
+        reason += _barely_searched([test_counts for test_counts in tests if test_counts.too_few])
     absences = read_absences(campaign.folder)
-    about_hosts = [f"{each}." for each in absences if str(each) not in reason]
+    about_hosts = [f"{absence}." for absence in absences if str(absence) not in reason]
     reason = " ".join([reason, *about_hosts[-MAX_LISTED_ABSENCES:]])
     return {
         "version": 1,
@@ -122,8 +125,8 @@ def summarise(
         "runs": runs,
         "excused": excused,
         "seconds": round(totals.seconds, 1),
-        "under_faults": share_under_faults(run for each in tests for run in each.real_runs),
-        "findings": [each.to_json() for each in found],
+        "under_faults": share_under_faults(run for test_counts in tests for run in test_counts.real_runs),
+        "findings": [shown.to_json() for shown in found],
         "bounds": bounds,
         "outages": to_json(absences),
         "doubts": [doubt.sentence for doubt in doubts],
@@ -140,18 +143,18 @@ def summarise(
             for outage in sorted(test.search.suspicions.values(), key=lambda outage: not outage.unexplained)
             if outage.state == "cleared" and outage.run.where
         ],
-        "failed": [{"number": each.number, "reason": each.reason} for each in broken[:MAX_LISTED_RUNS]],
+        "failed": [{"number": run.number, "reason": run.reason} for run in broken[:MAX_LISTED_RUNS]],
         "canaries": [
-            {**each.to_json(), "convicted": each.outcomes["invalid"] > 0}
-            for each in tallies
-            if each.test.canary
+            {**test_counts.to_json(), "convicted": test_counts.outcomes["invalid"] > 0}
+            for test_counts in tallies
+            if test_counts.test.canary
         ],
-        "tests": [each.to_json() for each in tests],
+        "tests": [test_counts.to_json() for test_counts in tests],
         "coverage": [
             {
                 **dict(zip(("system", "on", "workload", "fault"), key, strict=True)),
                 "runs": counts.total(),
-                **{word: counts[word] for word in OUTCOMES},
+                **{outcome: counts[outcome] for outcome in OUTCOMES},
             }
             for key, counts in sorted(totals.coverage.items())
         ],
@@ -168,17 +171,19 @@ def _conclude(
     crash: str,
     interrupted: bool,
 ) -> Summary:
-    """Return the verdict of a campaign. `crash` is one that left no run."""
-    wanting = [each for each in found if each.is_wanting]
-    expected = Counter(each.finding.state for each in found if each.night.is_failing and not each.is_wanting)
-    about_expected = f" Expected findings: {_counted(expected)}." if expected else ""
-    if quiet := Counter(each.night.words for each in found if not each.night.is_failing):
-        about_expected += f" Earlier findings: {_counted(quiet)}."
-    failing = len({number for each in wanting for number in each.numbers})
-    states = _counted(
-        Counter("overdue" if each.finding.state == "overdue" else each.night.change for each in wanting)
+    """Return the verdict of a campaign. `crash` describes a crash for which no run was stored, if any."""
+    wanting = [shown for shown in found if shown.is_wanting]
+    expected = Counter(
+        shown.finding.state for shown in found if shown.night.is_failing and not shown.is_wanting
     )
-    replays = sum(each.night.where is not None and bool(each.night.showed) for each in wanting)
+    about_expected = f" Expected findings: {_counted(expected)}." if expected else ""
+    if quiet := Counter(shown.night.words for shown in found if not shown.night.is_failing):
+        about_expected += f" Earlier findings: {_counted(quiet)}."
+    failing = len({number for shown in wanting for number in shown.numbers})
+    states = _counted(
+        Counter("overdue" if shown.finding.state == "overdue" else shown.night.change for shown in wanting)
+    )
+    replays = sum(shown.night.where is not None and bool(shown.night.showed) for shown in wanting)
     also = f", and so did {plural(replays, 'replay')} of earlier failures" if replays else ""
     found_words = "finding needs" if len(wanting) == 1 else "findings need"
     failed = f"{failing:,} of {plural(runs, 'run')} failed{also}"
@@ -205,7 +210,10 @@ def _conclude(
 
 
 def _settling(run: RunResult, folder: Path) -> str:
-    """Return the command that settles an outage. The run of a running system has no longer plan."""
+    """Return the command that repeats a run to prove or clear its outage.
+
+    A run against a running system has no longer version of its plan, so its command is a plain replay.
+    """
     return settling_command(run, folder) if run.settle else shlex.join(["splitbrain", "replay", str(folder)])
 
 
@@ -227,15 +235,15 @@ def _systems(campaign: Campaign) -> list[dict[str, Any]]:
 
 
 def _undecided(bounds: Sequence[Mapping[str, Any]]) -> str:
-    """Return the sentence that qualifies a pass, about the first bound that is neither kept nor missed."""
+    """Return a caveat for a passing verdict about the first undecided performance bound, or ""."""
     return next((f" The bound {bound['told']}" for bound in bounds if bound["state"] == "undecided"), "")
 
 
 def _barely_searched(tallies: Sequence[TestCounts]) -> str:
-    """Return the sentence that qualifies a pass, about the test with the fewest runs."""
+    """Return a caveat for a passing verdict about the tests that had too few runs, or ""."""
     if not tallies:
         return ""
-    least = min(tallies, key=lambda each: each.outcomes.total())
+    least = min(tallies, key=lambda test_counts: test_counts.outcomes.total())
     which = "1 test was" if len(tallies) == 1 else f"{len(tallies):,} tests were"
     return f" But {which} barely searched: {least.title} had {least.too_few}."
 

@@ -1,4 +1,4 @@
-"""Carries runs out on this machine: simulated ones on all cores, real ones a slice at a time."""
+"""Carries out a campaign's runs on this machine: simulated ones on all cores, real ones in batches."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ class ThisMachine:
             yield run
 
     def real(self, slices: Iterable[Slice], report: Report) -> Iterator[Slice]:
-        """Run some slices, and yield each once all its runs have been reported."""
+        """Run batches of real runs in turn, and yield each batch once all its runs have been reported."""
         for piece in slices:
             self._searches.run_slice(self._runs, piece, report)
             yield piece

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 MARK = "mark-of-splitbrain"
 Path = tuple[str | int, ...]
-"""Keys and positions in lists, from the top."""
+"""The path to a value in a TOML document: keys and list indexes, outermost first."""
 
 
 def locate(text: str, path: Path, *, key: bool = False) -> tuple[int, int]:
@@ -38,7 +38,7 @@ def locate(text: str, path: Path, *, key: bool = False) -> tuple[int, int]:
 
 
 def _words(document: Any, path: Path) -> Iterator[tuple[str, Path, bool]]:
-    """Yield the words that locate a path: its string value, its key, or a table's first key."""
+    """Yield the texts to search for to locate a path: its string value, its key, or a table's first key."""
     value = _at(document, path)
     if isinstance(value, str) and value:
         yield value, path, False

@@ -49,7 +49,7 @@ class TestCounts:
         self.outcomes: Counter[str] = Counter()
         self.real_runs: list[RunResult] = []
         self.excused = 0
-        """How many of its runs failed only for findings that are known."""
+        """How many of the test's runs failed only with known findings."""
 
     def add(self, run: RunResult) -> None:
         """Count a run."""
@@ -71,7 +71,7 @@ class TestCounts:
             "settings": list(test.settings),
             **({"workload_options": list(test.workload_options)} if test.workload_options else {}),
             "runs": self.outcomes.total(),
-            **{word: self.outcomes[word] for word in OUTCOMES},
+            **{outcome: self.outcomes[outcome] for outcome in OUTCOMES},
             **({"extent": extent.to_json(self.system)} if extent.sizes else {}),
             "too_few": self.too_few,
             "alarm": next(
@@ -98,19 +98,19 @@ class TestCounts:
 
     @property
     def too_few(self) -> str:
-        """A message if its simulated runs are too few and did not show its seeded bug, otherwise ""."""
+        """A message if the test had too few simulated runs and showed no seeded bug, otherwise ""."""
         test = self.test
         served = test.bugs and self.outcomes["invalid"]
         return "" if not test.shares_machine or served else too_few(self.outcomes.total())
 
     @property
     def is_set_up_wrongly(self) -> bool:
-        """Whether each of its runs ended with a usage error."""
+        """Whether every real run of the test ended with a usage error."""
         runs = self.real_runs
         return bool(runs) and all(run.verdict == FAILED and Cause.SET_UP in run.causes for run in runs)
 
     def doubts(self) -> Iterator[Doubt]:
-        """Yield reasons to doubt its valid runs."""
+        """Yield the reasons why this test can't count as passed, even if no run had a violation."""
         test = self.test
         runs = self.outcomes.total()
         name = self.title
@@ -147,7 +147,7 @@ class Totals:
         self.ran: Counter[Subject] = Counter()
         self.failing: list[RunResult] = []
         self.broken: list[RunResult] = []
-        """The runs that an error of splitbrain has cost."""
+        """The runs that could not be carried out because of an error in splitbrain."""
         self.seconds = 0.0
 
     @staticmethod
@@ -169,7 +169,7 @@ class Totals:
         counts = self.tests[run.number % len(self.tests)]
         counts.add(run)
         self.seconds += run.seconds if run.machine_seconds is None else run.machine_seconds
-        # A cluster that never came up is the user's mistake or the system's outage, and leaves a doubt.
+        # A cluster that never came up is the user's mistake or the system's outage: a reason for UNKNOWN.
         if run.verdict == FAILED and Cause.NEVER_CAME_UP not in run.causes:
             self.broken.append(run)
         if not counts.test.canary:
@@ -190,21 +190,24 @@ class Totals:
         return [counts.search for counts in self.tests if not counts.test.canary]
 
     def doubts_about_night(self) -> Iterator[Doubt]:
-        """Yield a doubt if outages recur only from test to test, so that no test has that doubt."""
+        """Yield a reason for UNKNOWN if several tests had one unproved, unexplained outage each.
+
+        A test with two such outages reports that itself.
+        """
         by_test = [search.unexplained_outages for search in self._searches]
         if all(len(outages) < 2 for outages in by_test):
             runs = sum(search.runs for search in self._searches)
             yield from doubts_about_recurring([*chain(*by_test)], f"the night's {runs:,} runs")
 
     def excuse_outages(self, marks: Marks) -> None:
-        """Take note of the outages that are marked as known."""
+        """Record in each test which of its unproved outages a known finding covers."""
         for search in self._searches:
             search.excuse_outages(marks.is_known)
 
     def excuse(self, found: Sequence[CampaignFinding]) -> None:
         """Count for each test the runs that failed only for known findings."""
         known = {number for shown in found if shown.finding.state == "known" for number in shown.numbers}
-        excused = known.difference(*(shown.numbers for shown in found if shown.is_wanting))
-        by_test = Counter(number % len(self.tests) for number in excused)
+        covered = known.difference(*(shown.numbers for shown in found if shown.is_wanting))
+        by_test = Counter(number % len(self.tests) for number in covered)
         for place, counts in enumerate(self.tests):
             counts.excused = by_test[place]

@@ -54,15 +54,15 @@ class CampaignFinding:
     """A finding that a campaign saw or replayed, and the runs of that campaign that showed it."""
 
     finding: Finding
-    """Its last night is the campaign's."""
+    """The finding. The last entry of its `nights` is that of this campaign."""
     numbers: frozenset[int]
-    """The numbers of its runs. A real run may belong to several findings."""
+    """The numbers of the campaign's runs that showed the finding. A real run may show several findings."""
     of: int
     """How many runs there were with the same system, and the same seeded bugs."""
     run: Path | None
     """The kept run that the finding's sentence describes, or else the quickest kept run."""
     is_first: bool
-    """Whether no run before this campaign showed it."""
+    """Whether this campaign is the first to show the finding."""
 
     @property
     def runs(self) -> int:
@@ -74,7 +74,7 @@ class CampaignFinding:
 
     @property
     def is_wanting(self) -> bool:
-        """Whether it failed, and needs attention."""
+        """Whether the finding showed in this campaign, and is new, has returned or is overdue."""
         return self.night.is_failing and self.finding.state in OPEN_STATES
 
     def to_json(self) -> dict[str, Any]:
@@ -103,7 +103,7 @@ def what_was_found(
     """Return the findings of the failing runs and of the replays, first those that need attention.
 
     Also return the number of runs that match no finding because their files were removed. `ran` counts the
-    runs of each subject, and `today` decides which findings are still expected.
+    runs by system and seeded bugs, and `today` decides which findings are still expected.
 
     Raises:
         UsageError: `findings.toml` is invalid.
@@ -130,19 +130,19 @@ def what_was_found(
         for shown in grouping.of_run(run.where, map(current_id, run.findings)):
             groups[shown].append(run)
     found = []
-    for each in known:
-        runs = groups.pop(each.id, [])
-        own_replay = replayed.get(each.id)
-        other_replay = in_replays.get(each.id)
-        if runs or other_replay or (own_replay and (own_replay.is_failing or each.state not in CLOSED)):
-            subjects = {subject_of(run) for run in runs} or {(each.system, ())}
+    for stored in known:
+        runs = groups.pop(stored.id, [])
+        own_replay = replayed.get(stored.id)
+        other_replay = in_replays.get(stored.id)
+        if runs or other_replay or (own_replay and (own_replay.is_failing or stored.state not in CLOSED)):
+            subjects = {subject_of(run) for run in runs} or {(stored.system, ())}
             total_runs = sum(ran.get(subject, 0) for subject in subjects)
-            night = _night(campaign, each, own_replay, other_replay, runs=len(runs), total_runs=total_runs)
-            finding = _after_night(each, night, campaign.store)
+            night = _night(campaign, stored, own_replay, other_replay, runs=len(runs), total_runs=total_runs)
+            finding = _after_night(stored, night, campaign.store)
             found.append(
                 _found(campaign, _expected(finding, runs, campaign.plan.known, today), runs, total_runs)
             )
-    found.sort(key=lambda each: (not each.is_wanting, NEWS_FIRST.index(each.night.change), -each.runs))
+    found.sort(key=lambda shown: (not shown.is_wanting, NEWS_FIRST.index(shown.night.change), -shown.runs))
     return found, len({run.number for runs in groups.values() for run in runs})
 
 
@@ -160,7 +160,10 @@ def _night(
     runs: int,
     total_runs: int,
 ) -> Night:
-    """Sum up what a campaign saw of a finding: in its own replay, in another's, and in `runs` runs."""
+    """Sum up what a campaign saw of a finding.
+
+    The finding may have shown in its own replay, in the replay of another finding, and in `runs` new runs.
+    """
     revisions = campaign.record.revisions
     tested = (name for name in revisions if registry.find("systems", name).value.name == finding.system)
     night = own_replay or Night(
@@ -218,8 +221,8 @@ def _expected(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known
     entries = _known_entries(finding, runs, known)
     if not entries or finding.state not in ("new", "overdue"):
         return finding
-    until = min(each.until for each in entries)
-    why = ", ".join(dict.fromkeys(each.why for each in entries if each.why))
+    until = min(entry.until for entry in entries)
+    why = ", ".join(dict.fromkeys(entry.why for entry in entries if entry.why))
     state = "known" if today <= until else "overdue"
     return replace(finding, state=state, remark=Remark(known_until=until, why=why))
 
@@ -227,13 +230,13 @@ def _expected(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known
 def _known_entries(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known]) -> list[Known]:
     """Return the plan's entries for a finding, or none if it shows an unexpected kind of violation."""
     names = {finding.id, *finding.also, *finding.former_ids, *broader_ids(finding.id)}
-    seen_as = {current_id(each) for run in runs for each in run.findings}
+    seen_as = {current_id(finding_id) for run in runs for finding_id in run.findings}
     if any(finding.id.startswith((name + WITH, name + WITHOUT)) for name in seen_as):
         seen_as = set()  # its runs were recorded under the ID of an entry whose scope they are outside of
     if named := [
-        each for each in known if (name := current_id(each.finding or "")) in names or {name} == seen_as
+        entry for entry in known if (name := current_id(entry.finding or "")) in names or {name} == seen_as
     ]:
         return named
-    by_kind = {each.kind: each for each in known if each.system == finding.system}
+    by_kind = {entry.kind: entry for entry in known if entry.system == finding.system}
     kinds = {kind for run in runs for kind in run.kinds} or {finding.kind}
-    return [by_kind[each] for each in sorted(kinds)] if kinds <= by_kind.keys() else []
+    return [by_kind[kind] for kind in sorted(kinds)] if kinds <= by_kind.keys() else []

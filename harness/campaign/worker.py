@@ -1,4 +1,4 @@
-"""The tasks of a Dask worker (`cluster.py`). It hands the runs on to a process of theirs."""
+"""The tasks that a Dask worker executes (`cluster.py`). It passes each campaign's runs to a subprocess."""
 
 from __future__ import annotations
 
@@ -21,17 +21,17 @@ if TYPE_CHECKING:
     from .runs import Runs
 
 ABANDONED_SECONDS = 90.0
-"""A slice ends if its campaign has not asked for its runs for so long."""
+"""A batch of real runs is stopped if its campaign has not asked for results for this many seconds."""
 MAX_PROCESSES = 3
-"""So many campaigns can share a worker without ending each other's processes."""
+"""The most subprocesses that a worker keeps, one for each campaign that uses it."""
 
 SIMULATION_LOCK = Lock()
-"""A worker has one core to give, however many threads it has."""
+"""Lets a worker execute one task at a time, since it counts as one core however many threads it has."""
 
 
 @dataclass
 class _Outbox:
-    """The finished runs of a slice. Its campaign fetches them while the slice goes on."""
+    """The finished runs of a batch of real runs, which the campaign fetches while the batch goes on."""
 
     runs: list[Done] = field(default_factory=list)
     asked_at: float = field(default_factory=monotonic)
@@ -42,7 +42,7 @@ class _Outbox:
 
 _OUTBOXES: dict[str, _Outbox] = {}
 _PROCESSES: dict[tuple[Path, str], FreshProcess] = {}
-"""By the folder of their campaign and the digest of its code. The one that was used last comes last."""
+"""The worker's subprocesses, by campaign folder and code digest, the most recently used last."""
 
 
 def carry_out(runs: Runs, code: CodeIdentity, numbers: Iterable[int]) -> list[Done]:
@@ -52,7 +52,7 @@ def carry_out(runs: Runs, code: CodeIdentity, numbers: Iterable[int]) -> list[Do
 
 
 def run_slice(runs: Runs, code: CodeIdentity, piece: Slice, ticket: str) -> list[Done]:
-    """Run a slice, and return all its runs. Raises UsageError if this worker has other code."""
+    """Make a batch of real runs, and return them all. Raises UsageError if this worker has other code."""
     outbox = _OUTBOXES[ticket] = _Outbox()
     try:
         with SIMULATION_LOCK:
@@ -67,14 +67,14 @@ def run_slice(runs: Runs, code: CodeIdentity, piece: Slice, ticket: str) -> list
 
 
 def finished_runs(ticket: str, fetched: int) -> list[Done]:
-    """Return the runs of a slice that is under way, but for those that were `fetched` before."""
+    """Return the runs that the batch with this ticket has finished, except for the first `fetched`."""
     outbox = _OUTBOXES.get(ticket, _Outbox())
     outbox.asked_at = monotonic()
     return outbox.runs[fetched:]
 
 
 def stop_slice(ticket: str) -> None:
-    """Let a slice tear its clusters down and end."""
+    """Tell the batch of real runs with this ticket to tear its clusters down and end."""
     _OUTBOXES.get(ticket, _Outbox()).asked_at = -inf
 
 

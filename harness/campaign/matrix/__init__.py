@@ -1,1 +1,1 @@
-"""The kill matrix: which seeded bugs are found, how soon, and whether the unmutated systems pass."""
+"""The table of `bugs --matrix`: which seeded bugs are found, how soon, and whether the originals pass."""

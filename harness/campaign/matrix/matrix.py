@@ -30,7 +30,7 @@ DEFAULT_SECONDS = {"sim": 60.0, "local": 120.0, "netns": 120.0}
 
 
 class Column(NamedTuple):
-    """Where bugs are searched for, and under which faults: None is the usual ones."""
+    """A column of the bug matrix: a backend, and the faults to use there (None for the defaults)."""
 
     on: str
     faults: tuple[str, ...] | None = None

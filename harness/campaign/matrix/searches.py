@@ -31,11 +31,13 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 SEEDS_BETWEEN_TRIES = 1_000_000
-"""Seeds between the first ones of two tries: more than a try can run."""
+"""The distance between the first seeds of two repeats of a search. It is more than one can use up."""
 
 
 class Search(Struct, frozen=True, kw_only=True):
-    """A search for a seeded bug, or the control of one: then `bugs` is empty.
+    """The options of one search for a seeded bug.
+
+    If `bugs` is empty, it is a control: a search without the bug.
 
     `faults` are those to draw from, None for the usual ones. `plan_of` is the bug whose plan a control on
     local processes carries out. `number` counts the tries, and `seeds`
@@ -67,7 +69,7 @@ class BugSearchResult(RunResult, frozen=True, kw_only=True):
 
     @property
     def error(self) -> str:
-        """Why the search could not do its work, if it could not."""
+        """Why the search could not be carried out, or "" if it could."""
         return self.reason if self.verdict == FAILED else ""
 
 
@@ -96,7 +98,7 @@ def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:
 
 
 def _run(search: Search, store: Path) -> BugSearchResult:
-    """Run until a violation was found or the time is up; a control runs once."""
+    """Repeat a real run until it finds a violation or time is up. Without a seeded bug, run only once."""
     begun = monotonic()
     runs = 0
     while True:
@@ -130,7 +132,7 @@ def _options(search: Search, seed_offset: int) -> RunOptions:
 
 
 def _forget(verdict: Mapping[str, Any], store: Path) -> None:
-    """Remove a run that found nothing: a matrix makes hundreds."""
+    """Delete the directory of a run that found nothing, since a bug matrix makes hundreds of them."""
     run = verdict.get("run")
     if run and Path(run).resolve().is_relative_to(store.resolve()):
         shutil.rmtree(run, ignore_errors=True)

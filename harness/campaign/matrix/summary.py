@@ -41,16 +41,16 @@ def summarise(
     """Return the matrix as the plain data that `--json` prints, survivors first."""
     rows = [_row(target, columns, found) for target in targets]
     rows.sort(key=_hardness)
-    controls = [_control(each) for each in found if not each.search.bugs]
+    controls = [_control(result) for result in found if not result.search.bugs]
     return {
-        **_conclude(rows, controls, sum(each.runs for each in found), cut_short=cut_short).to_json(),
+        **_conclude(rows, controls, sum(result.runs for result in found), cut_short=cut_short).to_json(),
         "columns": [{"on": column.on, "faults": column.faults} for column in columns],
         "bugs": rows,
         "controls": controls,
         "coverage": {
-            each.search.system: dict(each.coverage)
-            for each in reversed(found)
-            if each.coverage and each.search.faults is None
+            result.search.system: dict(result.coverage)
+            for result in reversed(found)
+            if result.coverage and result.search.faults is None
         },
     }
 
@@ -58,8 +58,11 @@ def summarise(
 def _conclude(
     rows: Sequence[Mapping[str, Any]], controls: Sequence[Mapping[str, Any]], runs: int, *, cut_short: bool
 ) -> Summary:
-    """Return the verdict on a whole matrix. The doubts about a control's runs are its `trouble`."""
-    accused = sorted({each["system"] for each in controls if each["kinds"] and each["promised"]})
+    """Return the verdict on a whole bug matrix.
+
+    `controls` are the searches without a seeded bug. An error in one, its `trouble`, is a reason for UNKNOWN.
+    """
+    accused = sorted({control["system"] for control in controls if control["kinds"] and control["promised"]})
     results = Counter(cell["result"] for row in rows for cell in row["cells"])
     tried = results.total() - results[NOT_TRIED]
     sentence = f"{results[FOUND]} of {tried} searches found their bug"
@@ -68,7 +71,7 @@ def _conclude(
         doubts.append(
             Doubt(Cause.INTERRUPTED, f"The search for the seeded bugs was interrupted: {sentence}.")
         )
-    if with_errors := sorted({each["system"] for each in controls if each["trouble"]}):
+    if with_errors := sorted({control["system"] for control in controls if control["trouble"]}):
         doubts.append(
             Doubt(
                 Cause.NOT_DECIDED,
@@ -102,23 +105,25 @@ def _row(target: Target, columns: Sequence[Column], found: Sequence[BugSearchRes
 
 def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> dict[str, Any]:
     here = [
-        each
-        for each in found
-        if each.search.system == target.system and (each.search.on, each.search.faults) == column
+        attempt
+        for attempt in found
+        if attempt.search.system == target.system and (attempt.search.on, attempt.search.faults) == column
     ]
-    tries = [each for each in here if each.search.bugs == target.names]
-    hits = [each for each in tries if each.kinds]
-    good = [each for each in hits if set(each.kinds) & set(target.verdicts)]
-    times = [each.seconds if each.kinds else NEVER for each in tries]
+    tries = [attempt for attempt in here if attempt.search.bugs == target.names]
+    hits = [attempt for attempt in tries if attempt.kinds]
+    good = [attempt for attempt in hits if set(attempt.kinds) & set(target.verdicts)]
+    times = [attempt.seconds if attempt.kinds else NEVER for attempt in tries]
     middle = median_low(times) if times else NEVER
-    runs = sum(each.runs for each in tries)
-    kinds = Counter(kind for each in hits for kind in each.kinds)
+    runs = sum(attempt.runs for attempt in tries)
+    kinds = Counter(kind for attempt in hits for kind in attempt.kinds)
     plan = target.names[0] if not is_simulated(column.on) else ""
-    controls = [each for each in here if not each.search.bugs and each.search.plan_of == plan]
-    anyway = {kind for each in controls for kind in each.kinds}
+    controls = [control for control in here if not control.search.bugs and control.search.plan_of == plan]
+    anyway = {kind for control in controls for kind in control.kinds}
     # A faithful protocol is its own control, and is meant to fail.
     telling = [
-        each for each in good if target.is_faithful or (set(target.verdicts) - anyway) & set(each.kinds)
+        attempt
+        for attempt in good
+        if target.is_faithful or (set(target.verdicts) - anyway) & set(attempt.kinds)
     ]
     results = {FOUND: telling, MASKED: good, OTHERWISE: hits, SURVIVED: tries}
     return {
@@ -132,12 +137,12 @@ def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> d
         "per_1000": round(1000 * len(hits) / runs, 2) if runs else None,
         "median": None if middle == NEVER else round(middle, 2),
         "kinds": dict(kinds.most_common()),
-        "trouble": next((each.error for each in tries if each.error), ""),
-        "replay": next((each.replay for each in good or hits), ""),
+        "trouble": next((attempt.error for attempt in tries if attempt.error), ""),
+        "replay": next((attempt.replay for attempt in good or hits), ""),
         "control": {
-            "runs": sum(each.runs for each in controls),
+            "runs": sum(control.runs for control in controls),
             "kinds": sorted(anyway),
-            "trouble": next((each.error for each in controls if each.error), ""),
+            "trouble": next((control.error for control in controls if control.error), ""),
         },
     }
 

@@ -18,7 +18,7 @@ ONLY_SIMULATED = ("LIVE",)
 
 
 class Target(NamedTuple):
-    """A bug with those that it needs: some do harm only together."""
+    """A seeded bug to search for, together with the other bugs without which it does no harm."""
 
     system: str
     bugs: tuple[Bug, ...]
@@ -30,12 +30,12 @@ class Target(NamedTuple):
 
     @property
     def verdicts(self) -> tuple[str, ...]:
-        """The kinds of violation that count as detecting it."""
+        """The kinds of violation that count as detecting the bug."""
         return tuple(dict.fromkeys(kind for bug in self.bugs for kind in bug.verdicts))
 
     @property
     def is_faithful(self) -> bool:
-        """Whether nothing is changed: a correct protocol under faults that it doesn't claim to survive."""
+        """Whether the "bug" changes no code, but runs a correct protocol under faults beyond its claims."""
         return not any(bug.changes for bug in self.bugs)
 
     def can_be_found_on(self, backend: str) -> bool:
@@ -46,7 +46,7 @@ class Target(NamedTuple):
 
 
 def targets(systems: Sequence[str], only: Collection[str] = ()) -> list[Target]:
-    """Return the targets of these systems; `only` are names or numbers of bugs.
+    """Return the seeded bugs of these systems, or if `only` is given, those with these names or numbers.
 
     Raises:
         UsageError: there is no such system, or none of them has such a bug.
