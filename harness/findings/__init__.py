@@ -2,7 +2,7 @@
 
 Clustering by similar traces was rejected: each new run could regroup old findings, so no ID would be stable.
 Only servers' findings are told apart by the faults that they need: in simulation, that would split one bug
-more often than it would tell two apart. A known finding excuses only the failures within its scope
+more often than it would tell two apart. A known finding covers only the failures within its scope
 (`scope.py`).
 
 A run of real servers can have several distinct violations. Each is a finding, and the verdict opens with the

@@ -1,8 +1,8 @@
-"""Finds a violation that came before any fault, where the leading one came later.
+"""Finds a violation that came before any fault, in a run whose verdict opens with a later violation.
 
-The *leading* violation is the first of a verdict, and the report names the faults around it. A reader would
-blame those, although the system fails without them. For example, the report leads with a lost write at 9 s,
-the first fault began at 5 s, and a stale read had ended at 2 s. This module then returns the stale read.
+The report names the faults around the violation that the verdict lists first. A reader would blame those,
+although the system fails without them. For example, the report leads with a lost write at 9 s, the first
+fault began at 5 s, and a stale read had ended at 2 s. This module then returns the stale read.
 
 A violation is dated by the last event in its evidence. That works only if the evidence shows its end. The
 evidence of an outage or of a lost job cites how it began, and a later fault may be its cause. Such a
@@ -24,13 +24,13 @@ if TYPE_CHECKING:
 
 SECOND = 10**9
 WHOLLY_IN_NOTES = (*INTERNAL, "ATOM")
-"""The kinds of violation that are complete with the last of the nodes' notes that they cite."""
+"""The kinds of violation that the nodes' notes alone prove, so that the last cited note dates them."""
 
 
 def earlier_in_run(violations: Sequence[Violation], context: Mapping[str, Any]) -> Violation | None:
     """Return the violation of a run that came before any fault, by the times in the verdict's `context`.
 
-    A message that the simulator lost, duplicated or delayed (a *mishap*) counts as a fault too. The times of
+    A message that the simulator lost, duplicated or delayed (`mishaps`) counts as a fault too. The times of
     mishaps and crashes are in nanoseconds, and all others in seconds.
     """
     mishaps = context.get("mishaps", {})
@@ -72,7 +72,7 @@ def _answered_operations(violation: Violation) -> list[Mapping[str, Any]]:
 def _earlier(
     violations: Sequence[Violation], shown_at: Callable[[Violation], float], first_fault: float
 ) -> Violation | None:
-    """Return the earliest violation if it came before the first fault, and the leading one did not."""
+    """Return the earliest violation if it came before any fault and `violations[0]` did not, or None."""
     earliest = min(violations, key=shown_at)
     is_before_faults = shown_at(earliest) < first_fault < inf
     return earliest if is_before_faults and shown_at(violations[0]) >= first_fault else None

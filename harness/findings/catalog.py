@@ -1,19 +1,19 @@
 """The catalog of a store's findings: its failed runs, grouped by symptom and counted.
 
-A *store* is a folder of runs. A *finding* is a group of failures with one ID, such as `raft-lc-3f9a2c`.
-Findings are not stored, so they stay right after a store is pruned, copied or edited. They are derived from:
+A store is a folder of runs. A finding is a group of failures with one ID, such as `raft-lc-3f9a2c`. Findings
+are not stored, so they stay right after a store is pruned, copied or edited. They are derived from:
 
     the index   SQLite tables (`index.py`). `runs` has a row for each run directory, and `totals` counts
                 those rows. `others` counts the runs that left only a line in the journal of a search
     the marks   what the user has declared in `findings.toml`: that a finding is known, fixed, merged with
-                another, or split. A *mark* is the entry of one finding there, a `Remark` (`marks.py`)
+                another, or split. The entry of one finding there is a `Remark` (`marks.py`)
     the nights  what each campaign saw of a finding, such as "new" or "gone" (`nights.py`)
 
 `findings` first fills the temporary table `found`, which has a row for each failure and its finding. It then
 collects the rows of each finding (`_read_failures`), and builds a `Finding` from them, from its mark and from
 its nights (`_build_finding`).
 
-A *seeded bug* is one that was switched on deliberately. The column `bugs` lists those of a run.
+A seeded bug is one that was switched on deliberately. The column `bugs` lists those of a run.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ STATES = ("new", "returned", "overdue", "known", "gone", "fixed", "seeded")
 """The states of a finding. Those that need attention come first.
 
     returned   it has shown again in code that has its fix (`fixes.py`)
-    overdue    it was known until a day that has passed
+    overdue    it was declared known, but that has expired
     gone       its replay has passed, and no run has shown it since
     seeded     it was seen only with a seeded bug
 """
@@ -109,14 +109,15 @@ FROM found GROUP BY finding
 """
 """The best run to repeat of each finding. SQLite takes the other columns from the row with the minimum.
 
-The weights prefer, in this order, a run without a seeded bug, a simulated one, no replay, and a short one.
+The weights prefer, in this order, a run without a seeded bug, a simulated one, one that is not a replay, and
+a short one.
 """
 RUNS_OF_THE_SAME_CASE = """
 SELECT other.path, found.finding
 FROM runs one JOIN runs other INDEXED BY by_seed USING (system, backend, workload, seed, bugs, nodes, clients)
 LEFT JOIN found ON found.path = other.path WHERE one.path = ?
 """
-"""A run and all others with its options and seed, which have the same plan of faults and operations."""
+"""Selects a run and all others with its options and seed, which have the same faults and operations."""
 
 
 class Sighting(NamedTuple):
@@ -128,58 +129,63 @@ class Sighting(NamedTuple):
 
 @dataclass(frozen=True, kw_only=True)
 class Finding:
-    """A finding. Paths are as they can be typed."""
+    """A group of failures that look like the same bug.
+
+    Its paths can be typed on the command line as they are.
+    """
 
     id: str
     system: str
     kind: str
     shape: str
     sentence: str
-    """The violation in the run that is easiest to repeat."""
+    """The summary of the violation in the run that is easiest to repeat."""
     state: str
     remark: Remark
     runs: int
-    """In how many runs it was seen. Replays count only if nothing else has shown it."""
+    """In how many runs the finding was seen. Replays count only if nothing else has shown it."""
     of: int
     """How many runs there were with the same system, and the same seeded bugs."""
     first: Sighting
     last: Sighting
     bugs: tuple[str, ...]
-    """The seeded bugs with which it was seen."""
+    """The seeded bugs with which the finding was seen."""
     replay: Path
     """The smallest replay file, or the run directory that is easiest to repeat."""
     repeated: tuple[int, int] | None
-    """How many of the real runs with the same seed and plan showed it, and how many there were. None: the
-    replay is simulated, and shows it each time."""
+    """How many real runs with the same seed and plan showed the finding, and how many there were.
+
+    It is None if the replay is simulated, and so shows the finding each time.
+    """
     also: tuple[str, ...] = field(default=())
     """The IDs of findings that were merged into this one."""
     nights: tuple[Night, ...] = ()
-    """What campaigns and its replays saw of it, the oldest first."""
+    """What each campaign or replay saw of the finding, the oldest first."""
     title: str = ""
-    """Its symptom, such as "lost write"."""
+    """The finding's symptom, such as "lost write"."""
     former_ids: tuple[str, ...] = ()
-    """The IDs that earlier releases gave to it, if it is a crash."""
+    """The IDs that earlier releases gave to the finding, if it is a crash."""
     newest: Path | None = None
-    """The last stored run that showed it, which may be a replay."""
+    """The last stored run that showed the finding, which may be a replay."""
 
     @property
     def is_simulated(self) -> bool:
-        """Whether its replay is simulated."""
+        """Whether the finding is replayed in the simulator."""
         return self.repeated is None
 
     @property
     def is_proved(self) -> bool:
-        """Whether its runs have a violation, and not only an outage that they could not prove."""
+        """Whether the finding's runs have a violation, and not only an outage that they could not prove."""
         return self.kind != KIND
 
     @property
     def per_1000(self) -> float:
-        """How many of 1,000 runs show it."""
+        """How many of 1,000 runs show the finding."""
         return 1000 * self.runs / max(self.of, self.runs)
 
     @property
     def command(self) -> str:
-        """The command that shows it again."""
+        """The command that replays the finding."""
         return shlex.join(["splitbrain", "replay", str(self.replay)])
 
 
@@ -207,7 +213,7 @@ class _Failures(NamedTuple):
 
 
 class _Replay(NamedTuple):
-    """The fields `replay` and `repeated` of a `Finding`."""
+    """What to replay for a finding, and how many of how many equal real runs showed it (see `Finding`)."""
 
     path: Path
     repeated: tuple[int, int] | None = None
@@ -253,7 +259,7 @@ def _count_all_runs(index: Index) -> dict[tuple[str, str], int]:
 
 
 def _read_failures(index: Index) -> dict[str, _Failures]:
-    """Return the failures of each finding, by its ID. One that only journal lines remain of is left out."""
+    """Return the failures of each finding, by its ID. A finding without any stored run is left out."""
     newest = {row["finding"]: row for row in index.ask("SELECT *, max(started) FROM found GROUP BY finding")}
     easiest = {row["finding"]: row for row in index.ask(EASIEST_RUN_OF_EACH)}
     counts: dict[str, list[_Count]] = {}
@@ -387,7 +393,7 @@ def findings_of_store(store: Path, *, without: str | None = None) -> list[Findin
 
 
 def failing_change(finding: Finding, revision: str, store: Path) -> Change:
-    """Return "returned" or "still failing" for a finding of an earlier night that shows today, in a revision.
+    """Return "returned" or "still failing" for an earlier finding that has just shown in `revision`.
 
     It has returned if it was last gone or fixed, or if no night has reported its return yet.
     """
@@ -402,7 +408,7 @@ def failing_change(finding: Finding, revision: str, store: Path) -> Change:
 
 
 def find(found: Sequence[Finding], name: str) -> Finding:
-    """Return the finding with an ID, or the only one whose ID has that in it.
+    """Return the finding whose ID is `name`, or else the only one whose ID contains `name`.
 
     Raises:
         UsageError: there is none, or there are several.
@@ -435,7 +441,7 @@ def _find_candidates(found: Sequence[Finding], name: str) -> list[Finding]:
 
 
 def look_up(store: Path, name: str, now: dt.datetime) -> Finding:
-    """Return the finding of a store with an ID or a part of one: its `replay`, its `system`, its `kind`.
+    """Return the finding of a store whose ID is `name` or contains it, after updating the index.
 
     Raises:
         UsageError: there is none, or there are several.
@@ -510,12 +516,19 @@ def _regroup(index: Index, grouping: Grouping) -> None:
 def _decide_state(
     remark: Remark, seen: Sequence[_Count], nights: Sequence[Night], today: dt.date, store: Path
 ) -> str:
-    """Return one of `STATES`. A fix that holds counts first, then being gone, a return, and being known."""
+    """Return the state of a finding, one of `STATES`.
+
+    If several apply, the order of precedence is fixed, gone, returned and known.
+    """
     # A replay by hand may have run the copy of the old code, which has no revision, or an old revision.
     failures = [Sighting(row.last, row.revision) for row in seen if not row.is_replay]
     failures += [Sighting(night.started, night.revision) for night in nights if night.is_failing]
     replays = [Sighting(row.last, row.revision) for row in seen if row.is_replay and row.revision]
-    since_fix = [each for each in (*failures, *replays) if remark.fixed_by and reopens(remark, *each, store)]
+    since_fix = [
+        sighting
+        for sighting in (*failures, *replays)
+        if remark.fixed_by and reopens(remark, *sighting, store)
+    ]
     if remark.fixed_by and not since_fix:
         return "fixed"
     gone = last_gone(nights)
@@ -528,7 +541,10 @@ def _decide_state(
 
 
 def _open_state(remark: Remark, seen: Sequence[_Count], gone: Night | None, today: dt.date) -> str:
-    """Return the state of a finding without a fix, that was seen since it was `gone`, if it ever was."""
+    """Return the state of a finding that is neither declared fixed nor gone now.
+
+    `gone` is the last night on which its replay passed, if there was one.
+    """
     if remark.known_until and has_expired(remark, gone):
         return "returned"
     if remark.known_until is not None:

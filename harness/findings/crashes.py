@@ -10,7 +10,7 @@ has the same name in another run and in another build.
    gives the message, and the stack below it the frames.
 3. Otherwise the message is the last error that the program logged, or else the status.
 
-A program that catches a signal prints its handler's frames on top. They end at the *trampoline*, the frame
+A program that catches a signal prints its handler's frames on top. They end at the trampoline, the frame
 through which the kernel called the handler, and are dropped.
 """
 
@@ -42,16 +42,19 @@ _RUNTIME = re.compile(
     r"|(raise|abort|gsignal|pthread_kill|malloc_printerr|_int_free|start_thread|clone3?|erlang:.*)(\..*|@.*)?$"
     r"|java\.|jdk\.|sun\.|<unknown>"
 )
-"""Frames that are the same in every crash."""
+"""Matches the frames of language runtimes and of libc, which are the same in every crash."""
 _TRAMPOLINE = re.compile(r"__restore_rt|<signal handler called>|__kernel_rt_sigreturn|\b_sigtramp\b")
-"""The frame between a signal handler and the code that the signal interrupted."""
+"""Matches the stack frame between a signal handler and the code that the signal interrupted."""
 _UNNAMED_IN_LIBC = re.compile(r"/lib(c|pthread)[.-][\w.]*\(\+0x")
 _HANDLER = re.compile(r"sig(nal|segv|abrt)|segv|crash|fatal|(stack|back)_?trace", re.IGNORECASE)
 _LOG_PREFIX = re.compile(r"^.{0,40}?\d\d:\d\d:\d\d[\d.,]*Z?\]?\s+(?:[#*|-]\s+)?")
 _REST_OF_PREFIX = re.compile(r"^(?:(?:[A-Z]{2,5} |[+-]\d+ )?\[\d+\]:?|\S+ \S+ \[\w+\] <[\d.]+>) +")
-"""A time zone and a process ID, as PostgreSQL and Erlang log them. Stored IDs were made with them."""
+"""Matches a time zone and a process ID before a message, as PostgreSQL and Erlang log them.
+
+They are not part of `_LOG_PREFIX`, because stored IDs were computed from messages that include them.
+"""
 LAST_LINES = 12
-"""An error further up in the log is one that the program has survived."""
+"""How many lines at the end of a log may explain an exit. The program has survived any earlier error."""
 _ERROR_LEVEL = re.compile(
     r"\b(FATAL|CRITICAL|ERROR|[EF](?=> ))\b|([Ee]rror|[Ff]atal|Exception): |level\W+(error|fatal)"
 )
@@ -61,7 +64,7 @@ _COMPLAINT = re.compile(
 _NO_NEWS = re.compile(
     r"\b(INFO|DEBUG|HINT|DETAIL)\b|(^|[]:>] +|ERROR +|FATAL +)(?i:aborting|exiting|shutting down)\W*$"
 )
-"""Lines that give no reason for an exit."""
+"""Matches log lines that give no reason for an exit."""
 _THREAD = re.compile(r"""^thread '[^']*' (\(\d+\) )?|^Exception in thread "[^"]*" """)
 """The thread's name, which Rust and Java put before a message."""
 _VARIABLE = re.compile(r"""0x[0-9a-f]+|"[^"]*"|(?<!\w)'[^']*'|(?<![\w.])/[^\s:,)]+|\b[\w-]*\d[\w.-]*""")
@@ -86,14 +89,15 @@ class Cause(NamedTuple):
 
     @property
     def shape(self) -> str:
-        """What is the same whenever this bug shows."""
+        """The message and frames without what varies between runs, so that one bug always has the same."""
         return " < ".join([" ".join(_VARIABLE.sub("_", self.message).split()), *self.frames])
 
 
 def cause_of(status: str, log: str, *, with_handler: bool = False) -> Cause:
     """Return the cause of an exit, from its status in words and the excerpt of its log.
 
-    `with_handler` keeps the frames above a trampoline that has no name, as IDs did up to 0.8.0.
+    `with_handler` keeps the frames of a signal handler if the frame that called it has no name, as the IDs of
+    findings did up to 0.8.0.
     """
     lines = [line.rstrip() for line in log.splitlines() if line.strip()]
     trampoline = None if with_handler else _unnamed_trampoline(lines)
@@ -116,7 +120,10 @@ def cause_of(status: str, log: str, *, with_handler: bool = False) -> Cause:
 
 
 def _error_in(lines: list[str]) -> str:
-    """Return the line that says what went wrong. A program's last lines are often advice, or its farewell."""
+    """Return the log line that says what went wrong, or "".
+
+    That need not be the last line, which is often advice or only says that the program exits.
+    """
     logged = [line.strip() for line in lines[-LAST_LINES:] if not _NO_NEWS.search(line)]
     for sign in (_ERROR_LEVEL, _COMPLAINT):
         if errors := [line for line in logged if sign.search(line)]:
@@ -161,7 +168,7 @@ def _frames(lines: list[str], trampoline: int | None) -> list[str]:
 
 
 def _unnamed_trampoline(lines: list[str]) -> int | None:
-    """Return the line of the trampoline in a stack that a handler has printed with glibc's `backtrace`.
+    """Return the line of the frame that called a signal handler, in a stack from glibc's `backtrace`.
 
     It is the first frame of libc without a name. Two other frames look the same. One is the start of a
     thread, so a function of the program must be below it. The other is the caller of a callback, so a frame

@@ -1,9 +1,9 @@
 """Fingerprints of failures: the evidence of a violation without its names and values.
 
-Failures with the same fingerprint are one finding. What is left of a violation is its *shape* (`shapes.py`).
-The system, the kind of violation and the shape make the ID of a simulated failure. Real servers have many
-more ways to fail, so their violations carry a *signature* (`judging/signatures.py`): a finer shape and the
-faults before it, which extend the ID:
+Failures with the same fingerprint are one finding. What is left of a violation without names and values is
+its shape (`shapes.py`). The system, the kind of violation and the shape make the ID of a simulated failure.
+Real servers have many more ways to fail, so their violations carry a signature (`judging/signatures.py`): a
+finer shape and the faults before it, which extend the ID:
 
     minio-lin-3f9a2c                    the system, the kind and the shape
     minio-lin-3f9a2c-81be               the operations of the witness, or the cause of a crash
@@ -14,13 +14,13 @@ If a shorter ID is a known finding, so are the longer ones within its scope (`sc
 entries of their own. A crash with a known cause has one ID however its process ended (`compat/findings.py`).
 
 One bug may violate several properties in a run: a lost vote elects two leaders, which lose a write, which a
-client misses. So a violation without a signature *may follow* from the one that is nearest to the cause, and
-then is no finding of its own, unless that one is a known finding with other consequences (`known.py`). A
-wrong answer never follows from a crash, nor an outage from a wrong answer. Of a real server nobody knows
-which violation follows from which, so each distinct one is a finding.
+client misses. So a violation without a signature may follow from the one that is nearest to the cause
+(`may_follow`), and then is no finding of its own, unless that one is a known finding with other consequences
+(`known.py`). A wrong answer never follows from a crash, nor an outage from a wrong answer. Of a real server
+nobody knows which violation follows from which, so each distinct one is a finding.
 
 A violation is a dict with a `kind`, a `summary` and `evidence`. The kind LIN means not linearizable. The
-evidence cites *notes*, which nodes write about their own state, or a *witness*: a few operations that no
+evidence cites notes, which nodes write about their own state, or a witness: a few operations that no
 order explains. `all_fingerprints` puts the leading violation first, and describes each distinct one.
 """
 
@@ -54,7 +54,7 @@ if TYPE_CHECKING:
 
 UNDER = "-under-"
 _EXTENDED = re.compile(rf"(.+-[0-9a-f]{{6}})(-[0-9a-f]{{4}})(?:-no-faults|{UNDER}(?!.*-with(?:out)?-).+)?")
-"""An ID with a signature. The groups are the short ID and the signature's digest.
+"""Matches the ID of a real server's failure. The groups are the short ID and the digest of its details.
 
 It leaves out the IDs with `-with-` or `-without-`, which `scope.py` gives to failures outside a scope.
 """
@@ -66,7 +66,10 @@ FIRST = ("BALLOT", "ES", "LM", "LC")
 They are two values in one ballot, two leaders in one term, logs that differ, and a lost committed entry.
 """
 CRASH, IN_NOTES, IN_HISTORY, OUTAGE, BROKEN_WORD = range(5)
-"""Where a violation shows, by distance from its cause. A broken word is nearest, but any harm says more."""
+"""The places where a violation can show, ordered by their distance from its cause.
+
+A broken invariant is nearest to the cause, but comes last, since any actual damage says more.
+"""
 
 
 @dataclass(frozen=True)
@@ -77,28 +80,31 @@ class Fingerprint:
     """Short and stable, such as `raft-lc-3f9a2c`."""
     kind: str
     shape: str
-    """The shape in words; equal shapes of one kind and system are one finding."""
+    """The evidence without names and values. Failures with equal shape, kind and system are one finding."""
     sentence: str
     """The summary of this failure's violation."""
     title: str = field(default="", compare=False)
     """What went wrong, in a few words (`titles.py`)."""
     former_ids: tuple[str, ...] = field(default=(), compare=False)
-    """The IDs that a crash had up to 0.8.0, and that `current_id` can't translate. They may be known."""
+    """The IDs that a crash had up to 0.8.0, and that `current_id` can't translate.
+
+    The user may have declared one of them known.
+    """
     symptom: str = field(default="", compare=False)
-    """What tells two bugs with this ID apart, once one of them is a known finding (`scope.py`)."""
+    """Wrong order or unwritten value: tells two bugs with this ID apart once one is known (`scope.py`)."""
     faults: tuple[str, ...] | None = field(default=None, compare=False)
-    """The faults that can have caused it. None stands for all faults of its run."""
+    """The faults that can have caused the failure. None stands for all faults of its run."""
     title_rank: int = field(default=0, compare=False)
     may_follow: bool = field(default=False, compare=False)
-    """Whether the leading violation of its run may have caused it."""
+    """Whether the failure may be a mere consequence of the first violation in its run's verdict."""
 
     @property
     def ranked_title(self) -> Title:
-        """Its title, to be compared with those of other runs."""
+        """The title with its rank, by which the most informative title among several runs is chosen."""
         return Title(self.title, self.title_rank)
 
     def failure(self, faults_of_run: Iterable[str]) -> Failure:
-        """Return the facts that are compared with the scope of a known finding."""
+        """Return the facts that decide whether a known finding covers this failure."""
         faults = faults_of_run if self.faults is None else self.faults
         return Failure(self.id, self.symptom, tuple(sorted(faults)), self.may_follow)
 
@@ -115,7 +121,7 @@ def fingerprint(system: str, violations: Sequence[Mapping[str, Any]]) -> Fingerp
 def _describe_violation(
     system: str, violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]
 ) -> Fingerprint:
-    """Return the fingerprint of one of a run's violations, with what the others add to it."""
+    """Return the fingerprint of one of a run's violations. The others may refine its title and symptom."""
     title = _choose_title(violation, violations)
     found = replace(_fingerprint_without_title(system, violation), title=title.text, title_rank=title.rank)
     if signature := violation.get("evidence", {}).get(SIGNATURE):
@@ -138,7 +144,10 @@ def _reads_an_unwritten_value(evidence: Mapping[str, Any]) -> bool:
 
 
 def _fingerprint_without_title(system: str, violation: Mapping[str, Any]) -> Fingerprint:
-    """Build a violation's ID from its shape and, if it has one, its signature."""
+    """Build a violation's ID from its evidence without names and values.
+
+    For a real server, the ID also has a digest of the violation's details, and the faults that it needs.
+    """
     kind = violation["kind"]
     shape = shape_of(violation, system)
     sentence = str(violation.get("summary", ""))
@@ -165,12 +174,15 @@ def _former_ids(short_id: str, violation: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
-    """Return the findings of a run as they are if none is known, that of `fingerprint` first."""
+    """Return the findings of a run, the main one first, without those that may merely follow from it.
+
+    This ignores which findings are known. `Marks.findings_in` takes that into account.
+    """
     return [found for found in all_fingerprints(system, violations) if not found.may_follow]
 
 
 def all_fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
-    """Return a fingerprint for each distinct violation of a run, that of `fingerprint` first."""
+    """Return a fingerprint for each distinct violation of a run, the one that decides its finding first."""
     distinct: dict[object, Fingerprint] = {}
     has_crashed = any(violation["kind"] == "CRASH" for violation in violations)
     ordered = _put_leading_first(violations)
@@ -181,7 +193,7 @@ def all_fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> li
         if is_outage_of_crashed_server and not is_leading:
             continue  # nobody restarts a server that has crashed
         if violation["kind"] == WORD and not is_leading:
-            continue  # it only explains the leading one, which may be a known finding
+            continue  # a broken invariant only explains the first violation, which may be known
         key = _key_within_run(system, violation)
         if key not in distinct:
             may_follow = not is_leading and not is_signed and _may_cause(ordered[0], violation)
@@ -206,13 +218,13 @@ def _is_signed(violation: Mapping[str, Any]) -> bool:
 
 
 def _may_cause(leading: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
-    """Return whether both violations are losses of safety, or both are crashes or outages."""
+    """Return whether one violation may cause the other: both break safety, or neither does."""
     of_safety = (IN_NOTES, IN_HISTORY)
     return (_where_it_shows(leading) in of_safety) == (_where_it_shows(other) in of_safety)
 
 
 def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
-    """Return the heading of a run: the titles of a server's findings, or else that of the leading one."""
+    """Return a failed run's heading: the titles of all its findings for a real server, else of the first."""
     found = fingerprints("", violations)
     titled = found if any(map(_is_signed, violations)) else found[:1]
     return capitalized("; ".join(dict.fromkeys(finding.title for finding in titled)))
@@ -221,8 +233,8 @@ def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
 def _choose_title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
     """Return the best title among the run's violations that have this one's kind and shape.
 
-    Without a signature, a crash or a violation in notes stands for the whole run. Its title then adds what
-    clients saw, as in "two leaders in term 3; clients saw: stale read".
+    Unless the run is of a real server, a crash or a violation in the nodes' notes stands for the whole run.
+    Its title then adds what clients saw, as in "two leaders in term 3; clients saw: stale read".
     """
     shape = _fingerprint_without_title("", violation).shape
     same_kind = [other for other in violations if other["kind"] == violation["kind"]]
@@ -243,7 +255,7 @@ def _choose_title(violation: Mapping[str, Any], violations: Sequence[Mapping[str
 
 
 def broader_ids(finding: str) -> list[str]:
-    """Return the shorter IDs that a finding's extends, the nearest first.
+    """Return the shorter IDs of which a finding's ID is a refinement, the longest first.
 
     For `db-lin-3f9a2c-81be-under-kill` they are `db-lin-3f9a2c-81be` and `db-lin-3f9a2c`.
     """
@@ -256,7 +268,10 @@ def broader_ids(finding: str) -> list[str]:
 
 
 def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
-    """Return the violation of a run that decides its finding."""
+    """Return the violation that decides a run's finding.
+
+    That is the first in time for a real server, and otherwise the one that is nearest to the cause.
+    """
     return _put_leading_first(violations)[0]
 
 

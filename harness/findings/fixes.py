@@ -36,7 +36,7 @@ def is_older_than_fix(remark: Remark, revision: str, store: Path) -> bool:
 
 
 def reopens(remark: Remark, at: str, revision: str, store: Path) -> bool:
-    """Return whether a failure `at` some time opens a finding again that was declared fixed.
+    """Return whether a failure, seen `at` a time in a `revision`, reopens a finding declared fixed.
 
     It does if its revision contains the fix. It doesn't if that is an ancestor of the fix, or lacks a fix
     that has reached the checkout since. Any other failure does if it is newer than the declaration.

@@ -1,6 +1,6 @@
 """Assigns each stored failure to its finding.
 
-A *failure* is one distinct violation of a run, and has the ID of its fingerprint. A *mark* is the user's
+A failure is one distinct violation of a run, and has the ID of its fingerprint. A mark is the user's
 entry for a finding in `findings.toml`. The final ID of a failure comes from three steps:
 
 1. `Marks.findings_of` applies what is known. A failure outside the scope of a known finding gets a longer ID,
@@ -9,7 +9,7 @@ entry for a finding in `findings.toml`. The final ID of a failure comes from thr
 3. A run that the user has split off (`runs`) moves its leading failure to the finding that lists it.
 
 Journals and merges name findings by the IDs that they had at the time. If the stored failures of such an ID
-have all got longer ones since, as by shrinking, the commonest of those is its *successor*.
+have all got longer ones since, as by shrinking, the old ID stands for the commonest of those.
 """
 
 from __future__ import annotations
@@ -49,11 +49,11 @@ class Grouping:
             for row in rows
             if before is None or row["started"] < before
         }
-        """By the path of their run, the oldest first."""
+        """The failures of each run, by the run's path, the oldest run first."""
         stored = {failure.finding for failures in self.failures.values() for failure in failures}
         self.marks = Marks(read_remarks(index.store), today, stored)
         self.of_runs: dict[str, list[str]] = {}
-        """The finding of each of those failures."""
+        """For each run's path, the ID of the finding of each of its failures."""
         self._successors: dict[str, Counter[str]] = defaultdict(Counter)
         """For each ID that stored failures have or had, how many of them belong to which finding today."""
         for path, failures in self.failures.items():
@@ -82,7 +82,11 @@ class Grouping:
         return list(dict.fromkeys(self.of_runs.get(path or "") or map(self.of_id, recorded)))
 
     def _successor(self, name: str) -> str:
-        """If all stored runs of an ID have got another, as by shrinking, return the commonest of those."""
+        """Return the ID that stands for `name` today.
+
+        That is `name`, unless all its stored runs have got other IDs, as by shrinking. Then it is the
+        commonest.
+        """
         successors = self._successors.get(name)
         return name if not successors or name in successors else successors.most_common(1)[0][0]
 

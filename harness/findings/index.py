@@ -37,12 +37,12 @@ if TYPE_CHECKING:
 
 INDEX = "index.sqlite"
 VERDICTS = ("invalid", "unknown", "damaged", "running", "missed", "valid")
-"""Worst first. `missed`: valid, but a bound that was asked for was not reached."""
+"""The verdicts of runs, the worst first. `missed` is a valid run that missed a performance bound."""
 MTIME_SETTLE_NS = 2_000_000_000
 """Nanoseconds. A folder modified this recently may change again within one tick of its clock."""
 
 SORT = ("system", "bugs", "verdict", "fault", "moment")
-"""The columns of the precomputed counts. The fault "" counts all runs."""
+"""The columns by which the table `totals` counts runs. Its rows with the fault "" count all runs."""
 
 
 def _counting_trigger(table: str, event: str) -> str:
@@ -89,7 +89,7 @@ CREATE TABLE totals ({", ".join(SORT)}, runs INTEGER, PRIMARY KEY ({", ".join(SO
 CREATE TABLE folders (name TEXT PRIMARY KEY, changed INTEGER);
 {TABLES}"""  # noqa: S608  as above
 VERSION = crc32(SCHEMA.encode()) >> 1
-"""An index with other tables is of another version. SQLite keeps 31 bits."""
+"""The index's version: a checksum of the schema, cut to the 31 bits that SQLite keeps."""
 
 
 @dataclass(frozen=True)
@@ -148,10 +148,10 @@ class Query:
 
 
 class Index:
-    """The index of one store, open.
+    """An open connection to the SQLite index of a store's runs.
 
-    It is kept in memory where its file can't be written, and where there is no run: a mistaken path gets no
-    file.
+    The index is kept in memory if its file can't be written. The same goes for a store without runs, so that
+    no file is created under a mistyped path.
     """
 
     def __init__(self, store: Path) -> None:
@@ -234,7 +234,7 @@ class Index:
     def find(
         self, query: Query, *, limit: int = -1, offset: int = 0, oldest_first: bool = False
     ) -> list[dict[str, Any]]:
-        """Return the runs that a query wants, the newest first."""
+        """Return the runs that match a query, by default the newest first."""
         condition, values = query.condition()
         order = "started, path" if oldest_first else "started DESC, path DESC"
         return self.ask(
@@ -255,12 +255,12 @@ class Index:
         return [dict(zip(names, row, strict=True)) for row in rows]
 
     def count_unstored(self) -> dict[tuple[str, str], int]:
-        """Count the runs that left only a line, by system and fault; all of them under the fault ""."""
+        """Count the runs that left only a journal line, by system and fault. The fault "" counts all."""
         rows = self._database.execute("SELECT system, fault, sum(runs) FROM tried GROUP BY system, fault")
         return {(system, fault): runs for system, fault, runs in rows}
 
     def count(self, query: Query, *by: str) -> dict[tuple[str, ...], int]:
-        """Count the runs that a query wants by columns: of a run, or `fault` and `moment`."""
+        """Count the runs that match a query, grouped `by` columns of `runs`, or `fault` and `moment`."""
         condition, values = query.condition()
         columns = ", ".join(by)
         by_fault = bool({"fault", "moment"} & {*by})
@@ -317,7 +317,10 @@ def _require_writable(database: sqlite3.Connection) -> None:
 
 
 def _may_be_counted(entry: os.DirEntry[str]) -> bool:
-    """Leave out what stands for another run: a shrunk one, and `latest`, which a zip file makes a copy of."""
+    """Return whether a directory may be a run of its own.
+
+    A shrunk copy of a run is not. Nor is the link `latest`, which becomes a copy when a store is zipped.
+    """
     return (
         entry.is_dir(follow_symlinks=False) and entry.name != "latest" and not entry.name.endswith(RUN_SUFFIX)
     )

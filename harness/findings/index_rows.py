@@ -5,7 +5,7 @@ the injected faults (`_Record`), and `verdict.json` the result (`_Verdict`). The
 the fields that a row needs, so that decoding skips the rest.
 
 A row gets more columns as more can be read. A damaged run has only a reason, and an unchecked one also its
-options. A checked one adds its measurements, and the *fingerprint* of its leading violation: the ID, kind and
+options. A checked one adds its measurements, and the fingerprint of its leading violation: the ID, kind and
 title of its finding. The fingerprints of further violations are JSON in `other_findings`.
 """
 
@@ -118,9 +118,9 @@ _VERDICT = Decoder(_Verdict)
 
 
 def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, str], int]]:
-    """Return a run's row, and how often each fault struck at each moment.
+    """Return a run's row for the index, and how often each fault was injected at each moment.
 
-    A *moment* is the effect that triggered the fault, such as `send vote`. It is `planned` for a fault at a
+    The moment is the effect that triggered the fault, such as `send vote`. It is `planned` for a fault at a
     set time, and `all along` for a network that was lossy or hostile throughout.
     """
     try:
@@ -197,7 +197,7 @@ def _columns_of_unchecked_run(directory: RunDirectory) -> dict[str, Any]:
 
 
 def _columns_of_findings(system: str, spec: _Spec, verdict: _Verdict) -> dict[str, Any]:
-    """Return the columns with the fingerprints of a run's violations. Without a violation they are blank."""
+    """Return the index columns that describe a run's findings. Without a violation they are blank."""
     violations = to_builtins(verdict.violations)
     leading, *others = all_fingerprints(system, violations) or [NOTHING]
     planned = _planned_faults(spec)

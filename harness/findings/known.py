@@ -2,13 +2,13 @@
 
 Searches ask this of each failing run, and the catalog of each stored one, so the two always agree.
 
-A *mark* (a `Remark`) is the user's entry for one finding in `findings.toml`: known until some day, fixed, or
-the same as another. A known finding excuses only the failures within its *scope*: those with its symptom, in
+A mark (a `Remark`) is the user's entry for one finding in `findings.toml`: known until some day, fixed, or
+the same as another. A known finding covers only the failures within its scope: those with its symptom, in
 runs with the faults that it needs. IDs grow at their end as more is known about a failure:
 
     db-lin-3f9a2c                   the symptom
     db-lin-3f9a2c-81be              a real server's failure, with a digest of its details
-    db-lin-3f9a2c-81be-under-kill   the same after *shrinking*, which found the faults that it needs
+    db-lin-3f9a2c-81be-under-kill   the same after shrinking, which found the faults that it needs
     db-lin-3f9a2c-without-kill      a failure outside the scope of the known `db-lin-3f9a2c`
 
 The second and third use the mark of a shorter ID, unless they have their own. The last is a separate finding.
@@ -38,23 +38,26 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Marks:
-    """The marks of a store and of the checkout, on one day."""
+    """What the user has declared about findings (known, fixed, merged), as it stands on one day.
+
+    The declarations come from the store's `findings.toml` and the checkout's `splitbrain-findings.toml`.
+    """
 
     remarks: Mapping[str, Remark] = field(default_factory=dict)
     today: dt.date = dt.date.min
     stored: Collection[str] = ()
     """The IDs of the stored failures, of which some may have been shrunk."""
     gone: Mapping[str, Night] = field(default_factory=dict)
-    """The last night on which each finding was *gone*: its replay passed."""
+    """For each finding, the last night on which its replay passed, so that it counted as gone."""
 
     @staticmethod
     def of_store(store: Path) -> Marks:
-        """Return today's marks. Raises UsageError if they can't be understood."""
+        """Read what the user has declared about a store's findings. Raises UsageError if it is invalid."""
         gone = last_gone_of_each(nights_of_this_branch(store))
         return Marks(read_remarks(store), dt.datetime.now(dt.UTC).date(), gone=gone)
 
     def with_known(self, known: Mapping[str, dt.date]) -> Marks:
-        """Return these marks and those of a campaign file, which has the last day of each finding."""
+        """Return a copy with a campaign file's known findings added. `known` has their expiry dates."""
         added = {
             name: structs.replace(self.remarks.get(name, Remark()), known_until=until)
             for name, until in known.items()
@@ -63,7 +66,10 @@ class Marks:
         return replace(self, remarks={**self.remarks, **added})
 
     def mark_of(self, finding: str, former_ids: Sequence[str] = ()) -> Remark:
-        """Return a finding's mark, or else that of an earlier or a shorter ID. A scope alone is skipped."""
+        """Return the user's entry for a finding, or else that for a former or a shorter ID of it.
+
+        An entry that only narrows which failures a finding covers is skipped.
+        """
         remarks = (self.remarks.get(name) for name in (finding, *former_ids, *broader_ids(finding)))
         return next((remark for remark in remarks if remark and remark.says_more_than_scope), Remark())
 
@@ -78,7 +84,7 @@ class Marks:
         return not mark.fixed_by and mark.known_until is not None and self.today <= mark.known_until
 
     def scope_of(self, finding: str) -> Scope | None:
-        """Return the scope of a finding's mark, if that has been found out."""
+        """Return which symptoms and faults a known finding covers, or None if that is undetermined."""
         # A mark that holds for a longer ID brings its scope along.
         for name in (finding, *broader_ids(finding)):
             remark = self.remarks.get(name, Remark())
@@ -97,7 +103,7 @@ class Marks:
         return finding
 
     def findings_of(self, failures: Sequence[Failure]) -> list[str]:
-        """Return the finding of each violation of a run. A consequence has that of the first."""
+        """Return the finding of each violation of a run. A consequence of the first gets the first's."""
         findings = [self.finding_of(failure) for failure in failures]
         scope = (self.scope_of(findings[0]) if findings else None) or Scope()
         return [
@@ -108,7 +114,10 @@ class Marks:
     def findings_in(
         self, system: str, violations: Sequence[Mapping[str, Any]], faults: Collection[str]
     ) -> list[Fingerprint]:
-        """Return the findings of a run with these violations and faults. To excuse it, each must be known."""
+        """Return the findings of a run with these violations and faults.
+
+        The run fails its test unless each of them is known.
+        """
         found = all_fingerprints(system, violations)
         names = self.findings_of([fingerprint.failure(faults) for fingerprint in found])
         distinct: dict[str, Fingerprint] = {}
@@ -121,7 +130,7 @@ class Marks:
         return _rename(fingerprint, self.finding_of(fingerprint.failure(faults)))
 
     def _shrunk_finding(self, failure: Failure) -> str | None:
-        """Return the shrunk finding that an unshrunk failure joins, because it had the faults of that one.
+        """Return the shrunk finding that an unshrunk failure joins: one whose faults its run also had.
 
         For example, `X` in a run with a kill and a pause joins `X-under-kill`. If `X-under-pause` exists too,
         the choice is unclear, and it joins the first only if both are known.
@@ -141,7 +150,7 @@ NO_MARKS = Marks()
 
 
 def has_expired(mark: Remark, gone: Night | None) -> bool:
-    """Return whether a finding was `gone` after it was declared known, which ends its being known."""
+    """Return whether a finding was `gone` after it was declared known, which makes the mark expire."""
     if gone is None or mark.known_at is None:
         return gone is not None
     marked_at = mark.known_at.replace(tzinfo=mark.known_at.tzinfo or dt.UTC)
@@ -160,6 +169,9 @@ def _shrunk_to(finding: str) -> list[str]:
 def known_findings(
     store: Path, former_ids: Callable[[str], Sequence[str]] = lambda _: ()
 ) -> Callable[[str], bool]:
-    """Return `Marks.is_known` for a store. `former_ids` gives those of a finding's `Fingerprint`."""
+    """Return a function that tells by its ID whether a finding is known today in a store.
+
+    `former_ids` returns the IDs that earlier releases gave to a finding.
+    """
     marks = Marks.of_store(store)
     return lambda finding: marks.is_known(finding, former_ids(finding))

@@ -1,7 +1,7 @@
-"""The one order of a verdict's violations. Every command, page and remark leads with the first.
+"""Decides which violation of a verdict leads: the one that every command and page shows first.
 
-A *check* is the result of one checker, with its violations. A *witness* is the few operations that prove a
-violation. A *finding* is all failures that look like the same bug. It has an ID and a title, and a failed run
+A check is the result of one checker, with its violations. A witness is the few operations that prove a
+violation. A finding is all failures that look like the same bug. It has an ID and a title, and a failed run
 is filed under one finding. The leading violation is chosen in two steps.
 
 First, `fingerprint.nearest` picks the violation that decides the run's finding. Of a real server that is the
@@ -10,7 +10,7 @@ then one in the history, and then an outage.
 
 Second, `put_clearest_first` may replace it by an equivalent one that is easier to follow:
 
-- For a *missed write*, such as a stale read, the witness with ordinary values and the fewest operations
+- For a missed write, such as a stale read, the witness with ordinary values and the fewest operations
   leads. It must have the same finding, so this never changes a finding's ID. A real server's is not replaced.
 - For an anomaly of isolation in a history file, the shortest cycle (`circle`) of the same class leads. A file
   has no finding that could change.
@@ -34,17 +34,17 @@ if TYPE_CHECKING:
     from splitbrain.checkers.result import CheckResult, Violation
 
 UNUSUAL_VALUE = re.compile(r"\w{8}|-\d|\\|''")
-"""A long or negative number, and a long, escaped or empty text."""
+"""Matches values that make a witness hard to read: long or negative numbers, long, escaped or empty texts."""
 
 
 def leading_check(checks: Sequence[CheckResult]) -> CheckResult:
-    """Return the check whose first violation leads. Some check must have one."""
+    """Return the check whose first violation should open the verdict. Some check must have a violation."""
     failed = [check for check in checks if check.violations]
     return failed[_nearest([check.violations[0] for check in failed])]
 
 
 def put_clearest_first(check: CheckResult, *, is_of_file: bool = False) -> CheckResult:
-    """Return a check that begins with its leading violation, and whose reason tells of that one."""
+    """Return a check's result with the violation to show first in front, and a reason that describes it."""
     violations = check.violations
     leading = violations[_nearest(violations)]
     if _is_missed_write(leading) and not _is_of_real_server(leading):
@@ -73,12 +73,12 @@ def _is_missed_write(violation: Violation) -> bool:
 
 
 def _is_of_real_server(violation: Violation) -> bool:
-    """Return whether a real server violated it. `judging/signatures.py` gives only those a signature."""
+    """Return whether a violation is of a real server. `judging/signatures.py` marks only those."""
     return SIGNATURE in violation.evidence
 
 
 def _simplest_missed_write(leading: Violation, violations: Sequence[Violation]) -> Violation:
-    """Return the easiest witness of the same finding as `leading`, which is one of the `violations`."""
+    """Return the easiest to read of the `violations` that have the same finding as `leading`."""
     missed_writes = [violation for violation in violations if _is_missed_write(violation)]
     same_finding = [violation for violation in missed_writes if _have_same_finding(violation, leading)]
     return min(_fitting_the_title(same_finding), key=_difficulty)
@@ -97,7 +97,7 @@ def _fitting_the_title(witnesses: Sequence[Violation]) -> list[Violation]:
 def _have_same_finding(one: Violation, other: Violation) -> bool:
     """Return whether two missed writes of one run get the same ID, whatever the system is.
 
-    Without a signature, an ID is made of the system, the kind of violation and its *shape*: the evidence
+    Without a signature, an ID is made of the system, the kind of violation and its shape: the evidence
     without names and values. For some systems the shape also has the reasons of the cycle's edges. The
     system is not known here, so those reasons are always compared.
     """

@@ -1,6 +1,6 @@
 """Reads and writes `findings.toml`, in which the user declares findings known, fixed, merged or split.
 
-The entry of one finding is its *mark*, and is read into a `Remark`. `splitbrain findings` writes the file,
+The entry of one finding is its mark, and is read into a `Remark`. `splitbrain findings` writes the file,
 which is in the store, and so may you:
 
     version = 1
@@ -10,7 +10,7 @@ which is in the store, and so may you:
     known-at = 2026-12-20T08:00:00Z # if the finding is gone after that, it is no longer known
     why = "ticket 12"
     needs = [["kill"], ["partition", "pause"]]   # only in runs with a kill, and a partition or a pause
-    consequences = ["raft-lin-6c137d"]           # further violations that it excuses in those runs
+    consequences = ["raft-lin-6c137d"]           # further violations that it covers in those runs
 
     [raft-es-1e1e68]
     fixed-by = "4fe1c22"            # a run that shows it since brings it back
@@ -53,7 +53,10 @@ IN_REPOSITORY = "splitbrain-findings.toml"
 class Remark(
     Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True, rename="kebab"
 ):
-    """One finding's entry in the file. The module's heading shows the fields."""
+    """What the user has declared about one finding: its entry in `findings.toml`.
+
+    The module's docstring shows the fields.
+    """
 
     known_until: dt.date | None = None
     known_at: dt.datetime | None = None
@@ -61,22 +64,28 @@ class Remark(
     fixed_by: str = ""
     fixed_at: dt.datetime | None = None
     same_as: str = ""
-    """The finding to which it belongs."""
+    """The ID of the finding into which the user has merged this one."""
     runs: tuple[str, ...] = ()
-    """Runs that are this finding, whatever they look like; paths within the store."""
+    """The runs that the user has assigned to this finding, whatever they look like, as paths in the store."""
     symptoms: tuple[str, ...] = ()
     needs: tuple[tuple[str, ...], ...] | None = None
-    """With `symptoms`, its *scope*: which failures it excuses (`scope.py`). None if not yet found out."""
+    """The faults that a run must have for this known finding to cover its failure: one of each tuple.
+
+    It is None if that has not been found out yet. `symptoms` narrows the finding further (`scope.py`).
+    """
     consequences: tuple[str, ...] | None = None
 
     @property
     def says_more_than_scope(self) -> bool:
-        """Whether it has any field but its scope, which alone only narrows a finding known elsewhere."""
+        """Whether the entry does more than narrow which failures the finding covers.
+
+        An entry that doesn't only adds to a finding that is declared known elsewhere.
+        """
         return replace(self, symptoms=(), needs=None, consequences=None) != Remark()
 
 
 def repository_file() -> Path:
-    """Return the file with the marks of the current checkout. A new one belongs at its top."""
+    """Return the path of the checkout's `splitbrain-findings.toml`, at its top if there is none yet."""
     here = Path.cwd()
     top = checkout_of(here) or here
     files = (folder / IN_REPOSITORY for folder in (here, *here.parents) if folder.is_relative_to(top))
@@ -84,7 +93,7 @@ def repository_file() -> Path:
 
 
 def read_remarks(store: Path) -> dict[str, Remark]:
-    """Return the marks of a store and of the current checkout, by finding.
+    """Return the user's entries about findings, by ID, from a store and from the current checkout.
 
     Raises:
         UsageError: the file can't be read, or says what can't be understood; the sentence tells where.
@@ -146,7 +155,7 @@ def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
         same_as = current_id(first.same_as)
         runs = tuple(dict.fromkeys((*first.runs, *remark.runs)))
         if first is not remark and first.known_until and remark.known_until:
-            first = _excusing_both(first, remark)
+            first = _covering_both(first, remark)
         combined[finding] = replace(first, same_as="" if same_as == finding else same_as, runs=runs)
     # Merges of old IDs may now form a chain or a cycle. Point each at the end of its chain.
     for finding, remark in combined.items():
@@ -159,8 +168,8 @@ def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
     return combined
 
 
-def _excusing_both(one: Remark, other: Remark) -> Remark:
-    """Combine two known findings into one with both scopes, which lasts until the later of their days.
+def _covering_both(one: Remark, other: Remark) -> Remark:
+    """Combine two known findings into one that covers what either does, and expires with the later one.
 
     An expired one adds nothing. The needs [["kill"]] and [["pause"]] become [["kill", "pause"]], which either
     fault meets.
@@ -196,7 +205,7 @@ def change_remark_in(path: Path, finding: str, **said: Any) -> None:
             path.read_text(encoding="utf-8-sig") if path.exists() else f"version = {VERSION}\n"
         )
         # Entries under the finding's old IDs are replaced by one under today's.
-        for old in [each for each in document if current_id(each) == finding != each]:
+        for old in [marked_id for marked_id in document if current_id(marked_id) == finding != marked_id]:
             del document[old]
             said = asdict(marked) | said
         entry = document.setdefault(finding, tomlkit.table())

@@ -1,6 +1,6 @@
 """What became of each finding from night to night, kept in the store's `findings/nights.jsonl`.
 
-A *campaign* is a long series of test runs, usually one each night. A `Night` is what it saw of one finding.
+A campaign is a long series of test runs, usually one each night. A `Night` is what it saw of one finding.
 A campaign appends a line when it has replayed a finding, and another when it ends. The later line replaces
 the earlier. `splitbrain findings replay` appends lines that belong to no campaign.
 """
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 NIGHTS = "findings/nights.jsonl"
 
 Change = Literal["new", "still failing", "returned", "gone", "not seen", "not replayed"]
-"""`not seen`: its replay passed, but that proves too little to call it gone."""
+"""What became of a finding in one night. `not seen`: its replay passed, but too few times to call it gone."""
 FAILING: tuple[Change, ...] = ("new", "still failing", "returned")
 
 
@@ -38,7 +38,7 @@ class Night(Struct, frozen=True, kw_only=True):
     revision: str = ""
     change: Change
     tries: int = 0
-    """The runs that its replay took."""
+    """How many runs were made to replay the finding."""
     reason: str = ""
     """What the replay showed, in a sentence."""
     showed: tuple[str, ...] = ()
@@ -46,10 +46,10 @@ class Night(Struct, frozen=True, kw_only=True):
     where: str | None = None
     """The failing run of the replay, within the store."""
     runs: int = 0
-    """How many of the campaign's own runs showed it, `of` how many. Replays are not among them."""
+    """How many of the campaign's own runs showed the finding, out of `of`. Replays are not counted."""
     of: int = 0
     plan: str = ""
-    """Identifies the real run that was replayed. So many replays have `shown` the finding, or `passed`."""
+    """Identifies the real run that was replayed. `shown` replays showed the finding, and `passed` passed."""
     shown: int = 0
     passed: int = 0
 
@@ -59,7 +59,7 @@ class Night(Struct, frozen=True, kw_only=True):
 
     @property
     def words(self) -> str:
-        """The change, with the number of tries where it rests on them."""
+        """The `change` as text for the user, with the number of tries if it is "not seen"."""
         if self.change != "not seen":
             return self.change
         return f"not seen in {self.tries:,} {'try' if self.tries == 1 else 'tries'}"
@@ -69,7 +69,7 @@ _LINE = Decoder(Night)
 
 
 def read_nights(store: Path) -> list[Night]:
-    """Return the nights of all findings, the oldest first."""
+    """Return what each campaign or replay saw of each finding of a store, the oldest first."""
     nights: dict[tuple[str, str], Night] = {}
     with suppress(FileNotFoundError, NotADirectoryError), (store / NIGHTS).open("rb") as lines:
         for line in lines:
@@ -82,7 +82,7 @@ def read_nights(store: Path) -> list[Night]:
 
 
 def record_nights(store: Path, nights: Iterable[Night]) -> None:
-    """Append to the nights of a store.
+    """Append what a campaign or replay saw of some findings to the store's `nights.jsonl`.
 
     Raises:
         UsageError: the store can't be written.

@@ -1,6 +1,6 @@
 """The finding of a system's outages that no run has proved, and that nothing explains.
 
-An outage is *unproved* if the system did not serve, but the run could not show that this was a violation.
+An outage is unproved if the system did not serve, but the run could not show that this was a violation.
 A campaign or a search only mentions one such outage. With a second it can't pass. It then records this
 finding as a `Night`, a line in the store's log of findings, so that the user can declare it known.
 
@@ -31,12 +31,15 @@ def outage_id(system: str) -> str:
 
 
 def is_outage_id(finding: str) -> bool:
-    """Return whether an ID is one of `outage_id`."""
+    """Return whether an ID is that of a system's unproved outages, as `outage_id` makes it."""
     return re.fullmatch(r".+-outage-[0-9a-f]{6}", finding) is not None
 
 
 def record_outages(store: Path, outages: Iterable[RunResult], campaign: str = "") -> None:
-    """Record a night for each system among some runs. Raises UsageError if the store can't be written."""
+    """Record runs with unproved outages in `nights.jsonl`, as one finding for each system.
+
+    Raises UsageError if the store can't be written.
+    """
     by_finding: dict[str, list[RunResult]] = {}
     for run in outages:
         by_finding.setdefault(outage_id(run.system), []).append(run)

@@ -29,14 +29,17 @@ CHANCE_OF_ERROR = 0.01
 
 
 class ReplayRate(NamedTuple):
-    """A bug has `shown` so often in so many `replays`. After its last failure there were more `passes`."""
+    """How often replays show a bug: `shown` times in `replays`, and then `passes` passes in a row."""
 
     shown: int = 0
     replays: int = 0
     passes: int = 0
 
     def after(self, *, shown: int, passed: int, has_failed: bool = False) -> ReplayRate:
-        """Return the rate after more replays. A series also ends if the bug `has_failed` in another run."""
+        """Return the rate after more replays, of which `shown` showed the bug and `passed` passed.
+
+        The series of passes also ends if the bug has shown in another run (`has_failed`).
+        """
         if shown or has_failed:
             return ReplayRate(self.shown + shown, self.replays + self.passes + shown + passed)
         return self._replace(passes=self.passes + passed)

@@ -1,6 +1,6 @@
 """Finds the run that goes with a replay file.
 
-A *replay file* is the JSON from which a failure is repeated. Its run is a directory, which is looked for
+A replay file is the JSON from which a failure is repeated. Its run is a directory, which is looked for
 beside the file under the file's name, and then around the file. A file `STORE/findings/ID.json` of an earlier
 release has neither, so it gets the store's first run with that finding and a copy of the system's `code`.
 """

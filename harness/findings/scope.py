@@ -1,19 +1,19 @@
 """The scope of a known finding: the symptoms and the faults of the bug that the user has accepted.
 
-A known finding *excuses* a failure, which then doesn't fail a test. Failures are grouped coarsely, so that
-one bug seldom has two findings. What is excused has to be narrower, or else a lost write after a kill would
-excuse every other lost write. A failure outside the scope is a finding of its own:
+A known finding covers a failure, which then doesn't fail a test. Failures are grouped coarsely, so that one
+bug seldom has two findings. What is covered has to be narrower, or else a lost write after a kill would cover
+every other lost write. A failure outside the scope is a finding of its own:
 
     mydb-lin-3f9a2c                         known: it needs a kill
     mydb-lin-3f9a2c-without-kill            the same symptom, in a run that had no kill
     mydb-lin-3f9a2c-with-unwritten-value    another symptom
 
 One fault can often take the place of another. A power cut also kills, and a lossy link also keeps messages
-from a node. So a bug needs a *group* of faults, which is named after its plainest member. A fault
+from a node. So a bug needs a group of faults, which is named after its plainest member. A fault
 names its groups in `acts_like`, or else is a group by itself.
 
-A known finding excuses a violation, never a run. It also excuses the *consequences* that its runs had when it
-was declared known, such as the stale read after a second leader, but only in runs that have the finding too.
+A known finding covers a violation, never a run. It also covers the consequences that its runs had when it was
+declared known, such as the stale read after a second leader, but only in runs that have the finding too.
 """
 
 from __future__ import annotations
@@ -36,14 +36,17 @@ _FAULTS_OF_ADAPTERS = {
     "stop": "splitbrain.faults.kinds.process:Stop",
     "upgrade": "splitbrain.servers.faults.upgrade:Upgrade",
 }
-"""These are not registered, since only adapters of servers have them."""
+"""Where to import the faults from that are not in the registry, since only server adapters have them."""
 
 Need = tuple[str, ...]
-"""Groups of faults, of which a bug needs at least one."""
+"""A requirement of a bug: the run must have a fault from at least one of these groups of similar faults."""
 
 
 def groups_of(faults: Iterable[str]) -> frozenset[str]:
-    """Return the groups to which some faults belong. Of `file.py:name@role`, only the name counts."""
+    """Return the groups of interchangeable faults to which some faults belong.
+
+    For example, a power cut also counts as a kill. Of `file.py:name@role`, only the name counts.
+    """
     groups: set[str] = set()
     for fault in faults:
         name = slug(fault.rpartition(":")[2].partition("@")[0])
@@ -53,31 +56,34 @@ def groups_of(faults: Iterable[str]) -> frozenset[str]:
 
 @cache
 def _acts_like(name: str) -> tuple[str, ...]:
-    """Ask an installed fault for its groups. A stored run must not make us load a user's file."""
+    """Return the faults that an installed fault can stand in for.
+
+    Only installed faults are asked, since a stored run must not make us load a user's file.
+    """
     reference = registry.registered_as("faults", name) or _FAULTS_OF_ADAPTERS.get(name)
     return tuple(resolve_name(reference).acts_like) if reference else ()
 
 
 class Failure(NamedTuple):
-    """The facts about one violation of a run that are compared with a `Scope`."""
+    """The facts about one violation of a run that decide whether a known finding covers it."""
 
     finding: str
-    """The ID of its fingerprint."""
+    """The ID of the violation's fingerprint."""
     symptom: str
     """`WRONG_ORDER` or `UNWRITTEN_VALUE` for a violation of linearizability, and otherwise empty."""
     faults: tuple[str, ...]
-    """The faults that can have caused it."""
+    """The faults that can have caused the violation."""
     may_follow: bool = False
-    """Whether the leading violation of its run may have caused it."""
+    """Whether the violation may be a mere consequence of the first one in its run's verdict."""
 
     @property
     def as_consequence(self) -> str:
-        """Its name among the consequences of another finding."""
+        """The name under which another known finding lists this violation among its `consequences`."""
         return self.finding + (WITH + UNWRITTEN_VALUE) * (self.symptom == UNWRITTEN_VALUE)
 
 
 class Scope(NamedTuple):
-    """A failure is within it if it has one of the `symptoms`, and meets each of the `needs`.
+    """Which failures a known finding covers: those with one of the `symptoms` that meet all the `needs`.
 
     The needs (("kill",), ("partition", "pause")) ask for a kill, and for a partition or a pause. Without
     `symptoms`, any symptom will do.
@@ -86,14 +92,14 @@ class Scope(NamedTuple):
     symptoms: tuple[str, ...] = ()
     needs: tuple[Need, ...] = ()
     consequences: tuple[str, ...] | None = None
-    """None if they have yet to be found out."""
+    """The IDs of further violations that the finding covers in its runs. None if not yet found out."""
 
     def explains(self, other: Failure) -> bool:
-        """Return whether a further violation of a run within the scope belongs to the same finding."""
+        """Return whether a further violation, in a run that shows the known finding, is covered with it."""
         return other.may_follow if self.consequences is None else other.as_consequence in self.consequences
 
     def difference(self, failure: Failure) -> str:
-        """Return what is added to the ID of a failure outside the scope, or "" for one within it."""
+        """Return "" if the known finding covers a failure, or else a suffix for its ID that says why not."""
         if self.symptoms and failure.symptom and failure.symptom not in self.symptoms:
             return f"{WITH}{failure.symptom}"
         groups = groups_of(failure.faults).union(failure.faults)  # a user's `needs` may name any fault
@@ -102,9 +108,9 @@ class Scope(NamedTuple):
 
     @property
     def sentence(self) -> str:
-        """Say in which runs a known finding with this scope is excused."""
+        """A sentence that tells the user in which runs a known finding with this scope covers its symptom."""
         also = f" In those runs, the same goes for {listed(self.consequences)}." if self.consequences else ""
         if not self.needs:
-            return f"No fault was shown to be needed, so this symptom is excused in every run.{also}"
+            return f"No fault was shown to be needed, so this symptom is covered in every run.{also}"
         needs = ", and ".join(f"a fault like {listed(need, 'or')}" for need in self.needs)
-        return f"This symptom is excused only in runs with {needs}.{also}"
+        return f"This symptom is covered only in runs with {needs}.{also}"

@@ -7,10 +7,10 @@
     in notes        the kinds of the notes, in the order in which the violation cites them. Of a lost entry or
                     diverging logs (LC, LM) it keeps nothing, since it is chance which note shows them
     a crash         the exception, and the innermost functions of the system's own code
-    a broken word   the name of the rule
+    an invariant    the name of the invariant that was broken
     an outage       nothing, not even whether the reads, the writes or all operations stopped
 
-The violation of a real server also has a *signature* with a finer shape, which `judging/signatures.py` has
+The violation of a real server also has a signature with a finer shape, which `judging/signatures.py` has
 stored with the run. For a wrong answer that shape begins with the operation that the witness blames and its
 outcome, as in `get nothing`. Two functions make it coarser again:
 
@@ -36,7 +36,9 @@ if TYPE_CHECKING:
 SIGNATURE = "signature"
 REPEATED = "repeated"
 MISSED_A_WRITE = ("read", "get", "read nothing", "get nothing", "cas applied", "cas refused")
-"""Signatures that are one finding: which operation meets a lost write, and what it finds, is chance.
+"""The forms of a real server's wrong answer that are grouped as one finding, a missed write.
+
+Which operation meets a lost write, and what it finds, is chance.
 
 One power cut leaves a young key empty and an older key with an old value. So two bugs that differ only in
 that share a finding, until shrinking shows that they need different faults.
@@ -49,12 +51,12 @@ CRASH_FRAMES = 3
 
 
 def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
-    """Return what is left of a violation without names and values."""
+    """Return a violation's shape: its evidence without names and values, by which failures are grouped."""
     evidence = violation.get("evidence", {})
     if violation["kind"] == "CRASH":
         return _shape_of_crash(evidence)
-    if word := evidence.get("word"):
-        return str(word)
+    if invariant := evidence.get("word"):
+        return str(invariant)
     if shape := SHAPES_OF_LOGS.get(violation["kind"]):
         return shape
     if notes := evidence.get("notes"):
@@ -97,7 +99,7 @@ def _shape_of_crash(evidence: Mapping[str, Any]) -> str:
 
 
 def grouped_shape(violation: Mapping[str, Any]) -> str:
-    """Return the shape by which a violation with a signature is grouped.
+    """Return the short description, such as "read", by which a real server's violation is grouped.
 
     A read of a value that nobody wrote is another bug than a missed write. Its witness is that read alone.
     """
@@ -109,7 +111,10 @@ def grouped_shape(violation: Mapping[str, Any]) -> str:
 
 
 def blamed_in(shape: str) -> str:
-    """Return what the operation did that a witness of this shape blames: `get nothing`, or `read`."""
+    """Return the operation that a real server's violation blames, with its outcome if there is one.
+
+    Examples are `get nothing` and `read`. `shape` is the violation's evidence without names and values.
+    """
     words = shape.split()
     names_an_outcome = len(words) > 1 and words[1] in ("nothing", "unwritten", "applied", "refused")
     return " ".join(words[:2] if names_an_outcome else words[:1])

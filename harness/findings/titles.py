@@ -5,17 +5,17 @@ stored evidence, so the runs of earlier releases have them too.
 
 A violation is a dict with a `kind` and `evidence`. Its title is the first of these that exists: a symptom
 read from the evidence (`_symptom`), the words for its kind (`BY_KIND`), and the kind itself. A wrong answer
-(the kind LIN) has a *witness*, a few operations that no order explains, in these fields of the evidence:
+(the kind LIN) has a witness, a few operations that no order explains, in these fields of the evidence:
 
     operations   the witness. Each has the `position` of its request in the history, and of its answer
                  (`complete`)
-    stuck        the position of the *blamed* operation, whose result can't be explained
+    stuck        the position of the blamed operation, whose result can't be explained
     start        the position of the operation at which the witness begins, or None for the initial state
     symptom      "lost write" or "stale read", if later operations show which it was
     value_from   where a value that nobody wrote to this key came from, if that is known
     title        the checker's own title, if it has one
 
-One finding has many witnesses, so each title has a *rank*, and the one that says most is shown.
+One finding has many witnesses, so each title has a rank, and the one that says most is shown.
 """
 
 from __future__ import annotations
@@ -40,9 +40,9 @@ UNWRITTEN = "read of a value that nobody wrote"
 BY_SOURCE = {"another-key": "read of another key's value", "refused-write": "refused write took effect"}
 NO_ORDER = "answers that contradict each other"
 VAGUE = {NO_ORDER: 0, MISSED_WRITE: 1}
-"""The ranks of the symptoms that say less than all others."""
+"""The ranks of the two vaguest titles. A finding shows the title with the highest rank among its runs."""
 PRECISE, SEEN_BY_CLIENTS, SHRUNK = 2, 4, 8
-"""The rank of all other symptoms, and what is added if a title says what clients saw, or names faults."""
+"""The rank of a title that is not vague, and the bonuses for saying what clients saw and naming faults."""
 CLIENTS_SAW, UNNOTICED = "; clients saw: ", "; no effect on clients was found"
 WORD = "WORD"
 INTERNAL = ("AGR", "BALLOT", "ES", "LC", "LM", "SMS", "VALIDITY", WORD)
@@ -51,7 +51,7 @@ READS = ("read", "get")
 OF_REGISTERS = frozenset({*READS, "write", "put", "append", "cas", "delete"})
 MAX_MESSAGE_CHARACTERS = 70
 _MODULES = re.compile(r"^([a-z_]+\.)+(?=[A-Z])")
-"""What stands before the name of an exception."""
+"""Matches the module path before the name of an exception."""
 BY_KIND = {
     "ADMIN": "confirmed change was not made",
     "AGR": "nodes decided on different values",
@@ -88,11 +88,14 @@ BY_KIND = {
     "VALIDITY": "chosen value that nobody proposed",
     WORD: "broken rule",
 }
-"""Other kinds, such as `lost-write` of a set, are words already."""
+"""The default title for each kind of violation. Other kinds, such as `lost-write`, are their own title."""
 
 
 class Title(NamedTuple):
-    """A title, and how much it says: the rank of its symptom, plus `SEEN_BY_CLIENTS` and `SHRUNK`."""
+    """A violation's title, and a rank that is higher the more the title says.
+
+    The rank is that of the symptom, plus `SEEN_BY_CLIENTS` and `SHRUNK` where they apply.
+    """
 
     text: str
     rank: int = 0
@@ -120,7 +123,7 @@ def best_title(titles: Iterable[Title]) -> Title:
 
 
 def agreeing_with_title(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Return the witnesses of one finding that have its title, or a vaguer one."""
+    """Return those violations of one finding whose title is the finding's best, or a vaguer one."""
     best = best_title(map(ranked_title, violations))
     return [found for found in violations if (own := ranked_title(found)) == best or own.rank < best.rank]
 
