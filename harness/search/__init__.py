@@ -5,11 +5,11 @@ states, finds only one of the bugs of `benchmarks/planted_bugs/studied` that pla
 time. Short cases of about 2 s, with a few power cuts each, are left out too: they show few bugs, and would
 take time from the search for the others.
 
-A chase comes beside a seed's usual case, in every third seed, since replacing those cases lost a bug that
-they had found. The runs, milestones and states that a search counts come only from the usual cases. Python
-programs get no chases.
+Every third seed also has a chase, a case whose fault follows the node that serves the clients. It comes
+beside the seed's usual case, since replacing those cases lost a bug that they had found. The runs, milestones
+and states that a search counts come only from the usual cases. Python programs get no chases.
 
 A search with a time limit of S seconds can take longer, because its preparations have limits of their own.
-The pilot runs get S seconds, or at least 10 s for node classes. The check of determinism and the first run
-each get S + 30 s.
+The pilot runs, which learn the system's messages, get S seconds, or at least 10 s for node classes. The check
+of determinism and the first run each get S + 30 s.
 """

@@ -32,10 +32,10 @@ if TYPE_CHECKING:
 
 RUNS = 6
 REPEATED = 4
-"""Number of recorded processes that are repeated. Those with the most steps are chosen."""
+"""How many of the recorded processes are run again for the checks. Those with the most steps are chosen."""
 
 SHOWN = 300
-"""Characters of an event or effect in a message."""
+"""The most characters of an event or effect that an error message shows."""
 
 HELLO = "starts and answers hello"
 EFFECTS = "answers every event with valid effects"
@@ -66,7 +66,7 @@ class _Incarnation:
 
 
 class _BrokenError(Exception):
-    """A rule does not hold."""
+    """The program has broken a rule of the lockstep protocol."""
 
 
 def check_conformance(system: str, runs: int = RUNS) -> list[Result]:
@@ -79,7 +79,7 @@ def check_conformance(system: str, runs: int = RUNS) -> list[Result]:
     classes = next(iter(space.resolved.values())).classes.values()
     if not any_can(classes, OWN_PROCESS):
         raise UsageError(f"{system} has no lockstep program; name one as ./program:lockstep.")
-    results = {each.rule: each for each in _results(space, list(classes), runs)}
+    results = {result.rule: result for result in _results(space, list(classes), runs)}
     return [results.get(rule, Result(rule, None, "an earlier rule failed")) for rule in RULES]
 
 
@@ -140,8 +140,8 @@ def _record(space: Space, seed: int, incarnations: list[_Incarnation]) -> bool:
     case = draw(space, seed)
     resolved = space.resolve(case)
     classes = {
-        role: recording(each) if issubclass(each, Lockstep) else each
-        for role, each in resolved.classes.items()
+        role: recording(node_class) if issubclass(node_class, Lockstep) else node_class
+        for role, node_class in resolved.classes.items()
     }
     outcome = simulate(case, replace(resolved, classes=classes))
     if outcome.exits:
@@ -214,17 +214,17 @@ def _exits(incarnation: _Incarnation, launch: Callable[[], Process]) -> None:
 def _records(incarnation: _Incarnation) -> list[Json]:
     """Return a node's log at the end of an incarnation."""
     records = list(incarnation.events[0]["records"])
-    for effect in (each for effects in incarnation.answers for each in effects):
+    for effect in (answered for effects in incarnation.answers for answered in effects):
         if isinstance(effect, Persist):
             records.append(parse(effect.record))
         elif isinstance(effect, Replace):
-            records = [parse(each) for each in effect.records]
+            records = [parse(record) for record in effect.records]
     return records
 
 
 def _compare(event: dict[str, Json], *answers: tuple[str, list[Effect]]) -> None:
     """Raise `_BrokenError`, with the first effect that differs, unless two answers to an event are equal."""
-    texts = [[repr(each) for each in effects] for _, effects in answers]
+    texts = [[repr(effect) for effect in effects] for _, effects in answers]
     if texts[0] == texts[1]:
         return
     at = next(

@@ -1,10 +1,10 @@
 """Systematic crash testing: a kill and a power cut after each effect of a small scenario.
 
-A node may crash after any effect: a write, a sync, a message or a reply. The window in which a crash
-does harm may be one effect wide, and random times rarely hit it. So the scenario runs once to count its
-effects (the census), and then once for each point, identically up to a crash there. Points with small
-ordinals come first. They include the rare effects of every node, such as votes and snapshots, so a search
-that is cut short has still tried every kind.
+A node may crash after any effect: a write, a sync, a message or a reply. The window in which a crash does
+harm may be one effect wide, and random times rarely hit it. So the scenario runs once to count its effects,
+and then once for each point, identically up to a crash there. Points with small ordinals come first. They
+include the rare effects of every node, such as votes and snapshots, so a search that is cut short has still
+tried every kind.
 """
 
 from __future__ import annotations
@@ -44,7 +44,10 @@ SCENARIO_RATE = 15.0
 """Duration and operations per second of the default scenario."""
 
 WARY = 3
-"""Cluster size of the scenario, if the system allows it. Each of three nodes is in all majorities but one."""
+"""Cluster size of the default scenario, if the system allows it.
+
+Each of three nodes is in all majorities but one.
+"""
 
 
 class Crash(NamedTuple):
@@ -55,7 +58,7 @@ class Crash(NamedTuple):
     summary: str
     run: RunResult
     case: RunSpec
-    """What was run: the case with that point, or its follow-up."""
+    """What was run: the case with this crash point, or its longer repeat if it had an unproved outage."""
 
 
 @dataclass(frozen=True)
@@ -95,7 +98,7 @@ class CrashTask:
 
 def scenario(space: Space, seed: int = 0) -> RunSpec:
     """Return a small case of a system without faults: an election or so, and some operations."""
-    sizes = {role: WARY if WARY in each else each[0] for role, each in space.sizes().items()}
+    sizes = {role: WARY if WARY in allowed else allowed[0] for role, allowed in space.sizes().items()}
     case = RunSpec(
         system=space.system,
         bugs=space.bugs,

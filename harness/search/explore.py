@@ -1,7 +1,7 @@
 """The loop of a search: runs many seeds on all cores, and counts them in the order of their numbers.
 
-A run is a pure function of its seed. So the result depends on
-the first seed and the number of runs alone, and not on how many processes share the work.
+A run is a pure function of its seed. So the result depends on the first seed and the number of runs alone,
+and not on how many processes share the work.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
 
 PILOT_SECONDS = 10.0
 STARTUP_SECONDS = 30.0
-"""Minimum seconds allowed for the pilot runs of node classes, and for starting other processes."""
+"""Minimum seconds allowed for the pilot runs before a search of node classes, and for starting processes."""
 
 LAST_RUN_SECONDS = 1.0
 """How long a search waits for its last run, or a program's last pilot run, after the time is over."""
@@ -48,7 +48,9 @@ def search_task(
     seconds: float | None = None,
     progress: Callable[[float], object] = lambda _seconds: None,
 ) -> Task:
-    """Make the pilot runs, and return the task of a search whose time limit is `seconds`.
+    """Return the task of a search whose time limit is `seconds`.
+
+    A few pilot runs are made first, to learn which messages and effects the system has.
 
     `progress` is called with the seconds so far, also in the middle of a pilot run.
 
@@ -165,7 +167,7 @@ def explore(
 
 @contextmanager
 def _ending_early(search: SearchResult) -> Iterator[None]:
-    """Record in a search what has ended it, so that its report is not lost."""
+    """Record an interrupt or an error in the search's result, so that what it has found is still reported."""
     try:
         yield
     except StuckError as error:

@@ -1,6 +1,6 @@
 """Search coverage: the cluster sizes and faults that were tried, and whether new states still appear.
 
-A *state* is abstract: a kind of event that a node noted, with its flags, or two such events in a row on one
+A state is abstract: a kind of event that a node noted, with its flags, or two such events in a row on one
 node. Numbers and names are left out, so a system has finitely many, and a search that is long enough stops
 finding any. The count means something only if the nodes write several kinds of note of their own.
 """
@@ -30,7 +30,7 @@ FRAMEWORK_NOTES = frozenset(
     {"started", "dropped", "torn-tail-dropped", "closed", "routed", "reconnected", "disconnected"}
     | {"exception", "ignored_option", "preempted", "split_read"}
 )
-"""The kinds of note that splitbrain writes for any node. They say nothing of a protocol."""
+"""The kinds of note that splitbrain writes for any node. They say nothing about the protocol under test."""
 
 LEAST_RUNS = 100
 """Minimum runs for a valid search. Many seeded bugs fail only one run in fifty."""
@@ -45,11 +45,11 @@ def too_few(runs: int) -> str:
 
 
 def states_of(outcome: SimulatedOutcome) -> frozenset[State]:
-    """Return the states that a run reached."""
+    """Return the abstract states of a run: each kind of note with its flags, and each pair in a row."""
     found: set[State] = set()
     for notes in outcome.notes.values():
         events = [
-            (note.kind, *[each for each in note.fields.items() if type(each[1]) is bool]) for note in notes
+            (note.kind, *[item for item in note.fields.items() if type(item[1]) is bool]) for note in notes
         ]
         found.update(events)
         found.update(pair for pair in set(pairwise(events)) if pair[0] != pair[1])
@@ -77,7 +77,10 @@ class Extent:
             self.first[state] = min(run, self.first.get(state, run))
 
     def to_json(self, system: type[System]) -> dict[str, Any]:
-        """Return it as plain data. `late_states` are those that only the second half of the runs reached."""
+        """Return the coverage as plain data.
+
+        `late_states` were reached only in the second half of the runs.
+        """
         half = self.sizes.total() / 2
         return {
             "nodes": {str(nodes): runs for nodes, runs in sorted(self.sizes.items())},

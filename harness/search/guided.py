@@ -1,4 +1,4 @@
-"""A Hypothesis strategy for cases, and the search by the signature that it had in this module."""
+"""A Hypothesis strategy for cases, and `explore` with the signature that earlier releases had here."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ features = states_of
 
 
 def cases(space: Space) -> st.SearchStrategy[RunSpec]:
-    """Return cases of a space. Each part, such as its load or its plan, is drawn from a number of its own."""
+    """Return a Hypothesis strategy for cases. Each part of a case, such as its load, has its own seed."""
     numbers = st.fixed_dictionaries({part: st.integers(0, LARGEST) for part in PARTS})
     return numbers.map(lambda seeds: draw(space, seeds))
 
@@ -32,5 +32,5 @@ def cases(space: Space) -> st.SearchStrategy[RunSpec]:
 def explore(task: Task, **options: Any) -> tuple[SearchResult, dict[int, RunSpec]]:
     """Return the result of `search.explore`, and the cases that did not pass."""
     result = search(task, **options)
-    failing = sorted({*(each.seed for each in result.findings), *result.unrepeated, *result.undecided})
+    failing = sorted({*(run.seed for run in result.findings), *result.unrepeated, *result.undecided})
     return result, {seed: result.case(seed) for seed in failing}

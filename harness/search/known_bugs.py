@@ -1,14 +1,15 @@
-"""Finds out the scope of a known finding (`findings/scope.py`) from the runs that have shown it.
+"""Works out which failures a known finding covers, its scope (`findings/scope.py`), from its runs.
 
-A *finding* is a set of failures that look alike. A *known* one has been accepted by the user, and excuses the
+A finding is a set of failures that look alike. A known one has been accepted by the user, and covers the
 failures within its `Scope`. `Marks` holds the user's known findings. A scope has three parts:
 
     symptoms       what the violations looked like
-    needs          the faults that a run must have had. Each `Need` lists *groups*, of which one is enough.
+    needs          the faults that a run must have had. Each `Need` lists groups, of which one is enough.
                    A group holds the faults that can replace each other: a power cut is in the group "kill"
-    consequences   other violations that followed in the same runs, and are excused with it
+    consequences   other violations that followed in the same runs, and are covered with it
 
-A *case* is the description of a simulated run, and a *trial* is a run of a changed case.
+A case is the description of a simulated run. The scope is tested by running changed copies of the finding's
+cases.
 
 A group is needed if each run of the finding had it, and none fails without it. Only simulation can show
 the second part. Leaving a fault out also changes the timing, so each run is tried under several seeds. If no
@@ -19,7 +20,7 @@ pauses or partitions, to see whether another fault does as well. They have the w
 finding's runs.
 
 No run is used that today's code doesn't repeat exactly, since that code may have a second bug, which would
-then count as known. A second bug that shows only in a trial is still taken for the first.
+then count as known. A second bug that shows only in a changed case is still taken for the first.
 
 Of real runs it is known only which faults came before the violation. Until such a finding is shrunk, any one
 of those that its runs have in common will do.
@@ -63,21 +64,21 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 MAX_CASES, TRIALS = 8, 24
-"""Each need is tested in `TRIALS` trials, which are made from at most `MAX_CASES` of the finding's runs."""
+"""Whether a bug needs a fault is tested in `TRIALS` runs, varied from at most `MAX_CASES` of its runs."""
 SUBSTITUTES = ("kill", "pause", "partition")
-"""Each is tried by itself in `TRIALS` new cases."""
+"""The faults that are each tried alone, in `TRIALS` new cases, to see whether they show the bug too."""
 LAST_TO_EXCUSE_RUNS = (0, 10, 0)
-"""Up to this release, a known finding excused all violations of a run that had no signatures."""
+"""Up to this release, a known finding covered all violations of a run, except for those of real servers."""
 
 
 def marks_for_search(
     store: Path, also_known: Mapping[str, dt.date] | None = None, *, before: str | None = None
 ) -> Marks:
-    """Return today's known findings, after giving a scope to each that has none but has stored runs.
+    """Return today's known findings, after working out which failures each covers if that is not stored.
 
-    Those are the ones of earlier releases, those that were made known without the store, and those of a
-    campaign file, which are `also_known`. Only runs from `before` a time count, since the later ones are to
-    be judged.
+    That is done for findings with stored runs. It concerns those of earlier releases, those that were made
+    known without the store, and those of a campaign file, which are `also_known`. Only runs from `before` a
+    time count, since the later ones are to be judged.
 
     Raises:
         UsageError: the known findings can't be understood, or the store can't be written.
@@ -104,9 +105,9 @@ def marks_for_search(
 def completed_scope(
     finding: str, grouping: Grouping, store: Path, *, is_marked: bool = False
 ) -> Scope | None:
-    """Return the scope of a known finding, with what it lacks taken from its stored runs.
+    """Return which failures a known finding covers, with any missing parts derived from its stored runs.
 
-    If it `is_marked` already, the finding goes on excusing all that it did in the runs of earlier releases.
+    If it `is_marked` already, the finding goes on covering all that it did in the runs of earlier releases.
     """
     scope = grouping.marks.scope_of(finding)
     if _is_complete(scope):
@@ -114,18 +115,18 @@ def completed_scope(
     failures = _failures_of(finding, grouping)
     if not failures:
         return scope
-    excused_whole = [path for path in failures if is_marked and _was_excused_whole(store / path)]
-    consequences = _consequences(finding, grouping, failures, excused_whole)
+    covered_whole = [path for path in failures if is_marked and _was_covered_whole(store / path)]
+    consequences = _consequences(finding, grouping, failures, covered_whole)
     return (scope or _symptoms_and_needs(finding, failures, store))._replace(consequences=consequences)
 
 
 def _is_complete(scope: Scope | None) -> bool:
-    """Return whether a scope has all three parts. Earlier releases stored none, or no consequences."""
+    """Return whether a scope has symptoms, needs and consequences. Earlier releases stored fewer or none."""
     return scope is not None and scope.consequences is not None
 
 
-def _was_excused_whole(run: Path) -> bool:
-    """Return whether a run is from a release in which a known finding could excuse all its violations."""
+def _was_covered_whole(run: Path) -> bool:
+    """Return whether a run is from a release in which a known finding could cover all its violations."""
     release = RunDirectory(run).read("run.json").get("splitbrain", "")
     return tuple(map(int, re.findall(r"\d+", release)[:3])) <= LAST_TO_EXCUSE_RUNS
 
@@ -145,30 +146,33 @@ def _failures_of(finding: str, grouping: Grouping) -> dict[str, Failure]:
 
 
 def _consequences(
-    finding: str, grouping: Grouping, paths: Iterable[str], excused_whole: Collection[str]
+    finding: str, grouping: Grouping, paths: Iterable[str], covered_whole: Collection[str]
 ) -> tuple[str, ...]:
-    """Return the violations that followed a finding in some runs. A server's violations follow from none."""
+    """Return the other violations that followed from a finding in the runs at `paths`.
+
+    The violations of a real server never count as following from each other.
+    """
     names = set()
     for path in paths:
         leading, *others = grouping.failures[path]
         if grouping.marks.finding_of(leading) == finding:
-            # Only a real server's finding has a long ID. It never excused other violations, in any release.
+            # Only a real server's finding has a long ID. It never covered other violations, in any release.
             is_of_server = bool(broader_ids(leading.finding))
-            were_all_excused = path in excused_whole and not is_of_server
-            names |= {other.as_consequence for other in others if other.may_follow or were_all_excused}
+            were_all_covered = path in covered_whole and not is_of_server
+            names |= {other.as_consequence for other in others if other.may_follow or were_all_covered}
     return tuple(sorted(names))
 
 
 def _symptoms_and_needs(finding: str, failures: Mapping[str, Failure], store: Path) -> Scope:
-    """Return the scope that covers the failures of a finding, which are given by their runs."""
+    """Return the symptoms of a finding's failures and the faults that they need. `failures` is by run."""
     symptoms = tuple(sorted({failure.symptom for failure in failures.values()} - {""}))
     failed_under = [groups_of(failure.faults) for failure in failures.values()]
     simplest_first = sorted(failures, key=lambda path: len(failures[path].faults))
     # The finding's shrunk case comes first, if it has one.
     replays = [store / SMALLEST / f"{finding}.json", *(store / path / REPLAY for path in simplest_first)]
     if cases := list(islice(_repeating(replays), MAX_CASES)):
-        return Scope(symptoms, _Trials(cases, failures.values(), failed_under).needs())
-    # No case repeats, so there can be no trials. If some run failed without faults, none is needed. Otherwise
+        return Scope(symptoms, _Experiments(cases, failures.values(), failed_under).needs())
+    # No case repeats, so none can be varied. If some run failed without faults, none is needed. Otherwise
     # any group that all runs share will do, or else any group of any run.
     if not all(failed_under):
         return Scope(symptoms)
@@ -184,8 +188,8 @@ def _repeating(replays: Iterable[Path]) -> Iterator[RunSpec]:
                 yield repeated.case
 
 
-class _Trials:
-    """Runs the failing cases of a finding without some faults."""
+class _Experiments:
+    """Finds out which faults a finding needs, by running its failing cases without some of them."""
 
     def __init__(
         self, cases: Sequence[RunSpec], failures: Collection[Failure], failed_under: Iterable[frozenset[str]]
@@ -193,24 +197,23 @@ class _Trials:
         self._cases = cases
         self._wanted = {(failure.finding, failure.symptom) for failure in failures}
         self._failed_under = set(failed_under)
-        """The groups of faults of each run that has shown the finding, trials included."""
+        """The groups of faults of each run that has shown the finding, including the runs made here."""
 
     def needs(self) -> tuple[Need, ...]:
-        """Return each group that is needed, or else the fewest groups of which one is."""
+        """Return each group of faults that the bug needs, or else the fewest groups of which it needs one."""
         for fault in SUBSTITUTES:
             self._try_alone(fault)
         groups = sorted(frozenset.union(*self._failed_under))
         needed = [(group,) for group in groups if self._is_needed((group,))]
-        # A later trial may have failed without a group that seemed to be needed.
+        # A later run may have failed without a group that seemed to be needed.
         if needed := list(filter(self._was_always_met, needed)):
-            # A power cut is in the group "kill" too, so a need for both says no more than that for the power
-            # cut.
+            # A power cut is in the group "kill" too, so needing both is the same as needing a power cut.
             return tuple(need for need in needed if need != ("kill",) or ("power-cut",) not in needed)
         choices = (need for size in range(2, len(groups) + 1) for need in combinations(groups, size))
         return tuple(islice(filter(self._is_needed, choices), 1))
 
     def _try_alone(self, fault: str) -> None:
-        """Take note if the finding shows in new cases that have no other fault."""
+        """Run new cases that have only this fault, and record whether one of them shows the finding."""
         first = self._cases[0]
         is_shown = any(groups <= {fault} for groups in self._failed_under)
         if is_shown or fault not in resolve(first).system.tolerates:
@@ -229,16 +232,16 @@ class _Trials:
         return surveyed(self._cases[0].system, self._cases[0].bugs, Limits()).vocabulary
 
     def _was_always_met(self, need: Need) -> bool:
-        """Return whether every run that has shown the finding had one of the groups of a need."""
+        """Return whether every run that has shown the finding had a fault from one of these groups."""
         return not any(groups.isdisjoint(need) for groups in self._failed_under)
 
     def _is_needed(self, need: Need) -> bool:
-        """Return whether all failing runs met a need, and no trial fails without the faults of its groups."""
+        """Return whether each failing run had one of these groups of faults, and none fails without them."""
         if not self._was_always_met(need):
             return False
-        for trial in range(TRIALS):
+        for attempt in range(TRIALS):
             # Go through the cases with their own seeds, then with each seed plus 1, and so on.
-            reseeds, place = divmod(trial, len(self._cases))
+            reseeds, place = divmod(attempt, len(self._cases))
             case = without_faults(self._cases[place], need)
             if self._fails(structs.replace(case, seed=case.seed + reseeds)):
                 self._failed_under.add(groups_of(case.faults))

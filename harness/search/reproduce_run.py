@@ -1,7 +1,7 @@
 """Searches simulation for the violation of a failed real run, so that it can be repeated and shrunk.
 
-How messages interleaved on real processes is unknown. So each try runs a neighbour of the run's fault plan,
-with a random load, network and disks. A try succeeds if it shows the same kind of violation.
+How messages interleaved on real processes is unknown. So each try runs a slight variation of the run's fault
+plan, with a random load, network and disks. A try succeeds if it shows the same kind of violation.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ class Reproduction:
 
 @dataclass(frozen=True)
 class Tries:
-    """The tries of one search, by number; each is a pure function of its number."""
+    """A worker task that simulates variations of a real run. Each is a pure function of its number."""
 
     base: RunSpec
 
@@ -71,7 +71,7 @@ class Tries:
 
 
 def real_case(directory: RunDirectory) -> RunSpec:
-    """Return the case that a run on real processes comes closest to.
+    """Return the simulated case that comes closest to a run on real processes.
 
     Raises:
         UsageError: the directory is of a simulated run, or its files lack something.
@@ -94,7 +94,9 @@ def violated(directory: RunDirectory, kind: str | None = None) -> str:
         UsageError: the run broke nothing, or nothing of that kind.
     """
     violations: list[Any] = directory.read("verdict.json").get("violations", [])
-    kinds = list(dict.fromkeys(str(each.get("kind")) for each in violations if isinstance(each, dict)))
+    kinds = list(
+        dict.fromkeys(str(violation.get("kind")) for violation in violations if isinstance(violation, dict))
+    )
     if not kinds:
         raise UsageError(f"{directory.path} has no violation, so there is nothing to reproduce.")
     if kind is not None and kind not in kinds:

@@ -24,7 +24,10 @@ if TYPE_CHECKING:
 
 @dataclass
 class SearchResult(Tally):
-    """The combined result of the runs so far. `virtual` is nanoseconds, `seconds` real ones."""
+    """The combined result of a simulated search so far.
+
+    `virtual` is the simulated time in nanoseconds, and `seconds` the real time.
+    """
 
     task: Task
     first: int
@@ -32,7 +35,7 @@ class SearchResult(Tally):
     steps: int = 0
     seconds: float = 0.0
     milestones: dict[str, int] = field(default_factory=dict)
-    """How many runs reached each."""
+    """How many runs reached each milestone, an event such as an election that a search must see."""
     coverage: Coverage = field(default_factory=Coverage)
     extent: Extent = field(default_factory=Extent, compare=False)
     failing: dict[int, RunResult] = field(default_factory=dict)
@@ -40,9 +43,9 @@ class SearchResult(Tally):
     passed: Counter[tuple[str, ...]] = field(default_factory=Counter)
     """The number of valid runs, by the faults that they had."""
     known: set[str] = field(default_factory=set)
-    """The IDs of its findings that are marked as known."""
+    """The IDs of the search's findings that are marked as known."""
     longest_outage: RunResult | None = None
-    """The run with the longest outage that was excused."""
+    """The run with the longest outage that did not count as a violation."""
 
     def is_known(self, run: RunResult) -> bool:
         """Return whether a run failed only for findings that are marked as known."""
@@ -71,7 +74,9 @@ class SearchResult(Tally):
         return case_of(space, self.failing[seed]) if seed in self.failing else draw(space, seed)
 
     def by_kind(self) -> dict[str, list[RunResult]]:
-        """Return the findings by kind, each list by seed; a run with several kinds is under each.
+        """Return the failing runs by kind of violation, in the order of their seeds.
+
+        A run with several kinds is listed under each.
 
         Known findings are left out if there are new ones.
         """
@@ -83,10 +88,10 @@ class SearchResult(Tally):
 
     @property
     def missed(self) -> tuple[str, ...]:
-        """The milestones that no run reached."""
+        """The milestones (expected events, such as an election) that no run reached."""
         return tuple(name for name, seen in self.milestones.items() if not seen)
 
     @property
     def restricted(self) -> bool:
-        """Whether the user left so much out that a milestone may be out of reach."""
+        """Whether the user restricted the search, so that an expected event may be impossible to reach."""
         return self.task.limits != Limits() or bool(self.task.settings)

@@ -65,7 +65,7 @@ class Task:
     vocabulary: Vocabulary = field(default_factory=Vocabulary)
     sample: int = SAMPLE
     settings: Mapping[str, Any] = field(default_factory=dict, hash=False)
-    """Replace the settings of each case. Unlike those in `limits`, the system need not declare them."""
+    """Settings that override those of each case. Unlike those in `limits`, they need not be declared."""
     marks: Marks = field(default=NO_MARKS, compare=False)
 
     def space(self) -> Space:
@@ -86,10 +86,10 @@ class Task:
         number: int,
         case: RunSpec,
     ) -> RunResult:
-        """Run a case as the run with this number, and then the chase and the extra cases of that seed.
+        """Run a case as the run with this number, and then the additional cases of that seed.
 
-        Those only add a chance to find a violation or an outage. Without one,
-        the result is that of the first case.
+        The additional cases (`generate/chases.py`, `generate/extra_cases.py`) only add a chance to find a
+        violation or an outage. If they find none, the result is that of the first case.
 
         A run in which a step hung has the verdict `FAILED`.
         """
@@ -140,11 +140,14 @@ class Task:
 
 
 def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
-    """Return the first result with a new violation, or else with a doubt, or with a known violation.
+    """Return the result that stands for all the cases of one seed.
 
-    Such a doubt is an open outage or a malformed reply. Otherwise one with a cleared outage, or `first`,
-    stands for all. So it gets the longest of their excused outages, and the fault `crash-stop`, which only
-    further cases have.
+    That is the first with a new violation. Failing that, it is the first with an unproved outage or a
+    malformed reply, and then the first with a known violation.
+
+    Otherwise all passed, and the result is the first with a cleared outage, or else `first`. It gets the
+    longest outage that did not count in any of the cases, and the fault `crash-stop` if one had that, since
+    only further cases do.
     """
     known = None
     suspicious = None
@@ -171,7 +174,7 @@ def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> Ru
 
 
 def case_of(space: Space, run: RunResult) -> RunSpec:
-    """Return the case that gave a result."""
+    """Generate again the exact case from which a run's result came."""
     if run.extra_case is None:
         case = (draw_chase if run.chased else draw)(space, run.seed)
     else:
@@ -190,7 +193,9 @@ def summarise(
     covered: bool = False,
     marks: Marks = NO_MARKS,
 ) -> tuple[RunResult, SimulatedOutcome]:
-    """Run and judge a case, and follow its outage up. If it has a violation, run it again to confirm that.
+    """Simulate and judge a case, and return its result and outcome.
+
+    An unproved outage is tested in longer runs, and a violation is confirmed by running the case again.
 
     The result follows from the case alone, so it has no time in `started`.
 
@@ -272,7 +277,7 @@ def repeats(task: Task, seed: int, hash_seeds: Sequence[str] = HASH_SEEDS[:1]) -
 
 
 def reached(outcome: SimulatedOutcome, patterns: Mapping[str, NotePattern]) -> tuple[str, ...]:
-    """Return the milestones that a run reached."""
+    """Return the names of the milestones, such as an election, that the nodes' notes in a run show."""
     return tuple(
         name
         for name, pattern in patterns.items()

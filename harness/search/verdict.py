@@ -1,8 +1,9 @@
 """The conclusion of a search, which `explore`, campaigns and `testing.simulate` share, and its JSON form.
 
 A search without a violation is valid only if it could have found one: its runs leave no doubt
-(`conclusion/doubts.py`), it was long enough, and it reached each milestone.
-Milestones are not required of a search that the user restricted to a size, a workload or some faults.
+(`conclusion/doubts.py`), it was long enough, and it reached each milestone (an expected event, such as an
+election). Milestones are not required of a search that the user restricted to a size, a workload or some
+faults.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]
             {
                 "kind": kind,
                 "runs": len(findings),
-                "seeds": [each.seed for each in findings[:SEEDS_SHOWN]],
+                "seeds": [run.seed for run in findings[:SEEDS_SHOWN]],
                 "summary": findings[0].broken[kind],
                 **_replay_of(files.get(findings[0].seed)),
             }
@@ -144,15 +145,18 @@ def verdict_of_crashes(search: CrashSearch, files: Mapping[str, str]) -> dict[st
         "tried": search.tried,
         "seconds": round(search.seconds, 3),
         "violations": [
-            {"kind": each.kinds[0], "crash": to_json(each.point), "summary": each.summary}
-            for each in search.harmful
+            {"kind": crash.kinds[0], "crash": to_json(crash.point), "summary": crash.summary}
+            for crash in search.harmful
         ],
         "files": dict(files),
     }
 
 
 def _conclude_crashes(search: CrashSearch) -> Summary:
-    """The verdict speaks of every point, so a single one that was left out or undecided is a doubt."""
+    """Return the verdict of a crash search.
+
+    A pass speaks for every crash point, so a single one that was skipped or undecided makes it UNKNOWN.
+    """
     tally = search.tally
     doubts = []
     if search.tried < search.points:

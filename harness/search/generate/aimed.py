@@ -1,9 +1,10 @@
 """Targeted cases for what random faults rarely cause: stale messages, partial phases, lasting removals.
 
-An aimed case is a dense case with a network adversary (`backends/sim/adversary.py`). Each message type is
-treated separately, so one phase of a protocol fails repeatedly while the others work: elections succeed but
-nothing is replicated, or promises arrive but proposals reach one node each. Some cases keep their faults.
-Most replace them with a periodic plan (`periodic_plans.py`), which gives the adversary time to act.
+An aimed case is a short case with many faults (a dense case), plus a network adversary
+(`backends/sim/adversary.py`). Each message type is treated separately, so one phase of a protocol fails
+repeatedly while the others work: elections succeed but nothing is replicated, or Paxos promises arrive but
+proposals reach one node each. Some cases keep their faults. Most replace them with a periodic plan
+(`periodic_plans.py`), which gives the adversary time to act.
 
 No rule is specific to a protocol. Only faults that the system tolerates, or that the user named, are used.
 """
@@ -37,13 +38,16 @@ if TYPE_CHECKING:
 
 
 STALE: dict[CaseKind, float] = {"dense": 0.4, "scenario": 0.25, "crashes": 0.4, "phases": 0.85}
-"""Share of cases with stale messages, by kind. The share is 1 for other kinds."""
+"""The share of cases in which old messages arrive late, by kind of case. It is 1 for other kinds."""
 
 DURATION = (6.0, 10.0)
-"""Duration of a periodic plan in seconds: enough for a node to lead twice, with other leaders in between."""
+"""The range of seconds that a plan of regularly repeated faults lasts.
+
+That is enough for a node to lead twice, with other leaders in between.
+"""
 
 KEEP_FAULTS_PROBABILITY = 0.2
-"""Share of stale and starved cases that keep their dense faults."""
+"""The share of `stale` and `starved` cases that keep their random faults, instead of periodic ones."""
 
 PERIODIC_PLANS: dict[CaseKind, tuple[tuple[PeriodicPlan | None, float], ...]] = {
     "phases": ((None, 5.0), (restarts, 2.0), (crashes, 3.0)),
@@ -51,16 +55,19 @@ PERIODIC_PLANS: dict[CaseKind, tuple[tuple[PeriodicPlan | None, float], ...]] = 
     "starved": ((None, 2.0), (restarts, 3.0), (crashes, 1.0), (absences, 1.0)),
     "crashes": ((crashes, 1.0),),
 }
-"""Weighted periodic plans that accompany the adversary, by kind of case."""
+"""For each kind of case, the plans of regularly repeated faults to draw from, with their weights."""
 
 SMALL_SETTINGS_PROBABILITY = 0.6
-"""Share of periodic cases that prefer small settings."""
+"""The share of cases with periodic faults that set short timeouts and low thresholds in the system."""
 
 RETRYING = 0.25
-"""Share of periodic cases that lose replies and have clients that keep retrying."""
+"""The share of cases with periodic faults that lose replies and have clients that keep retrying."""
 
 CROWDED = 0.45
-"""Share of the other periodic cases with many impatient clients, so work continues while some is stuck."""
+"""The share of cases with periodic faults, but no lost replies, that have many clients with short timeouts.
+
+Work then continues while some operations are stuck.
+"""
 
 CUE_SETS: tuple[tuple[tuple[Cue, ...], float], ...] = (
     (("asks",), 3.0),
@@ -69,20 +76,23 @@ CUE_SETS: tuple[tuple[tuple[Cue, ...], float], ...] = (
     (("turns", "anyone", "later"), 2.0),
     (("asks", "echoes", "speaks", "turns", "anyone", "later"), 2.0),
 )
-"""Weighted sets of cues that release held messages. A case uses one set."""
+"""The sets of events on which the network may release the messages that it holds back, with weights.
+
+A case uses one set.
+"""
 
 SAVED = 0.4
-"""Share of `phases` cases that deliver some messages late instead of losing them."""
+"""The share of cases that cut protocol phases short in which some messages arrive late, not never."""
 
 MUTED = 0.5
-"""Share of cases with stale replies that also lose the current replies."""
+"""The share of cases with delayed old replies that also lose the current replies."""
 
 NEXT_INCARNATION_PROBABILITY = 0.4
 """Share of cases with crashes in which some or all held messages wait for the node's next incarnation."""
 
 
 def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
-    """Return the case, adapted to the kind of its seed."""
+    """Return the case with the message interference and faults of the kind that its seed selects."""
     these = draws(seed, "aim")
     kind = kind_of(seed)
     if (
@@ -106,7 +116,7 @@ def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
         # A case without rules needs faults. Absences matter more with a leader, since they replace it.
         scale: dict[object, float] = {None: float(bool(rules)), absences: 2.5 if cluster.leaders else 0.7}
         periodic_plan = these.weighted(
-            [(each, weight * scale.get(each, 1.0)) for each, weight in PERIODIC_PLANS[kind]]
+            [(candidate, weight * scale.get(candidate, 1.0)) for candidate, weight in PERIODIC_PLANS[kind]]
         )
         case = _paced(space, case, cluster, periodic_plan, these)
     if talking and these.sometimes(STALE.get(kind, 1.0)):
@@ -122,7 +132,7 @@ def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
 def _paced(
     space: Space, case: RunSpec, cluster: Cluster, periodic_plan: PeriodicPlan | None, these: Draws
 ) -> RunSpec:
-    """Return the case with a periodic plan in place of its faults, and a matching load."""
+    """Return the case with regularly repeated faults in place of its own, and a load to match."""
     duration = these.uniform(*DURATION)
     faults = list(periodic_plan(space, these, cluster, duration)) if periodic_plan else []
     faults += changes(space, these, cluster, duration)
@@ -148,7 +158,7 @@ def _paced(
         return replace(
             paced, concurrency=CROWD, operation_timeout=min(TIMEOUTS), rate=rate, workload_options=options
         )
-    # With one key, all rounds decide the same thing.
+    # With one key, all rounds of the protocol decide about the same value, and so can conflict.
     options |= {"keys": 1} if "keys" in options and these.sometimes(0.7) else {}
     timeout = max(TIMEOUTS) if retrying else case.operation_timeout
     return replace(
@@ -161,7 +171,7 @@ def smallest_settings(space: Space, these: Draws) -> dict[str, Any]:
     numeric = {
         name: values
         for name, values in sorted(space.described.variations.items())
-        if values and all(type(each) in (int, float) for value in values for each in _listed(value))
+        if values and all(type(number) in (int, float) for value in values for number in _listed(value))
     }
     return {name: min(values, key=_listed) for name, values in numeric.items() if these.sometimes(0.75)}
 
@@ -171,7 +181,10 @@ def _listed(value: Any) -> list[Any]:
 
 
 def _phases(space: Space, these: Draws) -> list[Interference]:
-    """Draw how often each phase reaches only a minority. The first reaches a bare majority."""
+    """Draw network rules by which the phases of a protocol often reach only a minority of the nodes.
+
+    The first phase reaches a bare majority.
+    """
     longest = round(these.spread(0.4, 1.2) * SECOND)
     chains = space.vocabulary.chains()
     if not chains or these.sometimes(0.1):
@@ -205,7 +218,7 @@ def with_adversary(case: RunSpec, rules: list[Interference], these: Draws) -> Ru
 
 
 def _rare(space: Space, these: Draws) -> str:
-    """Draw a type of message, the rare ones most often: they carry the decisions."""
+    """Draw a type of message. Rare types are favoured, since they carry a protocol's decisions."""
     return these.weighted([(kind, most**-0.5) for kind, most in space.vocabulary.messages])
 
 
@@ -237,7 +250,10 @@ def _delays(space: Space, these: Draws) -> list[Interference]:
 
 
 def stale_messages(space: Space, these: Draws, *, copied: bool, crashing: bool) -> list[Interference]:
-    """Draw which messages are held, and their cues. Rare types carry the decisions, so they are favoured."""
+    """Draw which types of message the network holds back, and on which events it delivers them.
+
+    Rare types are favoured, since they carry a protocol's decisions.
+    """
     if "reorder" not in space.faults:
         return []
     cues = these.weighted(CUE_SETS)
@@ -256,7 +272,7 @@ def stale_messages(space: Space, these: Draws, *, copied: bool, crashing: bool) 
     if "partition" in space.faults and these.sometimes(MUTED):
         share = these.choice([0.3, 0.6])
         longest = round(these.spread(0.2, 1.2) * SECOND)
-        rules += [Interference("mute", each.type, share, longest=longest) for each in rules]
+        rules += [Interference("mute", rule.type, share, longest=longest) for rule in rules]
     return rules
 
 
@@ -265,11 +281,11 @@ def _with_faults(
 ) -> RunSpec:
     """Return the case on a quick network, with those of the faults that the system supports."""
     allowed = tuple(
-        each
-        for each in sorted(faults, key=lambda fault: fault.instant)
-        if each.fault in space.faults
-        and space.faults[each.fault].minimum_nodes <= len(cluster.nodes)
-        and possible(space.faults[each.fault], each, cluster)
+        planned
+        for planned in sorted(faults, key=lambda fault: fault.instant)
+        if planned.fault in space.faults
+        and space.faults[planned.fault].minimum_nodes <= len(cluster.nodes)
+        and possible(space.faults[planned.fault], planned, cluster)
     )
     latency = min(case.environment.network.latency, SECOND // 200)
     most = space.workloads[case.workload].most_operations

@@ -9,8 +9,8 @@ The seed decides the kind of case (`kinds.py`). Runs last a few seconds and are 
 overlap, follow each other within milliseconds, wait for notes, and may take down any number of nodes, since
 safety must hold regardless. (`splitbrain.faults.random_plan` draws plans that leave a system time to serve.)
 
-A seed always gives the same case while the system's code, and thus its vocabulary, is unchanged. A replay
-file stores the whole case. The order of the draws within a stream is part of what a seed means.
+A seed always gives the same case while the system's code, and thus the kinds of its effects, is unchanged. A
+replay file stores the whole case. The order of the draws within a stream is part of what a seed means.
 """
 
 from __future__ import annotations
@@ -47,16 +47,22 @@ if TYPE_CHECKING:
 
 MILLISECOND = 1_000_000
 PILOTS = 12
-"""Runs from which the vocabulary is learnt: up to a few seconds of work."""
+"""How many pilot runs are made before a search, to learn the nodes' effects.
+
+They take up to a few seconds.
+"""
 
 PILOT_RATE, PILOT_CLIENTS = 12.0, 4
-"""The most operations a second, and clients, of a pilot run. More seldom show a further kind of effect."""
+"""The most operations a second, and the most clients, of a pilot run before a search.
+
+A heavier load seldom shows a further kind of effect.
+"""
 
 LASTING_PILOT_PROBABILITY = 0.12
-"""How often the faults of a pilot run stay on for as long as a system may need to make progress."""
+"""The probability that a pilot run's faults stay on for as long as a system may need to make progress."""
 
 PILOT_SECONDS, USUAL_SECONDS = (1.2, 6.0), (3.0, 7.0)
-"""Duration ranges in seconds of pilot and dense runs. A system needs about three to recover twice."""
+"""The ranges of seconds that pilot runs and usual runs last. A system needs about three to recover twice."""
 
 MIN_SURVIVABLE_SIZE = 3
 """Minimum nodes (or the system's usual size, if smaller) for part of a cluster to survive lasting faults."""
@@ -68,16 +74,16 @@ LARGEST_PROBABILITIES: dict[CaseKind, float] = {"phases": 0.35, "stale": 0.25, "
 """Probability of the largest cluster, 0.15 for other kinds. With three nodes a minority is a single node."""
 
 LATENCY_ONLY_PROBABILITY = 0.5
-"""Probability of a network with latency only, which leaves all other defects to the faults."""
+"""The probability of a network that only has latency. Loss and the like then come only from faults."""
 
 VARIED_SHARES = (0.3, 0.7, 1.0)
-"""The shares of the settings that vary; a case has one of these."""
+"""Each case draws one of these values, as the probability with which each setting is varied."""
 
 CRASH_POINT_COUNTS = ((0, 3.0), (1, 2.0), (3, 3.0), (8, 2.0))
-"""Weighted numbers of crash points in a case."""
+"""How many crash points a case has, as pairs of a count and its weight."""
 
 DELAYED_MESSAGE_COUNTS = ((0, 4.0), (1, 1.0), (3, 1.0), (8, 1.0))
-"""Weighted numbers of individually delayed messages in a case."""
+"""How many single messages a case delays, as pairs of a count and its weight."""
 
 
 def draw_case(system: str, bugs: tuple[str, ...], seed: Seed, *, limits: Limits | None = None) -> RunSpec:
@@ -99,7 +105,7 @@ forget_on_reload(surveyed.cache_clear)
 
 
 def survey(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
-    """Return the space of a system's cases, with a vocabulary learnt from pilot runs without bugs."""
+    """Return what a search of a system may vary, with the effects that pilot runs without bugs showed."""
     space = open_space(system, bugs, limits)
     # A program may work only with the workload, arguments and faults that the user gave.
     if space.has_python_programs:
@@ -124,7 +130,10 @@ def _pilot_runs(space: Space) -> Iterator[SimulatedOutcome]:
 
 
 def _pilot_run(space: Space, case: RunSpec) -> SimulatedOutcome:
-    """Run a case to see its effects. Nobody judges it, so it needs few operations, and no long wait."""
+    """Simulate a case only to learn which effects its nodes have.
+
+    The run is not judged, so it needs few operations, and no long wait at its end.
+    """
     run = partial(simulate, resolved=space.resolve(case), census=True, trace=True, keep="entries")
     if space.has_python_programs:  # a program may do nothing for a long time at first
         return run(case)
@@ -141,7 +150,7 @@ def _pilot_run(space: Space, case: RunSpec) -> SimulatedOutcome:
 
 
 def draw(space: Space, seed: Seed) -> RunSpec:
-    """Return the case of a seed in a space."""
+    """Generate the case of a seed, within what the `space` allows."""
     # Pilot runs come before anything is known of the system's messages and effects, so they aim at none.
     is_pilot = not space.vocabulary.labels
     kind = None if is_pilot else kind_of(seed)
@@ -200,7 +209,9 @@ def _has_lasting_faults(space: Space, shape: Draws, kind: CaseKind | None, nodes
 
 def _duration(shape: Draws, patience: float, *, is_lasting: bool, is_pilot: bool) -> float:
     if is_lasting:
-        seconds = shape.uniform(1.4, 2.0) * patience  # time for faults to begin, and then all the patience
+        seconds = (
+            shape.uniform(1.4, 2.0) * patience
+        )  # time for faults to begin, and then the liveness timeout
     elif is_pilot:
         seconds = shape.spread(*PILOT_SECONDS)
     else:
@@ -236,23 +247,28 @@ def _sizes(space: Space, seed: Seed, shape: Draws, kind: CaseKind | None) -> dic
     larger = draws(seed, "larger")
     growing = space.growing()
     counts = {
-        role: shape.weighted([(size, SIZE_WEIGHTS.get(size, 0.5)) for size in each])
-        for role, each in sizes.items()
+        role: shape.weighted([(size, SIZE_WEIGHTS.get(size, 0.5)) for size in allowed])
+        for role, allowed in sizes.items()
     }
     if kind is None:
         return counts
     large = larger.sometimes(LARGEST_PROBABILITIES.get(kind, 0.15))
     if kind not in ("dense", "lasting"):
-        counts = {role: max(counts[role], min(MIN_SURVIVABLE_SIZE, each[-1])) for role, each in sizes.items()}
+        counts = {
+            role: max(counts[role], min(MIN_SURVIVABLE_SIZE, allowed[-1])) for role, allowed in sizes.items()
+        }
     if large or kind == "reconfigured":
-        counts = {role: each[-1] for role, each in sizes.items()}
+        counts = {role: allowed[-1] for role, allowed in sizes.items()}
     if large and growing:
         counts[larger.choice(growing)] = LARGE
     return counts
 
 
 def _settling(case: RunSpec) -> RunSpec:
-    """Let slow disks and networks recover when the faults end: else often no operation ever succeeds."""
+    """Return the case with its slow disks and network back to normal once its faults end.
+
+    Otherwise often no operation would ever succeed.
+    """
     if is_quick(case):
         return case
     return replace(case, environment=replace(case.environment, settles=round(case.plan.duration * SECOND)))
@@ -267,7 +283,8 @@ def draw_settings(variations: Mapping[str, tuple[Any, ...]], random: Draws) -> d
 def draw_workload_options(options: Mapping[str, Any], load: Draws) -> dict[str, Any]:
     """Draw the number of keys, if the workload has keys. Fewer keys cause more conflicts.
 
-    Groups of cells are short-lived, because checking transactions costs far more than simulating them.
+    If the workload's groups of cells have a `lifetime`, a short one is drawn instead, because checking
+    transactions costs far more than simulating them.
     """
     if type(options.get("lifetime")) is int:
         return {"lifetime": load.choice([6, 10, 20])}
@@ -344,11 +361,11 @@ def _nanoseconds(milliseconds: float) -> int:
 
 
 def draw_crash_points(space: Space, seed: Seed, nodes: tuple[str, ...]) -> tuple[CrashPoint, ...]:
-    """Return where nodes crash right after an effect: any label, early ordinals most often."""
+    """Draw the effects right after which nodes crash. Early occurrences of an effect are favoured."""
     crashes = [name for name in ("kill", "power-cut") if name in space.faults]
     if not crashes or not space.vocabulary.labels:
         return ()
-    # A rare effect weighs more, because those are the decisions: votes, truncations, snapshots.
+    # Rare effects weigh more, because they are a protocol's decisions: votes, truncations, snapshots.
     effects = [((label, seen), seen**-0.5) for label, seen in space.vocabulary.labels]
     points = {}
     for number in range(draws(seed, "crashes").weighted(CRASH_POINT_COUNTS)):

@@ -1,8 +1,8 @@
 """Cases in which a partition follows the node that serves (`faults/chase.py`).
 
-The cluster is small and calm, since a chase needs a successor to serve within a second. Many impatient
-clients keep asking both sides of the cut. Each case has one of three themes, whose ingredients would seldom
-meet if each were drawn by itself:
+Such a case is called a chase. The cluster is small and its network is fast, since a chase needs a successor
+to serve within a second. Many clients with short timeouts keep asking both sides of the cut. Each case has
+one of three themes, whose ingredients would seldom meet if each were drawn by itself:
 
     moves          the cut alone, so that logs diverge and each new leader has to choose among them
     late answers   old answers reach the deposed leader, whose clock is slow, after its successor has served
@@ -28,19 +28,28 @@ if TYPE_CHECKING:
 
 MILLISECOND = SECOND // 1000
 PERIOD = 3
-"""One seed in so many has a chase, beside its usual case. So each seed keeps the case that it had."""
+"""One seed in this many also has a case whose partition follows the serving node.
+
+That case is added beside the seed's usual one, so each seed keeps the case that it had.
+"""
 PATIENCE = (0.3, 0.5)
-"""How long a cut waits for a successor, as a share of the system's time to recover."""
+"""The range of how long a partition waits for another node to serve, as a share of the recovery time."""
 REFUSED_REMOVAL_SECONDS = 0.05
 
 
 class Theme(NamedTuple):
-    """The choices of a kind of chase. One value is drawn from each tuple, or between two bounds."""
+    """The parameters of one kind of case in which a partition follows the serving node.
+
+    One value is drawn from each tuple, or between two bounds.
+    """
 
     weight: float
     sizes: tuple[int, ...]
     lengths: tuple[float, float]
-    """In waits for a successor. Most moves come sooner."""
+    """The range of a case's duration, in multiples of the longest wait for a new serving node.
+
+    The partition mostly moves on before that wait is over.
+    """
     rates: tuple[float, float]
     majority: tuple[float, ...]
     heal: tuple[float, ...]
@@ -66,7 +75,10 @@ MEMBERS = Theme(
 
 
 def has_chase(space: Space, seed: int) -> bool:
-    """Return whether a seed has such a case. A Python program's timeouts are too long for one."""
+    """Return whether a seed also has a case whose partition follows the serving node.
+
+    A Python program never has one, since its timeouts are too long.
+    """
     if seed % PERIOD != PERIOD - 1:
         return False
     is_divisible = sum(max(sizes) for sizes in space.sizes().values()) > 1
@@ -74,13 +86,15 @@ def has_chase(space: Space, seed: int) -> bool:
 
 
 def draw_chase(space: Space, seed: int) -> RunSpec:
-    """Return the case of a seed."""
+    """Return a seed's case in which a partition follows the serving node."""
     these = draws(seed, "chase")
     system = space.described
     themes = (MOVES, LATE_ANSWERS, *[MEMBERS] * ("membership" in space.faults))
-    theme = these.weighted([(each, each.weight) for each in themes])
+    theme = these.weighted([(candidate, candidate.weight) for candidate in themes])
     wanted = these.choice(theme.sizes)
-    sizes = {role: min(each, key=lambda size: abs(size - wanted)) for role, each in space.sizes().items()}
+    sizes = {
+        role: min(allowed, key=lambda size: abs(size - wanted)) for role, allowed in space.sizes().items()
+    }
     # The first workload is usually the simplest, whose histories are the cheapest to check.
     workload = next(iter(space.workloads)) if these.sometimes(0.6) else these.choice(sorted(space.workloads))
     options = space.workloads[workload].options
@@ -117,7 +131,7 @@ def draw_chase(space: Space, seed: int) -> RunSpec:
 def _faults(
     space: Space, these: Draws, theme: Theme, patience: float, until: float
 ) -> tuple[PlannedFault, ...]:
-    """Draw the chase, and which companions it has."""
+    """Draw a partition that follows the serving node, and the faults that come each time it moves."""
     how = {
         "majority": these.choice(theme.majority),
         "heal": these.choice(theme.heal),
@@ -137,6 +151,6 @@ def _faults(
     accompany("partition", held, hold=True)
     accompany("membership", theme.removals, REFUSED_REMOVAL_SECONDS)
     accompany("power-cut" if "power-cut" in space.faults else "kill", these.choice(theme.restarts))
-    if bound := space.described.clock_bound:  # the deposed leader is the last to notice
+    if bound := space.described.clock_bound:  # with a slow clock, the old leader notices last
         accompany("clock-skew", 1.0 if held else these.choice([0.0, 1.0]), drift=-bound)
     return tuple(faults)

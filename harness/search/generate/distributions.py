@@ -1,4 +1,4 @@
-"""The distributions that exploration draws from."""
+"""The random streams and distributions from which simulated cases are drawn."""
 
 from __future__ import annotations
 
@@ -23,13 +23,13 @@ PARTS = (
     *("plan", "recipe", "sequence", "play", "fault", "churn", "blackout", "blackouts", "handover", "partial"),
     *("scenario", "aim", "larger"),
 )
-"""The parts of a case; `RUN` is the seed of the run itself."""
+"""The names of the parts of a case that have their own random stream. `RUN` seeds the run itself."""
 
 TIMEOUTS = (0.25, 2.5)
 """The fewest and the most seconds that a client waits for an operation."""
 
 CROWD = 12
-"""Number of clients that leaves some free while the others wait for an unresponsive node."""
+"""A number of clients so large that some are free while the others wait for an unresponsive node."""
 
 
 class Draws(Random):
@@ -40,7 +40,7 @@ class Draws(Random):
     """
 
     def sometimes(self, share: float) -> bool:
-        """Return true with that probability."""
+        """Return True with the probability `share`."""
         return self.random() < share
 
     def spread(self, low: float, high: float) -> float:
@@ -62,5 +62,5 @@ class Draws(Random):
 
 
 def draws(seed: Seed, part: str, *more: object) -> Draws:
-    """Return the stream of one part of the case of that seed."""
+    """Return the random stream from which one part of a seed's case is drawn."""
     return Draws(stream(seed if isinstance(seed, int) else seed[part], "draw", part, *more))

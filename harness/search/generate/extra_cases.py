@@ -1,4 +1,4 @@
-"""Simple cases that a seed runs beside its usual one. Each has one ingredient that dense faults would mask.
+"""Simple cases that a seed runs beside its usual one. Each tests one thing that many faults would mask.
 
     tiny            a few operations, a latency for each link, and several quick restarts in their midst
     distant node    no fault, but one node far from the others, under a steady load and low thresholds
@@ -42,19 +42,29 @@ if TYPE_CHECKING:
     from .space import Space
 
 TINY_CASES, TINY_CASES_WITHOUT_PARTITIONS = 1, 10
-"""How many tiny cases each seed has. Without partitions, hardly any other case lets one node hear late."""
+"""How many cases with a few operations and quick restarts each seed has.
+
+A system without partitions gets more, since hardly any other case then lets one node get messages late.
+"""
 SMALLEST_PERIOD = 3
 PERIOD = 24
-"""One seed in so many has a case of each other kind."""
+"""Each of the rarer kinds of extra case, such as a partial partition, comes once in this many seeds."""
 NEAR_SECONDS, FAR_SECONDS = (0.0005, 0.01), (0.05, 0.28)
-"""The latencies of most links, and of one or two: about a retry timer, and less than a usual timeout."""
+"""The ranges of latency of most links, and of the one or two slow links, in a tiny case.
+
+A slow link takes about as long as a retry timer, and less than a usual timeout.
+"""
 CRASHING_KINDS, CRASHING_EFFECTS, FIRST_EFFECTS = 0.35, 0.4, 4
-"""This share of the kinds of effects is followed by a crash, in that share of their first occurrences."""
+"""Which effects are followed by a crash in a tiny case.
+
+A share `CRASHING_KINDS` of the kinds of effect is chosen. On each node, each of the first `FIRST_EFFECTS` of
+such a kind leads to a crash with the probability `CRASHING_EFFECTS`.
+"""
 STEADY_SECONDS, STEADY_LOAD = 3.0, 3
-"""A node is distant for so long, under so many times the operations of a usual case."""
+"""For the case with one distant node: its seconds, and its operations as a multiple of a usual case's."""
 ADMINISTRATOR_ROUNDS = 3
 SUCCESSION_SECONDS = (0.4, 0.9)
-"""About so long after a leader was cut off, most systems have another."""
+"""The range of seconds after which most systems have replaced a leader that was cut off."""
 
 
 def extra_cases(space: Space, seed: int) -> list[RunSpec]:
@@ -106,7 +116,10 @@ def _calm_case(space: Space, seed: int, random: Draws) -> RunSpec:
 
 
 def _with_slow_links(case: RunSpec, seconds: dict[tuple[str, str], float], duration: float) -> RunSpec:
-    """Return a case that lasts `duration`, after which its links are quick and it has to serve."""
+    """Return the case with these latencies on its links for `duration` seconds.
+
+    After that the links are fast again, and the system has to serve.
+    """
     links = tuple(SlowLink(*link, round(delay * SECOND)) for link, delay in seconds.items())
     network = replace(case.environment.network, slow_links=links)
     environment = replace(case.environment, network=network, settles=round(duration * SECOND))
@@ -114,7 +127,10 @@ def _with_slow_links(case: RunSpec, seconds: dict[tuple[str, str], float], durat
 
 
 def _tiny(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Restart nodes right after the first effects of some kinds, so that all crashes meet one operation."""
+    """Return a case with a few operations, in which nodes restart right after their first effects.
+
+    The crashes are so early that they all fall within one operation.
+    """
     duration = random.uniform(0.3, 0.6) + (SETTLED if space.described.leaders else 0.0)
     links = {link: random.spread(*NEAR_SECONDS) for link in permutations(case.names, 2)}
     links |= {link: random.uniform(*FAR_SECONDS) for link in random.sample(list(links), random.randint(1, 2))}
@@ -134,7 +150,10 @@ def _tiny(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _smallest(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Restart the fewest nodes that a system allows after any effect, since a single node sends nothing."""
+    """Return a case on the smallest cluster allowed, whose nodes restart after their first effects.
+
+    Any kind of effect counts, not only messages, since a single node sends none.
+    """
     members = space.described.members({role: sizes[0] for role, sizes in space.sizes().items()})
     case = replace(case, members=places(members))
     duration = SETTLED + random.uniform(0.3, 1.5)
@@ -165,7 +184,10 @@ def _early_crashes(
 
 
 def _distant_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Keep one node behind the others all the time. What they hold back for it must not pile up."""
+    """Return a case in which slow links keep one node behind the others all the time.
+
+    The log that the others retain for that node must not grow without limit.
+    """
     distant = random.choice(case.names)
     delay = random.uniform(0.03, 0.15)
     links = {link: delay for link in permutations(case.names, 2) if distant in link}
@@ -177,7 +199,10 @@ def _distant_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _partial_cut(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Let a leader only send or only receive. If the system claims so, the others must go on without it."""
+    """Return a case in which a leader can only send, or only receive.
+
+    If the system claims to tolerate that, the other nodes must go on without the leader.
+    """
     leader = random.choice(sorted(space.described.leaders))
     lasts = round(SLACK * case.patience, 3)
     how = {"shape": "one-way", "direction": random.choice(["in", "out"])}
@@ -186,7 +211,11 @@ def _partial_cut(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _administrators(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Cut off one leader after the other. Ask its successor to remove a node, and then it to add that."""
+    """Return a case that changes the membership through both a new leader and the cut-off old one.
+
+    In each round the leader is cut off, its successor is asked to remove a node, and the old leader to add
+    it.
+    """
     leader = next(iter(space.described.leaders))
     faults = []
     for number in range(1, ADMINISTRATOR_ROUNDS + 1):

@@ -6,8 +6,8 @@ faults line up like this only by chance. So a sequence draws the relative timing
 after the previous step began or ended, from milliseconds to about one election. The sequence repeats until
 the run ends, with slightly different times and other nodes, so each run has several chances.
 
-Half of the sequences are *bound*: their steps hit different nodes, shuffled for each repetition. A node that
-one step spares is hit by the next, so each node in turn has to know what the others knew.
+Half of the sequences are marked `bound`: their steps hit different nodes, shuffled for each repetition. A
+node that one step spares is hit by the next, so each node in turn has to know what the others knew.
 """
 
 from __future__ import annotations
@@ -26,19 +26,19 @@ if TYPE_CHECKING:
     from .faults import Recipe
 
 STEPS = ((1, 2.0), (2, 5.0), (3, 3.0), (4, 1.0))
-"""Weighted numbers of steps in a sequence."""
+"""How many faults a sequence has, as pairs of a count and its weight."""
 
 SOON, LATE = 0.002, 0.6
 """Range of seconds between a step and the start or end of the previous one."""
 
 SHORTEST, USUAL, MAX_STEP_SECONDS = 0.004, 0.25, 1.5
-"""Seconds that a step lasts: one in four lasts less than the usual."""
+"""The shortest, usual and longest seconds of a fault in a sequence. One in four is shorter than usual."""
 
 UNEVEN = 0.3
 """Relative jitter of the times between repetitions."""
 
 BOUND = 0.5
-"""How often the steps of a sequence hit different nodes."""
+"""The probability that the faults of a sequence each hit a different node."""
 
 MAX_FAULTS = 16
 """Maximum number of faults in all repetitions together."""
@@ -52,7 +52,7 @@ Aim: TypeAlias = "Callable[[Recipe, str], Recipe]"
 
 @dataclass(frozen=True)
 class FaultStep:
-    """One step: `gap` seconds after the one before it began, or ended, and for how long."""
+    """One fault of a sequence. It comes `gap` seconds after the previous one began or ended."""
 
     recipe: Recipe
     after_its_end: bool
@@ -62,7 +62,10 @@ class FaultStep:
 
 @dataclass(frozen=True)
 class FaultSequence:
-    """The steps, and the seconds of quiet before it is played again."""
+    """A series of faults that is repeated, with `rest` seconds of quiet between repetitions.
+
+    If it is `bound`, its faults hit different nodes.
+    """
 
     steps: tuple[FaultStep, ...]
     rest: float
@@ -89,7 +92,7 @@ def play(
 ) -> list[PlannedFault]:
     """Return the faults of a sequence that repeats until the run ends or the fault limit is reached.
 
-    `aim` turns a recipe into one that hits a given node.
+    `aim` changes a fault's description so that it hits a given node.
     """
     faults: list[PlannedFault] = []
     start = own.uniform(0.0, min(LATEST_START_SECONDS, 0.5 * duration))
@@ -97,8 +100,8 @@ def play(
         began = ended = end = start
         victims = own.sample(nodes, len(nodes))
         for number, step in enumerate(sequence.steps):
-            stretch = own.uniform(1 - UNEVEN, 1 + UNEVEN)
-            at = start if number == 0 else (ended if step.after_its_end else began) + step.gap * stretch
+            jitter = own.uniform(1 - UNEVEN, 1 + UNEVEN)
+            at = start if number == 0 else (ended if step.after_its_end else began) + step.gap * jitter
             lasts = step.lasts * own.uniform(1 - UNEVEN, 1 + UNEVEN)
             if at >= 0.95 * duration or len(faults) == MAX_FAULTS:
                 break

@@ -1,12 +1,11 @@
 """Draws the fault plan of a case.
 
-A plan follows a few *recipes*, each a fault with a target and an optional trigger. A recipe is drawn once and
+A plan follows a few recipes, each a fault with a target and an optional trigger. A recipe is drawn once and
 used repeatedly with new times. If a bug needs the third leader to die right after its election, repeating
 "kill the new leader" finds it, while ten unrelated faults rarely do. Faults begin within milliseconds of each
 other or at any time, and last from milliseconds to seconds.
 
-A few runs are *lasting* instead: they have few faults, which stay on long enough to check that the system
-still makes progress.
+A few runs instead have few faults, which stay on long enough to check that the system still makes progress.
 """
 
 from __future__ import annotations
@@ -41,24 +40,27 @@ STYLES = (("sequence", 5.0), ("scattered", 3.0), ("both", 2.0))
 """Weighted ways to time faults: relative to each other, independently, or both."""
 
 RECIPES = ((1, 3.0), (2, 4.0), (3, 2.0), (5, 1.0))
-"""Weighted numbers of recipes in a case."""
+"""How many different faults (`Recipe`) a case repeats, as pairs of a count and its weight."""
 
 FAVOURED_SHAPES = {"leader-alone": 3.0, "one-way": 3.0}
-"""How often partitions have these shapes; all others 1."""
+"""The weights of the partition shapes that are drawn more often. All others have the weight 1."""
 
 MOST_FAULTS = 16
 SHORTEST, USUAL, MAX_FAULT_SECONDS = 0.005, 0.3, 3.0
-"""Seconds that a fault lasts: one in four lasts less than the usual."""
+"""The shortest, usual and longest seconds of a fault. One in four is shorter than usual."""
 
 MOST_SKIPPED = 12
 """A trigger lets fewer effects than this pass before it fires."""
 
 SLACK = 1.1
-"""Time left after the last interruption of a lasting run, as a multiple of the system's patience."""
+"""How long a case waits for progress after its last disruption, as a multiple of the liveness timeout."""
 
 
 class Recipe(NamedTuple):
-    """A fault without its times. Its trigger skips fewer than `skips` effects."""
+    """A fault with its target and trigger but without times, which a plan uses again and again.
+
+    Its trigger lets fewer than `skips` matching effects pass before it fires.
+    """
 
     fault: str
     target: Target
@@ -68,7 +70,10 @@ class Recipe(NamedTuple):
 
 
 def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, patience: float | None) -> Plan:
-    """Return the fault plan of a case. If `patience` is given, the faults last longer than it."""
+    """Return the fault plan of a case.
+
+    If `patience`, the liveness timeout, is given, the plan has few faults, which last longer than that.
+    """
     these = draws(seed, "plan")
     lasting = patience is not None
     nodes = cluster.nodes
@@ -113,9 +118,10 @@ def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, pa
 
 
 def with_aims(space: Space, seed: Seed, plan: Plan, cluster: Cluster) -> Plan:
-    """Give each fault with an aim (`kill@worker`) a target within that, and its plain name.
+    """Give each fault that is confined to a role (`kill@worker`) a target there, and its plain name.
 
-    Crash points, outages and the adversary ask for plain names, so they never use a fault that has an aim.
+    Crash points, outage patterns and the network adversary look faults up by their plain names, so they never
+    use a confined fault.
     """
     faults = []
     for number, entry in enumerate(plan.faults):
@@ -134,7 +140,7 @@ def with_aims(space: Space, seed: Seed, plan: Plan, cluster: Cluster) -> Plan:
 
 
 def _aimed(space: Space, cluster: Cluster, recipe: Recipe, node: str) -> Recipe:
-    """Return a recipe that hits this node; one that waits for an effect waits for it there."""
+    """Return a fault's recipe changed to hit `node`, or to wait for its triggering effect on that node."""
     if recipe.when is not None:
         return recipe._replace(when=replace(recipe.when, node=node))
     if space.faults[recipe.fault].name != "partition":
@@ -151,14 +157,14 @@ def _once(space: Space, faults: list[PlannedFault]) -> list[PlannedFault]:
     """Drop repetitions of the faults whose effects add up."""
     kept: list[PlannedFault] = []
     for fault in faults:
-        repeated = any(each.fault == fault.fault for each in kept)
+        repeated = any(earlier.fault == fault.fault for earlier in kept)
         if not (repeated and space.faults[fault.fault].adds_up):
             kept.append(fault)
     return kept
 
 
 def _entry(recipe: Recipe, own: Draws, number: int, at: float, longest: float | None) -> PlannedFault:
-    """Follow a recipe once, from `at` on; `longest` is set where faults are to last."""
+    """Plan one fault from a recipe, starting at `at`. With `longest`, it lasts at least half that long."""
     if longest is not None:
         lasts = own.uniform(0.5, 1.0) * longest
     else:
@@ -183,7 +189,7 @@ def _entry(recipe: Recipe, own: Draws, number: int, at: float, longest: float | 
 
 
 def _recipe(space: Space, own: Draws, cluster: Cluster, names: list[str], waiting: float) -> Recipe:
-    """Draw a recipe; with probability `waiting` it waits for effects."""
+    """Draw a fault with its target and parameters. With probability `waiting`, an effect triggers it."""
     name = own.weighted([(name, space.faults[name].search_weight) for name in names])
     fault = space.faults[name]
     triggered = own.sometimes(waiting)
@@ -203,8 +209,8 @@ def _recipe(space: Space, own: Draws, cluster: Cluster, names: list[str], waitin
 
 
 def room_of(cluster: Cluster, own: Draws, *, wild: bool, clock_bound: float) -> Room:
-    """Return a `Room` for a fault on one random role, ignoring how many nodes the system can spare."""
-    roles = list(dict.fromkeys(each.role for each in cluster.members))
+    """Return the nodes of one random role as a fault's possible targets, however few can be spared."""
+    roles = list(dict.fromkeys(member.role for member in cluster.members))
     aim = own.choice(roles) if len(roles) > 1 else ""
     nodes = cluster.sets[aim] if aim else cluster.nodes
     return Room(cluster, aim, nodes, minority(len(nodes)), own.randrange(2), clock_bound, wild)
@@ -235,9 +241,11 @@ def _target(own: Draws, cluster: Cluster, *, triggered: bool) -> Target:
 
 
 def _trigger(own: Draws, space: Space, cluster: Cluster) -> tuple[Trigger, int]:
-    """Draw an effect to wait for, and how many of the kind there may be in a run."""
+    """Draw an effect that triggers a fault, and a bound on how many of its kind may be skipped first."""
     # The rare effects are the decisions: votes, truncations, snapshots.
-    kind = own.weighted([(each, each.runs * each.most**-0.5) for each in space.vocabulary.effects])
+    kind = own.weighted(
+        [(candidate, candidate.runs * candidate.most**-0.5) for candidate in space.vocabulary.effects]
+    )
     where = {name: own.choice(values) for name, values in kind.fields if own.sometimes(0.4)}
     node = own.weighted(
         [
@@ -250,7 +258,7 @@ def _trigger(own: Draws, space: Space, cluster: Cluster) -> tuple[Trigger, int]:
 
 
 def _partition(own: Draws, cluster: Cluster) -> dict[str, Any]:
-    """Draw a shape of any kind, with or without the clients of its smaller side; or single links."""
+    """Draw the parameters of a partition: a shape, which may cut off clients too, or single links."""
     nodes = cluster.nodes
     if own.sometimes(0.15):
         pairs = [[source, other] for source in nodes for other in nodes if source != other]
@@ -273,7 +281,7 @@ def _partition(own: Draws, cluster: Cluster) -> dict[str, Any]:
 
 
 def _power_cut(own: Draws, _cluster: Cluster) -> dict[str, Any]:
-    """Draw whether a record is torn."""
+    """Draw the parameters of a power cut: whether it tears a record."""
     tear = own.choice([None, True, False])
     return {} if tear is None else {"tear": tear}
 

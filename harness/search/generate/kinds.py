@@ -28,7 +28,10 @@ ORDER: tuple[CaseKind, ...] = (
     *("dense", "phases", "stale", "scenario", "crashes", "phases", "lasting", "scenario", "stale"),
     *("dense", "phases", "reconfigured", "scenario", "starved", "phases", "stale", "scenario"),
 )
-"""Its length is odd, so that runs sampled at every sixteenth seed are of all kinds."""
+"""The kinds of case in the order in which seeds take them.
+
+The length is odd, so that runs sampled at every sixteenth seed are of all kinds.
+"""
 
 
 def kind_of(seed: Seed) -> CaseKind:

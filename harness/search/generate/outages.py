@@ -1,7 +1,7 @@
 """Outage patterns that are added to a case's other faults: leader churn, blackouts and handovers.
 
-Recipes produce these only by chance: the leader fails repeatedly, all nodes lose power at once, or the nodes
-that were down return just as the others fail.
+Random faults produce these only by chance: the leader fails repeatedly, all nodes lose power at once, or the
+nodes that were down return just as the others fail.
 
 Times are seconds, chosen for systems that elect a leader in about half a second. The numbers and the order of
 the draws are part of what a seed means: after a change, each seed gives another case.
@@ -26,28 +26,34 @@ if TYPE_CHECKING:
     from .space import Space
 
 BLACKOUT_PROBABILITY = 0.2
-"""How often the power fails for all nodes at once."""
+"""The probability that a case cuts the power of all nodes at once."""
 
 CHURN_PROBABILITY = 0.6
 """Probability that the leader is taken out repeatedly."""
 
 HANDOVER_PROBABILITY = 0.2
-"""How often nodes come back as all others go down."""
+"""The probability that a case brings some nodes back just as all others go down."""
 
 LAST_START = 0.95
-"""A fault that began later than this share of a run would hardly be on before all faults end."""
+"""No fault begins after this share of a run, since it would hardly be on before all faults end."""
 FIRST_LEADER_SECONDS = (0.4, 1.2)
-"""When churn begins: by then there is a leader to take out."""
+"""The range of seconds at which the leader is first taken out. By then there is one."""
 LEADER_ABSENT_SECONDS = (0.3, 2.0)
-"""From about one election to several."""
+"""The range of seconds for which a leader is taken out: from about one election to several."""
 BLACKOUT_SECONDS = (0.005, 0.5)
-"""A blackout does its harm as it begins, and nothing is tested while it lasts."""
+"""The range of seconds of a power cut on all nodes.
+
+It is short, because the cut does its harm as it begins, and nothing is tested while it lasts.
+"""
 HANDOVER_OVERLAP_SECONDS = (0.002, 0.6)
-"""Both groups are down for this long, so that the returning one hears nothing from the other."""
+"""When one group of nodes returns as the others fail, both are down for a time in this range.
+
+The returning group therefore hears nothing from the other.
+"""
 
 
 def outages(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) -> list[PlannedFault]:
-    """Draw all patterns; each takes part in some runs only."""
+    """Draw the faults of repeated leader failures, blackouts and handovers. Each occurs in some runs only."""
     return [
         *_churn(space, seed, nodes, duration),
         *_blackouts(space, seed, duration),
@@ -148,7 +154,10 @@ def partly_connected(
 def _forced_elections(
     space: Space, random: Draws, others: tuple[str, ...], at: float, until: float
 ) -> Iterator[PlannedFault]:
-    """Take out the leader, or all `others` than the odd node, so that none campaigns on their return."""
+    """Yield faults that force elections, by taking out the leader or all the `others`.
+
+    The `others` are all nodes but the partly connected one. None of them is campaigning when they return.
+    """
     kinds = faults_like(space.faults, "kill", "pause")
     if not kinds:
         return
@@ -164,7 +173,7 @@ def _forced_elections(
 
 
 def cut_off(random: Draws) -> dict[str, Any]:
-    """Draw how a node is cut off from the others, its clients mostly staying with it."""
+    """Draw the parameters of a partition that cuts one node off. Its clients can mostly still reach it."""
     parameters: dict[str, Any] = {"shape": "one-node"}
     if random.sometimes(0.2):
         parameters = {"shape": "one-way", "direction": random.choice(["in", "out"])}

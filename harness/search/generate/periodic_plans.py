@@ -1,7 +1,8 @@
 """Fault plans that repeat one kind of fault, slowly enough for the system to recover in between.
 
-The adversary acts on restarts, elections and view changes. Dense faults leave a system too little time to get
-from one to the next. A plan may name faults that the system does not support, which the caller drops.
+The network adversary acts on restarts, elections and view changes. Frequent random faults leave a system too
+little time to get from one to the next. A plan may name faults that the system does not support, which the
+caller drops.
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
     from .space import Space
 
 ALWAYS = 15.0
-"""A change with this `search_weight` would take part in every plan."""
+"""The `search_weight` at which a fault that asks the system for a change would be in every plan."""
 
 
 def restarts(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
@@ -38,7 +39,9 @@ def restarts(space: Space, these: Draws, cluster: Cluster, duration: float) -> I
 def crashes(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
     """Crash one or all nodes right after effects of one or two kinds, before their writes are durable."""
     del cluster
-    options = [(each, each.runs**2 * each.most**-0.25) for each in space.vocabulary.effects]
+    options = [
+        (candidate, candidate.runs**2 * candidate.most**-0.25) for candidate in space.vocabulary.effects
+    ]
     if not options:
         return
     kinds = [these.weighted(options) for _ in range(these.randint(1, 2))]
@@ -108,9 +111,10 @@ def _times(
 
 
 def lasting_change(these: Draws, cluster: Cluster) -> tuple[list[PlannedFault], float]:
-    """Remove nodes for the whole run, then restart one and split the cluster, round after round.
+    """Plan to remove nodes for good, and then repeatedly restart a node and split the cluster.
 
-    Return the faults, and how long they take. Former members stay together: they agree on an outdated view.
+    Returns the faults, and how many seconds they take. The removed nodes stay on one side of each split,
+    where they agree on an outdated view of the membership.
     """
     nodes = these.sample(cluster.nodes, len(cluster.nodes))
     count = these.randint(1, min(3, len(nodes) - 1))

@@ -1,7 +1,7 @@
 """Fits generated cases to a whole program, whose timers may be seconds long.
 
-Cases are drawn for timeouts below a second. A quiet run shows how much slower a program is, and all times in
-its cases are multiplied by that: the setting `time_scale`.
+Cases are drawn for timeouts below a second. A run without faults shows how much slower a program is, and all
+times in its cases are multiplied by that: the setting `time_scale`.
 """
 
 from __future__ import annotations
@@ -33,27 +33,34 @@ if TYPE_CHECKING:
     from .space import Space
 
 USUAL_START_SECONDS, USUAL_TIMER_SECONDS = 0.75, 0.5
-"""How long a system of scale 1 takes to serve its first operation, and its median timer."""
+"""The seconds that a system with `time_scale` 1 takes to serve its first operation, and its median timer."""
 
 TIMER_RANGE_NS = range(20 * MILLISECOND, 10 * SECOND + MILLISECOND)
-"""Shorter timers poll, and longer ones keep a program alive."""
+"""The timers that tell how slow a program is. Shorter ones only poll, and longer ones are keep-alives."""
 
 UNSEEN_TIMER_SCALE, MAX_TIME_SCALE = 4, 32
 LONGEST_START_SECONDS = 20.0
 LONGEST_SETTLE_SECONDS = 25.0
 
 PILOT_STEPS = 500
-"""No further pilot run begins after this many steps. Steps, unlike seconds, are the same on every machine."""
+"""No further pilot run of a program begins once they have taken this many steps in all.
+
+Steps, unlike seconds, are the same on every machine.
+"""
 
 MAX_SERVICE_OPERATIONS = 80
-"""An operation of a service takes milliseconds of processor time. Short runs try more faults per second."""
+"""The most operations in a case of a program with its own sockets.
+
+Each takes milliseconds of processor time, and short runs try more faults per second.
+"""
 
 
 def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, ...]:
-    """Run a case without faults until it has served; return the scales that cases choose from.
+    """Measure how slow a program's timers are, and return the factors by which its cases may be slowed.
 
-    Its start gives the smallest. Its timers give a larger one, which may only be that of idle timeouts. A
-    deadline that it polls for shows in neither, so some cases always have `UNSEEN_TIMER_SCALE`.
+    The case is run without faults until the program has served. The time until then gives the smallest
+    factor. The program's timers give a larger one, though they may only be idle timeouts. A deadline that the
+    program polls for shows in neither, so some cases always have at least `UNSEEN_TIMER_SCALE`.
 
     Raises:
         UndecidedError: no operation succeeded.
@@ -88,7 +95,10 @@ def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, ...]:
 
 
 def _check_served(outcome: SimulatedOutcome, workload: str) -> None:
-    """Stop before a wrong workload, or a mistake in `request`, is blamed on the program's liveness."""
+    """Raise UndecidedError if no operation succeeded in a run without faults.
+
+    Otherwise a wrong workload, or a mistake in `request`, would be reported as an outage of the program.
+    """
     if outcome.aborted or any(line["type"] == "ok" for line in outcome.lines):
         return
     errors = Counter(str(line["error"]) for line in outcome.lines if line.get("error"))
@@ -112,7 +122,7 @@ def _first_write(lines: Any) -> int | None:
 
 
 def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
-    """Return a case with the program's times, and with what its workload needs.
+    """Return a case slowed down to suit a program's timers, and with what its workload needs.
 
     Times grow by a drawn scale, and the rate shrinks by it, so that the case keeps its number of operations.
     A `lasting` case has to outlast the time that the program may take to recover, and grows as that does.
@@ -146,29 +156,29 @@ def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
         rate=round(rate / factor, 2),
         operation_timeout=timeout,
         patience=3 * recovery,
-        plan=_stretch_plan(case.plan, factor),
-        environment=_stretch_environment(case.environment, factor),
+        plan=_scale_plan(case.plan, factor),
+        environment=_scale_environment(case.environment, factor),
         crash_points=tuple(replace(point, lasts=round(point.lasts * scale)) for point in case.crash_points),
     )
 
 
-def _stretch_plan(plan: Plan, factor: float) -> Plan:
-    def stretched(seconds: float) -> float:
+def _scale_plan(plan: Plan, factor: float) -> Plan:
+    def scaled(seconds: float) -> float:
         return round(seconds * factor, 6)
 
     faults = tuple(
         replace(
             fault,
-            lasts=stretched(fault.lasts),
-            at=fault.at and stretched(fault.at),
-            when=fault.when and replace(fault.when, after=stretched(fault.when.after)),
+            lasts=scaled(fault.lasts),
+            at=fault.at and scaled(fault.at),
+            when=fault.when and replace(fault.when, after=scaled(fault.when.after)),
         )
         for fault in plan.faults
     )
-    return replace(plan, duration=stretched(plan.duration), recovery=stretched(plan.recovery), faults=faults)
+    return replace(plan, duration=scaled(plan.duration), recovery=scaled(plan.recovery), faults=faults)
 
 
-def _stretch_environment(environment: Environment, factor: float) -> Environment:
+def _scale_environment(environment: Environment, factor: float) -> Environment:
     if isinstance(environment.settles, int):
         environment = replace(environment, settles=round(environment.settles * factor))
     if adversary := environment.network.adversary:

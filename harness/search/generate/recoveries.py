@@ -10,12 +10,12 @@
 They have low thresholds of compaction and small chunks, so that nodes recover by snapshots of several parts.
 None is specific to a protocol. `extra_cases.py` gives each the case without faults from which it starts.
 
-A *case* is the description of one simulated run. The `Space` says what a search may vary, such as its
+A case is the description of one simulated run. The `Space` says what a search may vary, such as its
 `faults`, and `space.described` is the system under test. Times are seconds from the start of the run, and
 faults begin at `SETTLED`, when most systems are serving. `WAYS` are the faults that take a node out.
 `random.spread` draws log-uniformly.
 
-The target of a fault is a tuple of nodes, or a word that is resolved when the fault begins:
+The target of a fault is a tuple of nodes, or a keyword that is resolved when the fault begins:
 
     "one"           any one node
     "leader"        the node that leads then (the first of the system's kinds of `leaders`)
@@ -57,18 +57,24 @@ if TYPE_CHECKING:
     from .space import Space
 
 PERIOD = 24
-"""One seed in so many has a case of each kind, and two have those that must hit a short window."""
+"""Each kind of recovery case comes once in this many seeds, or twice if it must hit a short window."""
 REMOTE_SECONDS = (0.006, 0.017)
-"""The latency of a node that hears everything last, but not so late that it would excuse an outage."""
+"""The range of latency for a node that should get every message last.
+
+It is not so high that it would excuse an outage.
+"""
 ABSENT_SECONDS = (0.8, 2.0)
 ANSWERS_BEFORE_CRASH, CATCHING_UP_SECONDS = (2, 8), 1.0
-"""A node that is back sends so many messages before it is hurt again, which takes less than that time."""
+"""A node that has returned is crashed again after a number of messages in the first range.
+
+Sending them takes less than `CATCHING_UP_SECONDS`.
+"""
 REPLACEMENT_SECONDS = 1.2
-"""Time enough for an election and a change of members."""
+"""Seconds that suffice for an election and a change of members."""
 
 
 def kinds_of(space: Space, seed: int) -> list[Callable[[Space, RunSpec, Draws], RunSpec]]:
-    """Return the functions that make a seed's cases."""
+    """Return the functions that make this seed's recovery cases, if it has any."""
     system = space.described
     turn = seed % PERIOD
     faults = space.faults.keys()
@@ -107,7 +113,7 @@ def lowest_settings(space: Space, names: Collection[str]) -> dict[str, Any]:
 
 
 class _Script:
-    """The faults of a case, as they are planned."""
+    """Collects the faults of a recovery case, and then builds the case from them."""
 
     def __init__(self, space: Space, case: RunSpec, random: Draws) -> None:
         self._space = space
@@ -115,7 +121,7 @@ class _Script:
         self._random = random
         self._faults: list[PlannedFault] = []
         self.long = SLACK * case.patience
-        """Seconds in which a system has to show that it works."""
+        """The seconds within which the system has to show that it works: just over its liveness timeout."""
 
     def add(self, fault: str, start: float | Trigger, lasts: float, target: Target, **how: Any) -> None:
         """Plan a fault that begins at a second or by a trigger. `how` are its parameters."""
@@ -126,14 +132,14 @@ class _Script:
         self._faults.append(PlannedFault(name, fault, round(lasts, 3), at, when, target, how))
 
     def take_out(self, node: str, at: float) -> float:
-        """Keep a node away from the others for a while, and return when it is back."""
+        """Plan a fault that keeps a node away from the others for a while, and return when it ends."""
         way = self._random.weighted([(way, 1.0) for way in faults_like(self._space.faults, *WAYS)])
         lasts = self._random.uniform(*ABSENT_SECONDS)
         self.add(way, at, lasts, (node,))
         return at + lasts
 
     def spare_nodes(self, needed: Collection[str]) -> tuple[str, ...]:
-        """Return as many nodes, other than these, as the system claims to do without."""
+        """Return as many nodes as the system claims to serve without, none of them among the `needed`."""
         members = self._case.members_of(self._space.described)
         up = set(self._case.names)
         for node in self._random.sample(self._case.names, len(up)):
@@ -142,7 +148,7 @@ class _Script:
         return tuple(node for node in self._case.names if node not in up)
 
     def finish(self, duration: float, *, rate: float, remote: Sequence[str] = ()) -> RunSpec:
-        """Return the case, in which the `remote` nodes hear everything last."""
+        """Return the case with the planned faults. The links of the `remote` nodes are made slow."""
         case = self._case
         latency = round(self._random.uniform(*REMOTE_SECONDS) * SECOND)
         links = [link for link in permutations(case.names, 2) if not set(remote).isdisjoint(link)]
@@ -159,7 +165,10 @@ class _Script:
 
 
 def _calm_end(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Let a node catch up under load. No election comes to its aid, which would begin its transfer anew."""
+    """Return a case in which a node returns and catches up under load, with no further fault.
+
+    So no election helps the node by restarting its transfer.
+    """
     script = _Script(space, case, random)
     behind = random.choice(case.names)
     duration = script.take_out(behind, SETTLED) + script.long
@@ -182,7 +191,10 @@ def _hurt_again(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _dead_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Kill a node for good. Any other fault ends, so a failover that needs that node only looks slow."""
+    """Return a case in which a node is killed for good.
+
+    All other faults end, so under them a failover that needs the lost node only looks slow.
+    """
     case = replace(case, workload=_workloads_for_dead_node(space)[0])
     if not implies_crash_stop(space.described, case.members_of(space.described), has_final_operations=False):
         case = replace(case, members=places(_largest(space)))
@@ -195,7 +207,7 @@ def _dead_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _bare_majority(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Hurt a node once or twice, and then leave the system no choice but to rely on it."""
+    """Return a case that takes a node out once or twice, and then kills others so that it is needed."""
     script = _Script(space, case, random)
     hurt = random.choice(case.names)
     at = SETTLED
@@ -208,7 +220,10 @@ def _bare_majority(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _hurt_newcomer(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Crash a server while it is added, or just as that is confirmed. Before it is back, the leader stops."""
+    """Return a case that crashes nodes while a server is added, or just as that is confirmed.
+
+    The leader is then killed too, which can be before the new server is back.
+    """
     script = _Script(space, case, random)
     newcomer = random.choice(case.names)
     added_at = SETTLED + REPLACEMENT_SECONDS
@@ -248,5 +263,5 @@ def _forgotten(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     script.add("membership", SETTLED + REPLACEMENT_SECONDS, 0.6 + awake, "one", empty_disk=True)
     script.add("partition", SETTLED + asleep - 0.1, awake, leader)
     finished = script.finish(SETTLED + asleep + awake, rate=random.uniform(30.0, 60.0))
-    # Many impatient clients, so that some are free while the others wait for the sleeping leader.
+    # Many clients with short timeouts, so that some are free while the others wait for the sleeping leader.
     return replace(finished, concurrency=CROWD, operation_timeout=min(TIMEOUTS))

@@ -1,8 +1,8 @@
 """Scenarios: one kind of failure in an otherwise healthy cluster.
 
-Under dense faults few transactions get far, no timeout expires, and each fault masks the damage of the last.
-That barely tests the rules for a single failure at the worst moment. A scenario leaves everything else out:
-network and disks are quick, and there are no other faults.
+Under frequent faults few transactions get far, no timeout expires, and each fault masks the damage of the
+last. That barely tests the rules for a single failure at the worst moment. A scenario leaves everything else
+out: network and disks are quick, and there are no other faults.
 
     held up       a node is taken out in the middle of its work, for longer than the others wait for it
     short reigns  each new leader dies as soon as it has written something (figure 8 of the Raft paper)
@@ -38,24 +38,27 @@ WAYS = {"partition": 6.0, "pause": 1.0, "kill": 2.0, "power-cut": 1.0}
 """Weighted ways to take a node out. A fault that `acts_like` one of them gets the same weight."""
 
 VERBS = {"send": 4.0, "persist": 4.0}
-"""Weights of effects as triggers, 1 for others. After a reply, no work is half done."""
+"""How likely each kind of effect is to trigger a fault. Others have the weight 1.
+
+Replies are not favoured, since no work is half done after one.
+"""
 
 REPEATS = 3
-"""How many leaders falter in one run."""
+"""How many leaders in one run lose messages and then fail."""
 
 DIVISIBLE = 4
-"""The fewest nodes that two changes can split into two majorities."""
+"""The fewest nodes that two membership changes can split into two majorities."""
 
 
 class Scenario(NamedTuple):
-    """The faults of a scenario. A `crowded` one is short, and needs many operations within a moment."""
+    """The fault plan of a case with one kind of failure. A `crowded` one is short, and needs many clients."""
 
     plan: Plan
     crowded: bool
 
 
 def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None:
-    """Return the scenario of a seed, or None if its case is of another kind."""
+    """Return a seed's plan with one kind of failure, or None if its case is of another kind."""
     these = draws(seed, "scenario")
     enough = space.vocabulary.effects and len(cluster.nodes) > 1 and faults_like(space.faults, *WAYS)
     if kind_of(seed) != "scenario" or not enough:
@@ -74,7 +77,7 @@ def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None
     write = these.weighted(scenarios)
     duration = write(script, these)
     recovery = these.uniform(0.1, 0.3) * space.described.recovery
-    faults = sorted(script.faults, key=lambda each: each.instant)
+    faults = sorted(script.faults, key=lambda fault: fault.instant)
     plan = Plan(these.getrandbits(32), round(duration, 3), round(recovery, 3), tuple(faults))
     return Scenario(plan, crowded=write is _deposed)
 
@@ -105,9 +108,12 @@ class _Script:
     def effect(self, nodes: Collection[str]) -> str | None:
         """Draw something that these nodes do in the course of their ordinary work."""
         options = [
-            (each.effect, each.runs**2 * min(each.most, 30) * VERBS.get(each.effect.split()[0], 1.0))
-            for each in self.space.vocabulary.effects
-            if not set(each.nodes).isdisjoint(nodes)
+            (
+                candidate.effect,
+                candidate.runs**2 * min(candidate.most, 30) * VERBS.get(candidate.effect.split()[0], 1.0),
+            )
+            for candidate in self.space.vocabulary.effects
+            if not set(candidate.nodes).isdisjoint(nodes)
         ]
         return self._these.weighted(options) if options else None
 
@@ -121,8 +127,8 @@ def _held_up(script: _Script, these: Draws) -> float:
     cluster = script.cluster
     at = SETTLED
     while at < 6.0:
-        role = these.choice(sorted({each.role for each in cluster.members}))
-        peers = [each.name for each in cluster.members if each.role == role]
+        role = these.choice(sorted({member.role for member in cluster.members}))
+        peers = [member.name for member in cluster.members if member.role == role]
         node = these.choice(peers)
         effect = script.effect(peers)
         way = script.way()
@@ -135,21 +141,26 @@ def _held_up(script: _Script, these: Draws) -> float:
             script.add(way, start, lasts, (node,))
         at += lasts
         if way in ("kill", "power-cut") and these.sometimes(0.6):
-            script.add(way, at, lasts + 0.2, tuple(each for each in cluster.nodes if each != node))
+            script.add(way, at, lasts + 0.2, tuple(other for other in cluster.nodes if other != node))
             at += lasts
         at += 0.2
     return at
 
 
 def _writes(space: Space) -> list[tuple[str, float]]:
-    """Return the records that nodes write, each with how often."""
+    """Return each kind of record that nodes persist, with the most that one node wrote in a run."""
     return [
-        (each.effect, each.most) for each in space.vocabulary.effects if each.effect.startswith("persist ")
+        (candidate.effect, candidate.most)
+        for candidate in space.vocabulary.effects
+        if candidate.effect.startswith("persist ")
     ]
 
 
 def _short_reigns(script: _Script, these: Draws) -> float:
-    """Kill several leaders in a row, each with a record that it alone has; return how long that may take."""
+    """Plan to kill several leaders in a row, each just after it has written a record that no other has.
+
+    Returns how many seconds that may take.
+    """
     leader = these.choice(script.cluster.leaders)
     effect = these.weighted(_writes(script.space))
     for _ in range(these.randint(4, 10)):
@@ -158,7 +169,7 @@ def _short_reigns(script: _Script, these: Draws) -> float:
 
 
 def _faltering(script: _Script, these: Draws) -> float:
-    """Let a leader lose messages just before it goes, and return when it is back."""
+    """Plan that several leaders in turn lose messages and then fail. Return when the last is back."""
     leader = these.choice(script.cluster.leaders)
     end = 0.0
     for _ in range(REPEATS):
@@ -172,10 +183,10 @@ def _faltering(script: _Script, these: Draws) -> float:
 
 
 def _deposed(script: _Script, these: Draws) -> float:
-    """Cut a leader off for about as long as it takes to replace it, and return when it is back.
+    """Plan to cut a leader off for about as long as replacing it takes. Return when the cut ends.
 
-    It gets the slowest tolerated clock, so it notices late. Its replies between the election and that moment
-    may be stale. The window is a tenth of a second, so hitting it takes many clients.
+    The leader gets the slowest tolerated clock, so it notices late. Its replies between the election and that
+    moment may be stale. The window is a tenth of a second, so hitting it takes many clients.
     """
     leader = these.choice(script.cluster.leaders)
     lasts = these.uniform(0.6, 1.0)
@@ -185,7 +196,9 @@ def _deposed(script: _Script, these: Draws) -> float:
 
 
 def _two_changes(script: _Script, these: Draws) -> float:
-    """Have two halves each remove a server of the other, and return when both had time to go on alone.
+    """Plan that each half of a cluster removes a server of the other half.
+
+    Returns the time by which both halves could have gone on alone.
 
     An isolated leader accepts the first change and dies. As its successor takes office, the cluster splits
     and the second change is requested. Half of an even number n is a majority of n - 1.

@@ -24,7 +24,8 @@ A search has time for only dozens of real runs, so it does not leave them all to
 - If it is a cluster that recovers within 5 s, as many runs are storms. Their partitions, kills, pauses and
   power cuts come every few seconds, and overlap freely.
 - If the system has several roles, the first run has a dense load and loses many messages.
-- With three nodes or more, every third run ends in a chase, if there is time for one.
+- With three nodes or more, every third run ends with a partition that follows the serving node, if there
+  is time for that.
 - If the system has to serve while a node is killed, every third run ends with one that stays dead.
 - If some maintenance leads to crash points that no fault has hit yet, it repeats that maintenance.
 - If a run shows something new, it tries variations of that run. New means another kind of log line or error,

@@ -1,4 +1,4 @@
-"""Decides when a search takes up its suspicions, so that most of its time still goes to new cases."""
+"""Decides when a search repeats runs with unproved outages, so that most of its time goes to new cases."""
 
 from __future__ import annotations
 
@@ -16,13 +16,16 @@ if TYPE_CHECKING:
     from .progress import Progress
 
 SHARE_WHILE_IT_MAY_PASS, SHARE_OTHERWISE = 0.35, 0.2
-"""The share of a search's time that follow-ups may take, while there is time for new cases."""
+"""The share of a search's time that repeats of unproved outages may take, while new cases still fit.
+
+It is smaller once the search can no longer pass.
+"""
 VARIED = ("workload", "workload_options", "nodes", "settings", "rate", "concurrency", "operation_timeout")
 """The options in which the cases of one search differ."""
 
 
 class FollowUp(NamedTuple):
-    """A run that is due for a case, and about how many seconds it will take."""
+    """A pending repeat of a run, to prove or clear its outage, and about how many seconds it will take."""
 
     case: RealCase
     planned: PlannedRun
@@ -30,7 +33,10 @@ class FollowUp(NamedTuple):
     needs_the_machine: bool
     """Whether no other cluster may run meanwhile, because the machine was busy."""
     is_mandatory: bool = False
-    """Whether it is made however late it is, since we cut its run off or have put it off once already."""
+    """Whether the repeat is made however late it is.
+
+    That holds if the search cut the original run off, or has already put the repeat off once.
+    """
 
     def to_json(self) -> dict[str, Any]:
         """Return what a journal keeps, so that another process can make this run."""
@@ -46,7 +52,10 @@ class FollowUp(NamedTuple):
 
     @staticmethod
     def due_after(run: RunResult, fixed: RunOptions) -> FollowUp:
-        """Return the follow-up that a line of a journal has. `fixed` are the options of its search."""
+        """Return the pending repeat that is stored in a run's journal line.
+
+        `fixed` are its search's options.
+        """
         stored = run.follow_up
         varied: dict[str, Any] = {
             name: tuple(value) if isinstance(value := stored["options"][name], list) else value
@@ -64,17 +73,17 @@ class FollowUp(NamedTuple):
 
 
 class Agenda:
-    """The follow-ups that wait for their turn."""
+    """The queue of runs that wait to be repeated, to prove or clear their outages."""
 
     def __init__(self, progress: Progress) -> None:
         self._progress = progress
         self._waiting: list[FollowUp] = []
         self.spent = 0.0
-        """About how many seconds the follow-ups so far take."""
+        """The estimated seconds of all the repeats that have been started."""
         self._has_given_up = False
 
     def add(self, follow_up: FollowUp) -> None:
-        """Queue a follow-up. One suspicion is taken to its end before the next."""
+        """Queue a repeat, if it is worth running. One outage is proved or cleared before the next."""
         if follow_up.planned.is_worth_running:
             self._waiting.append(follow_up)
             self._waiting.sort(key=lambda waiting: -waiting.planned.number)
@@ -105,6 +114,6 @@ class Agenda:
         return first if is_urgent or is_affordable else None
 
     def begin(self, follow_up: FollowUp) -> None:
-        """Take note that a follow-up is being run."""
+        """Remove a repeat from the queue because it starts now, and count its time."""
         self._waiting.remove(follow_up)
         self.spent += follow_up.seconds

@@ -18,32 +18,41 @@ if TYPE_CHECKING:
 START_SECONDS = 3.0
 """Approximate overhead of a run beyond its plan."""
 OVERTIME_FACTOR = 1.1
-"""Runs that go on after this many times the search's time are cut off. They then need a moment to end."""
+"""Runs that are still going at this multiple of the search's time limit are interrupted.
+
+They then need a moment to end.
+"""
 DEFAULT_OVERTIME = 150.0
-"""A search takes up to this much longer rather than leave an outage open."""
+"""The seconds by which a search may exceed its time limit in order to prove or clear an outage."""
 OVERHEADS_KEPT = 100
 
 
 @dataclass(frozen=True)
 class Budget:
-    """When a search ends, and how many clusters it runs at once. None is no limit; for `jobs`, by load."""
+    """When a search ends, and how many clusters it runs at once.
+
+    None means no limit. For `jobs`, it means as many as the machine's load allows.
+    """
 
     seconds: float | None = None
     runs: int | None = None
     jobs: int | None = None
     overtime: float = 0.0
-    """Further seconds that the search may take because it follows up outages."""
+    """Further seconds that the search may take to repeat runs with unproved outages."""
     cases: int | None = None
-    """A limit like `runs`, towards which follow-ups don't count."""
+    """A limit on the number of runs. Unlike `runs`, it doesn't count repeats of unproved outages."""
     cuts_off: bool = True
     """Whether a run is ended when the time is over. A follow-up is always finished."""
 
     def end_of_new_cases(self, spent_on_follow_ups: float) -> float:
-        """Return the seconds into the search by which they should end. Some overtime goes to them."""
+        """Return by how many seconds into the search its new cases should end.
+
+        Time spent on follow-ups moves that moment back, by up to half of the overtime.
+        """
         return inf if self.seconds is None else self.seconds + min(spent_on_follow_ups, self.overtime / 2)
 
     def warning(self, system: type[System]) -> str:
-        """Say that the search may take longer than its time, if one run can. That run is then finished."""
+        """Return a warning if a single run may take longer than the search's time limit, or else ""."""
         patience = real_liveness_timeout(system.recovery) / SECOND
         startup = getattr(system, "startup", START_SECONDS)
         if self.seconds is None or self.seconds >= startup + system.recovery + patience:
@@ -60,10 +69,10 @@ class Overhead:
 
     def __init__(self, system: type[System], *, is_dense: bool) -> None:
         self.seconds = START_SECONDS + min(system.recovery, START_SECONDS)
-        self._least = 0.0 if is_dense else self.seconds  # a dense case doesn't wait for the recovery
+        self._least = 0.0 if is_dense else self.seconds  # a simulator's case awaits no recovery
         self._measured: deque[float] = deque(maxlen=OVERHEADS_KEPT)
 
     def add(self, seconds: float) -> None:
-        """Take the overhead of a run that has ended."""
+        """Record the overhead of a run that has ended, and update the estimate."""
         self._measured.append(seconds)
         self.seconds = max(self._least, median(self._measured))

@@ -33,12 +33,15 @@ if TYPE_CHECKING:
 
 TAIL_SECONDS = 0.3
 HARSH_TAIL_SECONDS = 1.2
-"""Nobody waits for the system to recover from a harsh case, but it mostly does so within this time."""
+"""Seconds that a run with random settings and a heavy load goes on after its faults.
+
+Such a run doesn't wait for the system to recover, but the system mostly does within this time.
+"""
 HEAVY_RATE_FACTOR, HEAVY_CLIENTS_FACTOR = 10, 3
 SKIPPED_OUTAGE = "skipped outage"
-"""The `length` of an episode in which the clocks are moved forward."""
+"""The `length` of an episode that is one long outage, whose idle time is skipped by moving the clocks."""
 DENSE = "dense"
-"""The `length` of an episode whose faults don't wait for each other, and so may hide each other."""
+"""The `length` of a group of faults that don't wait for a recovery, and so may hide each other."""
 
 
 class Load(NamedTuple):
@@ -50,35 +53,41 @@ class Load(NamedTuple):
     operation_timeout: float
     workload_options: Mapping[str, Any]
     is_harsh: bool
-    """Whether they or the settings may overload a correct system, so that only its safety is tested."""
+    """Whether the load or the settings may overload a correct system, so that only safety is tested."""
 
 
 @dataclass(frozen=True)
 class Episode:
-    """Faults that overlap, the main one first. Their times count from the start of the episode."""
+    """A main fault and those that overlap it, after which a run waits for the system to recover.
+
+    The main fault comes first. The times count from the start of the episode.
+    """
 
     faults: tuple[PlannedFault, ...]
     length: str
     """The class of the main fault's length, such as "blink"."""
     at_crash_points: bool = False
-    """Whether the main fault strikes again and again at calls on the disk, instead of lasting."""
+    """Whether the main fault is injected again and again at calls on the disk, instead of staying on."""
     points: tuple[list[str], ...] = ()
-    """The crash points that it prefers."""
+    """The crash points at which the main fault is preferably injected."""
 
     @property
     def names(self) -> list[str]:
-        """The kinds of its faults."""
+        """The names of the episode's faults, each once."""
         return list(dict.fromkeys(fault.fault for fault in self.faults))
 
     @property
     def seconds(self) -> float:
-        """The time until its last fault ends."""
-        return max(each.planned_end for each in self.faults)
+        """The seconds from the episode's start until its last fault ends."""
+        return max(fault.planned_end for fault in self.faults)
 
 
 @dataclass(frozen=True)
 class RealCase:
-    """The choices of a search for one run. `settings` are the variations that it uses."""
+    """What a search has chosen for one real run: workload, size, settings, load and faults.
+
+    `settings` holds only those that the search varies.
+    """
 
     seed: int
     workload: str
@@ -88,33 +97,36 @@ class RealCase:
     episodes: tuple[Episode, ...] = ()
     load: Load | None = None
     rate: float | None = None
-    """Operations a second, if it has neither the usual load, nor a heavy one, nor a `load` of its own."""
+    """Operations a second, if the case has neither the usual load, nor a heavy one, nor its own `load`."""
 
     @property
     def is_dense(self) -> bool:
-        """Whether its faults may hide each other, so that only its run can tell which of them were tested."""
+        """Whether the case's faults may hide each other, so that only its run can tell which were tested."""
         return self.load is not None or any(episode.length == DENSE for episode in self.episodes)
 
     @property
     def fault_seconds(self) -> float:
-        """About how many true seconds its faults take."""
+        """About how many seconds of wall-clock time the case's faults take."""
         if self.load is not None:
             return self.load.seconds
         return sum(episode.seconds for episode in self.episodes if episode.length != SKIPPED_OUTAGE)
 
     @property
     def draws_its_plan(self) -> bool:
-        """Whether its run gets only the options, and draws the plan again from those."""
+        """Whether the run is given no plan file, but generates the same plan from its options."""
         return False
 
     def options(self, space: RealSpace) -> RunOptions:
-        """Return the options of its run, except for the plan."""
-        settings = (*space.fixed.settings, *(as_typed({name: each}) for name, each in self.settings.items()))
+        """Return the options with which the case is run, except for the fault plan."""
+        settings = (
+            *space.fixed.settings,
+            *(as_typed({name: value}) for name, value in self.settings.items()),
+        )
         options = replace(
             space.fixed, seed=self.seed, workload=self.workload, nodes=self.nodes, settings=settings
         )
         if (load := self.load) is not None:
-            drawn = (as_typed({name: each}) for name, each in load.workload_options.items())
+            drawn = (as_typed({name: value}) for name, value in load.workload_options.items())
             return replace(
                 options,
                 workload_options=(*drawn, *options.workload_options),
@@ -126,21 +138,21 @@ class RealCase:
             return replace(options, rate=self.rate or options.rate)
         usual = space.usual[self.workload].spec
         # More clients wait longer for each other. With the usual timeout they would only keep reconnecting.
-        patient = min(HEAVY_CLIENTS_FACTOR * usual.operation_timeout, space.system.recovery / 4)
+        longer_timeout = min(HEAVY_CLIENTS_FACTOR * usual.operation_timeout, space.system.recovery / 4)
         return replace(
             options,
             rate=HEAVY_RATE_FACTOR * usual.rate,
             concurrency=HEAVY_CLIENTS_FACTOR * usual.concurrency,
-            operation_timeout=options.operation_timeout or max(usual.operation_timeout, patient),
+            operation_timeout=options.operation_timeout or max(usual.operation_timeout, longer_timeout),
         )
 
     def plan(self, space: RealSpace) -> Plan:
-        """Return the fault plan, with the episodes one after another."""
+        """Return the case's fault plan, with its groups of overlapping faults one after another."""
         system = space.usual[self.workload].resolved.system
         if self.load is not None:
             # Our own nodes are at work at once, so a fault may aim at their first steps.
             planned = [fault for episode in self.episodes for fault in episode.faults]
-            numbered = (structs.replace(each, id=f"{each.fault}-{n}") for n, each in enumerate(planned, 1))
+            numbered = (structs.replace(fault, id=f"{fault.fault}-{n}") for n, fault in enumerate(planned, 1))
             plan = Plan(self.seed, self.load.seconds, TAIL_SECONDS, tuple(numbered), dense=True)
             return (
                 structs.replace(plan, recovery=HARSH_TAIL_SECONDS, safety_only=True)
@@ -158,13 +170,13 @@ class RealCase:
         for episode in sorted(
             self.episodes, key=lambda some: any(kinds[f.fault].is_final for f in some.faults)
         ):
-            for each in episode.faults:
-                name = kinds[each.fault].name
+            for scheduled in episode.faults:
+                name = kinds[scheduled.fault].name
                 numbers[name] += 1
-                entry = structs.replace(delayed(each, start), id=f"{name}-{numbers[name]}")
-                if episode.at_crash_points and each is episode.faults[0]:
-                    until = round(entry.instant + each.lasts, 3)
-                    entry = as_series(entry, space.faults[each.fault], cluster, until, episode.points)
+                entry = structs.replace(delayed(scheduled, start), id=f"{name}-{numbers[name]}")
+                if episode.at_crash_points and scheduled is episode.faults[0]:
+                    until = round(entry.instant + scheduled.lasts, 3)
+                    entry = as_series(entry, space.faults[scheduled.fault], cluster, until, episode.points)
                 faults.append(structs.replace(entry, fault=split_aim(entry.fault)[0]))
             end = start + episode.seconds
             start = end + PACED_GAP

@@ -1,7 +1,7 @@
-"""The episode of a real search in which a partition follows the serving node (`faults/chase.py`).
+"""Plans a partition that follows the serving node (`faults/chase.py`), for a search on real processes.
 
-It has fewer companions than a simulated chase. A real run needs each fault to be seen to take effect, and a
-stranded leader never confirms the removal of a member.
+Fewer other faults accompany it than in simulation. A real run needs each fault to be seen to take effect, and
+a stranded leader never confirms the removal of a member.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ if TYPE_CHECKING:
 
 CHASE = "chase"
 WAITS = 3
-"""A chase lasts for so many of the system's recovery times. Most moves come far sooner."""
+"""A partition follows the serving node for this many recovery times. It mostly moves far sooner than one."""
 MAX_WAIT_SECONDS = 10.0
 
 
 def chase(space: RealSpace, random: Random) -> Episode | None:
-    """Return the episode, or None if the search has no partitions."""
+    """Return a partition that follows the serving node, or None if the search has no partitions."""
     if Partition.name not in space.faults:
         return None
     wait = min(space.system.recovery, MAX_WAIT_SECONDS)

@@ -32,8 +32,8 @@ class Feature(NamedTuple):
 
 
 def features_of(run: Path, verdict: Mapping[str, Any]) -> frozenset[Feature]:
-    """Return what the run in a directory showed."""
-    found = {Feature(ERROR, each) for each in _errors(run / "history.jsonl")}
+    """Return the coverage of a stored run: its kinds of log line and error, crash points and the like."""
+    found = {Feature(ERROR, error) for error in _errors(run / "history.jsonl")}
     for log in run.glob("nodes/*/node.log"):
         with log.open(encoding="utf-8", errors="replace") as lines:
             found.update(Feature(LOG_LINE, kind_of(line)) for line in islice(lines, MOST_LOG_LINES))
@@ -45,11 +45,11 @@ def features_of(run: Path, verdict: Mapping[str, Any]) -> frozenset[Feature]:
         found.update([Feature(ASSERTION, message), *([Feature(SATISFIED, message)] if is_covered else [])])
     # Counts matter only by their order of magnitude, as in AFL.
     found.add(Feature(LEADER_CHANGES, str(leader_changes(verdict).bit_length())))
-    return frozenset(each for each in found if each.name)
+    return frozenset(feature for feature in found if feature.name)
 
 
 def assertions_in(seen: Collection[Feature]) -> dict[str, bool]:
-    """Return the assertions that some runs had to cover, and whether any did."""
+    """Return each assertion that some runs had to satisfy at least once, and whether any run did."""
     return {name: Feature(SATISFIED, name) in seen for sort, name in sorted(seen) if sort == ASSERTION}
 
 

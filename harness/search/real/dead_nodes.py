@@ -1,7 +1,7 @@
 """Ends some cases with a node that stays dead, if the system has to serve while one is killed.
 
 Other faults end, so a failover that needs the lost node merely looks slow. The node dies after all other
-episodes, and the run then waits for service as usual. A workload that ends by asking for all data loses no
+faults, and the run then waits for service as usual. A workload that ends by asking for all data loses no
 node, since some of that data may exist only there.
 """
 
@@ -20,12 +20,15 @@ if TYPE_CHECKING:
     from .space import RealSpace
 
 PERIOD = 3
-"""Of so many cases of episodes, the second loses a node. The others read all nodes at their end."""
+"""One case in this many, the second, ends with a node that stays dead. The others can read all nodes."""
 SECONDS = 1.0
 
 
 def with_dead_node(space: RealSpace, case: RealCase, number: int) -> RealCase:
-    """Return the `number`-th case of episodes, counted from 0, with that end if it is its turn."""
+    """Return the case with a final fault that kills a node for good, if it is this case's turn.
+
+    `number` counts the cases from 0, without those that are taken from the simulator.
+    """
     workload = space.usual[case.workload].resolved.workload
     if not space.final or number % PERIOD != 1 or workload.has_final_operations():
         return case
@@ -40,6 +43,6 @@ def with_dead_node(space: RealSpace, case: RealCase, number: int) -> RealCase:
 
 
 def without_dead_node(space: RealSpace, case: RealCase) -> RealCase:
-    """Return a case as it was before `with_dead_node`."""
+    """Return a case without the final fault that kills a node for good."""
     kept = tuple(episode for episode in case.episodes if space.final.keys().isdisjoint(episode.names))
     return replace(case, episodes=kept)

@@ -1,4 +1,4 @@
-"""The simulator's cases, carried out on processes. It takes nodes that report their effects to our runtime.
+"""Runs the simulator's cases on real processes, for nodes that report their effects to our runtime.
 
 The simulated search finds far more than faults that wait for a recovery each. Its clusters are small, its
 thresholds low and its keys few, and its faults overlap or strike right after a rare message. Processes can
@@ -9,8 +9,8 @@ have all that as it is. What only a simulator has becomes faults:
     the adversary's old messages  duplicates and reordered messages that are seconds late
     its partitions by phase       a node is cut off right after the first message of a phase
 
-A simulated node computes in no time, but a real one may fall behind for good under impatient clients and
-tiny batches. So such a case tests only safety. Some cases have the usual settings and a calm load instead,
+A simulated node computes in no time, but a real one may fall behind for good under short client timeouts and
+tiny batches. So such a case tests only safety. Some cases have the usual settings and a light load instead,
 and must recover like any run.
 """
 
@@ -47,24 +47,36 @@ if TYPE_CHECKING:
     from .space import RealSpace
 
 EXPENSIVE = frozenset({"clocks", "disks"})
-"""These capabilities cost a run a compiler, or a process for each disk: as much as all else together."""
+"""The capabilities that make a run costly: they need a compiler, or a process for each disk.
+
+That costs as much as all the rest of a run.
+"""
 EXPENSIVE_PERIOD = 4
-"""Only one case in so many keeps the faults that need them."""
+"""Only one case in this many keeps the faults that need an `EXPENSIVE` capability."""
 CALM_PERIOD, CALM_RATE, CALM_CLIENTS = 4, 30.0, 6
-"""One case in so many is calm, with at most this many operations a second. It has to show that the system
-serves, which fewer clients may not: they could all stay with followers."""
+"""One case in `CALM_PERIOD` has the usual settings and a light load, and must show that the system serves.
+
+It has at most `CALM_RATE` operations a second, and `CALM_CLIENTS` clients. Fewer clients could all stay with
+followers.
+"""
 CALM_START = 2.0
-"""Its first seconds have no fault. They show which nodes serve, so that a standby isn't blamed later."""
+"""A case that tests availability has no fault for this many seconds at first.
+
+They show which nodes serve, so that a standby isn't blamed later.
+"""
 SLOW_NETWORK, SLOW_DISK = SECOND // 200, SECOND // 100
-"""Processes take about this long by themselves."""
+"""Simulated latencies below these need no fault, since real processes take about that long anyway."""
 MAX_ADDED, ADDED_SECONDS = 2, 1.0
-"""A case gets so many faults that its search has yet to test, each for this long."""
+"""A case gets up to `MAX_ADDED` faults that its search has yet to test, each for `ADDED_SECONDS`."""
 LATENESS = (0.1, 3.0)
 """The range of seconds by which old messages may be late."""
 
 
 def has_dense_cases(space: RealSpace) -> bool:
-    """Return whether a system's nodes are plain ones of our runtime, whose effects a trigger can wait for."""
+    """Return whether the simulator's cases can be run on a system's real processes.
+
+    That needs plain nodes of our runtime, whose effects a trigger can wait for.
+    """
     system = space.system
     is_plain = not any(issubclass(role.node, External | Program) for role in system.roles.values())
     is_aimed = any(split_aim(name)[1] for name in space.faults)
@@ -74,13 +86,19 @@ def has_dense_cases(space: RealSpace) -> bool:
 
 
 def calmed(space: RealSpace, case: RealCase) -> RealCase:
-    """Return a case of episodes at a calm rate. At the usual one it would cost as much as ten dense cases."""
+    """Return a case with its rate lowered to `CALM_RATE`, if the search may vary the load.
+
+    At the usual rate, the case would cost as much as ten of the simulator's cases.
+    """
     usual = space.usual[case.workload].spec.rate
     return dataclasses.replace(case, rate=CALM_RATE) if space.varies_load and usual > CALM_RATE else case
 
 
 class DenseCases:
-    """Makes the case of any seed. It first simulates a few runs, to learn which effects the nodes have."""
+    """Converts the simulator's case of any seed into a case for real processes.
+
+    It first simulates a few runs, to learn which effects the nodes have.
+    """
 
     def __init__(self, space: RealSpace) -> None:
         fixed = space.fixed
@@ -103,7 +121,7 @@ class DenseCases:
         }
 
     def case(self, seed: int, seconds: float, wanted: Sequence[str] = ()) -> RealCase:
-        """Return the case of a seed, cut short after some seconds, with some of the faults `wanted`."""
+        """Return the case of a seed, cut to at most `seconds`, with some of the `wanted` faults added."""
         simulated = self._simulated
         random = draws(seed, "processes")
         is_chase = has_chase(simulated, seed)
@@ -122,7 +140,7 @@ class DenseCases:
             at = round(random.uniform(0.1, 0.6) * duration, 3)
             kept.append(PlannedFault("", name, round(min(ADDED_SECONDS, duration - at), 3), at))
         if all(fault.when for fault in kept) and (plain := self._cheapest(len(spec.members))):
-            # Their triggers may never fire, and a run without any fault is lost.
+            # Their triggers may never fire, and a run without any fault tests nothing.
             kept.append(PlannedFault("", plain, round(0.1 * duration, 3), round(0.9 * duration, 3)))
         kept.sort(key=lambda fault: fault.instant)
         if is_calm:
@@ -147,7 +165,8 @@ class DenseCases:
             seed,
             spec.workload,
             ",".join(
-                f"{role}={sizes[role] // each.groups}" for role, each in simulated.described.roles.items()
+                f"{role}={sizes[role] // definition.groups}"
+                for role, definition in simulated.described.roles.items()
             ),
             settings,
             is_heavy=False,
@@ -203,10 +222,10 @@ def _crash_points(spec: RunSpec) -> Iterator[PlannedFault]:
 def _interrupted_phases(
     phases: Sequence[Interference], random: Draws, duration: float
 ) -> Iterator[PlannedFault]:
-    """Again and again, cut a node off as soon as it has sent one message of a phase."""
+    """Yield partitions that each cut a node off just after it has sent a message of a protocol phase."""
     at = random.uniform(0.0, 0.5)
     while at < duration:
-        rule = random.weighted([(each, each.share) for each in phases])
+        rule = random.weighted([(candidate, candidate.share) for candidate in phases])
         lasts = round(rule.longest / SECOND * random.uniform(0.5, 1.0), 4)
         when = Trigger(f"send {rule.type}", after=round(at, 4), skip=random.randrange(2))
         yield PlannedFault("", "partition", lasts, None, when, "triggered", {"shape": "one-node"})

@@ -1,14 +1,16 @@
 """Repeats a real run whose outage was not proved, so that it is proved or cleared.
 
 The follow-up has the same seed, settings and faults. A fault under which the system did not serve lasts long
-enough for a proof, and the run waits for the recovery. If the machine was busy, the clients are more patient.
+enough for a proof, and the run waits for the recovery. If the machine was busy, the clients get longer
+timeouts.
 
-If the machine then excuses the outage again, a second follow-up has a *control* beside it: the same cluster
+If the machine then excuses the outage again, a second follow-up has a control beside it: the same cluster
 and load without any fault. If that serves throughout, the machine is no excuse. The first has none, since it
 would double the load on a machine that may only have been busy with our own runs.
 
-In a harsh case (`dense.py`) the system need not serve, so no outage can be proved. If one comes back there,
-the second follow-up has the same faults with the usual settings and a calm load, under which it must serve.
+In a harsh case, with random settings and a heavy load (`dense.py`), the system need not serve, so no outage
+can be proved. If one comes back there, the second follow-up has the same faults with the usual settings and a
+light load, under which it must serve.
 
 An outage that came back for no such reason is not repeated until a run happens to pass. It stays open.
 """
@@ -46,12 +48,15 @@ if TYPE_CHECKING:
     from ...store.run_journals import RunResult
 
 PLAN_FILE = "follow-up.json"
-"""In the folder of a run with an outage, the plan that can settle it."""
+"""The file, in the folder of a run with an unproved outage, with a plan that can prove or clear it."""
 
 
 @dataclass(frozen=True)
 class PlannedRun:
-    """What is run for a case: at first, or as its follow-up of some `number`."""
+    """The options and fault plan of one run of a case.
+
+    `number` is 0 for the first run, and counts the repeats that are to prove or clear its outage.
+    """
 
     options: RunOptions
     plan: Plan
@@ -63,15 +68,18 @@ class PlannedRun:
 
     @property
     def is_worth_running(self) -> bool:
-        """Whether a search should make it by itself."""
+        """Whether a search should make this run without being asked."""
         return self.number <= MAX_FOLLOW_UPS and not self.is_futile
 
     def follow_up(self, verdict: Mapping[str, Any], system: type[System], timeout: float) -> PlannedRun:
-        """Return what to run after this has ended with a verdict. `timeout` is that of the usual clients."""
+        """Return the repeat that can prove or clear the outage in this run's verdict.
+
+        `timeout` is the clients' usual timeout for an operation.
+        """
         context = verdict.get("context") or {}
         options = for_a_plan(self.options)
         plan = structs.replace(self.plan, recovery=max(self.plan.recovery, system.recovery))
-        # An outage of single nodes gets as long as their start, which the first follow-up doesn't spend.
+        # From the second follow-up on, an outage of single nodes may last as long as their startup time.
         patience = max(
             real_liveness_timeout(system.recovery) / SECOND, getattr(system, "startup", 0) * bool(self.number)
         )
@@ -89,7 +97,10 @@ class PlannedRun:
         )
 
     def calmed(self, fixed: RunOptions) -> PlannedRun:
-        """Return a harsh run without what the search drew to make it so. `fixed` are the user's options."""
+        """Return this run with the usual settings and a light load, under which the system must serve.
+
+        `fixed` are the user's options, which are kept.
+        """
         drawn = self.options
         options = replace(
             drawn,
@@ -111,7 +122,7 @@ class PlannedRun:
         *,
         fail_fast: bool = False,
     ) -> Subcommand:
-        """Start it in a store of its own. It is expected to take at most some seconds."""
+        """Start the run as a subcommand that stores it in `folder`. It should take at most `seconds`."""
 
         def words(plan: Plan, store: Path) -> Iterable[str]:
             if self.draws_its_plan:
@@ -127,14 +138,14 @@ class PlannedRun:
 
 
 def for_a_plan(options: RunOptions) -> RunOptions:
-    """Return some options without those whose place a plan takes."""
+    """Return the options without those that a plan file replaces: the faults and their timing."""
     return replace(options, faults=None, plan=None, time_limit=None, fault_interval=None)
 
 
 def was_swamped(verdict: Mapping[str, Any], usual_rate: float) -> bool:
-    """Return whether a whole run under heavy load was served less than even the usual load asks for.
+    """Return whether a complete run under heavy load had a throughput below even the usual rate.
 
-    Our further clients then only stood in line, and their retries may be what delayed each recovery. A run
+    The extra clients then only waited in queues, and their retries may be what delayed each recovery. A run
     that was cut off doesn't show that, since its outage may have been for good.
     """
     throughput = verdict.get("measurements", {}).get("throughput")
@@ -143,7 +154,10 @@ def was_swamped(verdict: Mapping[str, Any], usual_rate: float) -> bool:
 
 
 def has_served_throughout(control: Mapping[str, Any]) -> bool:
-    """Return whether the verdict of a control, which was interrupted, shows that the machine could serve."""
+    """Return whether a run without faults, made beside another run, served until it was interrupted.
+
+    If so, a busy machine does not explain the other run's outage.
+    """
     if "outage" in (control.get("context") or {}):
         return False
     counts = (
@@ -151,11 +165,14 @@ def has_served_throughout(control: Mapping[str, Any]) -> bool:
         for sanity_check in control.get("gates", ())
         if sanity_check["gate"] == "served-while-healthy"
     )
-    return any(each["ok"] + each["aborted"] > (1 - MIN_RISE) * each["of"] for each in counts)
+    return any(observed["ok"] + observed["aborted"] > (1 - MIN_RISE) * observed["of"] for observed in counts)
 
 
 class _ControlledRun(Subcommand):
-    """A run with a control beside it, which ends when the run does."""
+    """A run with a second cluster beside it that has no faults, to see whether the machine is too busy.
+
+    That second run, the control, ends when the first does.
+    """
 
     def __init__(
         self,
@@ -184,5 +201,5 @@ class _ControlledRun(Subcommand):
 
 
 def settling_command(run: RunResult, folder: Path) -> str:
-    """Return the command that settles the outage of a run, which is kept in a folder."""
+    """Return the command that repeats the run in `folder`, to prove or clear its outage."""
     return shlex.join(["splitbrain", *run.settle, "--plan", str(folder / PLAN_FILE)])

@@ -42,37 +42,47 @@ if TYPE_CHECKING:
 LENGTHS = {"blink": (0.05, 0.12), "short": (0.2, 0.6), "long": (1.2, 2.0)}
 """How long a main fault lasts, in multiples of the system's recovery time. A long one outlasts timeouts."""
 OUTAGE, OUTAGE_LENGTH, OUTAGE_PERIOD = "outage", (4.5, 6.0), 6
-"""One in so many cases is a very long outage of a minority under heavy load, so that it falls behind by more
-than the others retain, and has to catch up from a snapshot."""
+"""One case in `OUTAGE_PERIOD` takes a minority out under heavy load, for `OUTAGE_LENGTH` recovery times.
+
+Those nodes then fall behind by more than the others retain, and have to catch up from a snapshot.
+"""
 OUTAGE_OPERATIONS, LONGEST_OUTAGE_SECONDS = 10_000, 90.0
-"""Servers retain entries, not seconds, so on a slow machine an outage lasts for this many operations."""
+"""A long outage lasts for this many operations, up to a limit in seconds.
+
+Servers retain a number of entries, not of seconds, so a slow machine needs a longer outage.
+"""
 SKIPPED_OUTAGE_SHARE, SKIPPED_OUTAGE_SECONDS = 0.25, (150.0, 3600.0, 900.0)
-"""With `--skip-idle`, some cases are one outage in which sessions, leases and retry budgets run out."""
+"""With `--skip-idle`, this share of the cases is a single outage of one of these lengths.
+
+That is long enough for sessions, leases and retry budgets to run out.
+"""
 SKIPPING_SPEED = 30
-"""A cautious guess at how many of the nodes' seconds pass in a true one."""
+"""A cautious guess at how many seconds pass for the nodes in one real second, while idle time is skipped."""
 SHORTEST_SECONDS, LONGEST_SECONDS = 0.25, 40.0
 SHORT_FAULTS_UNIT_SECONDS = 5.0
-"""Faults that are not long are as short as for a system with this recovery time, also if it claims more."""
+"""Short faults are scaled by the system's recovery time, but by no more than this many seconds."""
 CASE_LENGTH = 4.0
-"""Target length of a case, in recovery times. A cluster's start is paid once for all its episodes."""
+"""The target length of a case, in recovery times. Its many faults share the cost of starting a cluster."""
 MOST_EPISODES = 10
 CHASE_PERIOD = 3
-"""Of so many cases, the second ends in a chase."""
+"""One case in this many, the second, ends with a partition that follows the serving node."""
 OPENING_SECONDS = 10.0
 FIRST_RESTARTS, RESTART_SHARE = 2, 0.4
 """The first case begins with so many restarts of all nodes, and this share of the cases ends with one."""
 AIMED_SHARE, AIMED_SECONDS = 0.6, 4.0
-"""This share of the cases begins with a series at crash points that were never hit, while there are any."""
+"""This share of the cases begins with `AIMED_SECONDS` of faults at crash points not yet hit, if any."""
 VARIED_SHARES, SETTINGS_CANDIDATES = (0.3, 0.9), 4
 LIGHT_SHARE, LIGHT_RATE = 0.7, 100.0
-"""This share of the cases sends no more operations a second. Load is most of what a run costs, so the machine
-has room for more clusters, and with them for more faults."""
+"""A share `LIGHT_SHARE` of the cases sends at most `LIGHT_RATE` operations a second.
+
+Load is most of what a run costs, so the machine then has room for more clusters, and so for more faults.
+"""
 CANDIDATES = 20
-"""Random episodes of which the least tried is taken."""
+"""How many random groups of faults are drawn, of which the least tried is added to a case."""
 LONG_BONUS = 0.5
-"""A long fault has the effects of a short one and more, so an untried long one goes first."""
+"""The preference for an untried long fault. It has the effects of a short one and more, so it goes first."""
 ALONE_SECONDS = 0.6
-"""A fault is on for this long before the next one begins."""
+"""The seconds for which a fault is on before an overlapping one may begin."""
 
 
 class CaseGenerator:
@@ -92,7 +102,7 @@ class CaseGenerator:
         self._cases = self._fresh_cases = 0
 
     def opening(self, seconds: float) -> RealCase | None:
-        """Return the case with which a search of an application begins: dense load, and many lost messages.
+        """Return the first case for a system with several roles: a heavy load, and many lost messages.
 
         Races and careless retries need no more than that, and show within seconds.
         """
@@ -115,7 +125,9 @@ class CaseGenerator:
         usual_size, *other_sizes = space.rooms
         case = RealCase(
             seed=next(self.seeds),
-            workload=min(_shuffled(space.workloads, random), key=lambda each: self._tried["workload", each]),
+            workload=min(
+                _shuffled(space.workloads, random), key=lambda workload: self._tried["workload", workload]
+            ),
             nodes=random.choice(other_sizes) if other_sizes and random.random() < 0.15 else usual_size,
             settings=self._settings(),
             is_heavy=space.varies_load and may_be_heavy and random.random() < 0.25,
@@ -133,7 +145,10 @@ class CaseGenerator:
     def fresh(
         self, seconds: float = float("inf"), *, may_be_heavy: bool = True, is_plain: bool = False
     ) -> RealCase:
-        """Return a new case. It avoids episodes of more than `seconds`. A plain one varies only faults."""
+        """Return a new case with faults, which should fit into `seconds`.
+
+        With `is_plain`, it has the default workload, size, settings and load.
+        """
         case = self.blank(may_be_heavy=may_be_heavy, is_plain=is_plain)
         tasks = self.some_tasks()
         self._fresh_cases += 1
@@ -152,7 +167,7 @@ class CaseGenerator:
         return self._with_chase(case, seconds - sum(episode.seconds for episode in case.episodes))
 
     def with_episodes(self, case: RealCase, tasks: Sequence[str], seconds: float) -> RealCase:
-        """Add the least tried episodes until a case is long enough, and maybe a restart of all nodes."""
+        """Add the least tried groups of faults until a case is long enough, and maybe restart all nodes."""
         enough = min(CASE_LENGTH * self.space.system.recovery, LONGEST_SECONDS, 0.7 * seconds)
         while self.space.faults and len(case.episodes) < MOST_EPISODES:
             left = seconds - sum(episode.seconds for episode in case.episodes)
@@ -178,7 +193,7 @@ class CaseGenerator:
         return [Episode((kill,), "blink")] if can_kill else []
 
     def _with_chase(self, case: RealCase, seconds: float) -> RealCase:
-        """Add a partition that follows the serving node to some cases, beside the episodes that they have."""
+        """Append a partition that follows the serving node, if it is this case's turn and it fits."""
         cluster = self.space.rooms[case.nodes][0].cluster
         self._tried[CHASE,] += 1
         is_due = self._tried[CHASE,] % CHASE_PERIOD == 2 and len(cluster.members) >= 3
@@ -191,7 +206,7 @@ class CaseGenerator:
             del self._tried["fault", name]
 
     def _aimed(self, case: RealCase, seconds: float) -> RealCase:
-        """Maybe add an episode with the maintenance that leads to crash points that were never hit."""
+        """Maybe add faults at crash points that were never hit, with the maintenance that leads to them."""
         random = self._random
         strikes = [name for name in self._disruptions if self._can_strike(name)]
         if not (self._points and strikes and seconds > 2 * AIMED_SECONDS and random.random() < AIMED_SHARE):
@@ -210,13 +225,13 @@ class CaseGenerator:
     def mutate(
         self, parent: RealCase, seconds: float = float("inf"), *, may_be_heavy: bool = True
     ) -> RealCase:
-        """Return a case that keeps one episode of its parent and varies its load, length or context."""
+        """Return a variation of a case: one of its groups of faults, with another load, length or context."""
         random = self._random
         case = replace(parent, seed=next(self.seeds), episodes=())
         fitting = [
-            each
-            for each in parent.episodes
-            if each.seconds <= seconds and each.length not in (SKIPPED_OUTAGE, CHASE)
+            candidate
+            for candidate in parent.episodes
+            if candidate.seconds <= seconds and candidate.length not in (SKIPPED_OUTAGE, CHASE)
         ]
         if not fitting or (parent.is_heavy and not may_be_heavy):
             return self.fresh(seconds, may_be_heavy=may_be_heavy)
@@ -228,7 +243,7 @@ class CaseGenerator:
         elif change == "company":
             kept = self._episode(case, kept.faults[0], kept.length, self.some_tasks())
         elif change == "length":
-            length = random.choice([each for each in LENGTHS if each != kept.length])
+            length = random.choice([other for other in LENGTHS if other != kept.length])
             main = self.fault(case, kept.faults[0].fault, 0.0, self.seconds_of(length))
             kept = self._episode(case, main, length, self.some_tasks())
         self._tried.update(combinations(case, kept))
@@ -280,12 +295,18 @@ class CaseGenerator:
         return _arranged(case, [self._episode(case, main, OUTAGE, tasks) if random.random() < 0.3 else alone])
 
     def _settings(self) -> dict[str, Any]:
-        """Prefer a combination that no case has had: one that brings a crash at once would do so again."""
+        """Draw the settings of a case, preferring a combination that no case has had.
+
+        A combination that crashes the system at once would only do so again.
+        """
         drawn = [self._random_settings() for _ in range(SETTINGS_CANDIDATES)]
         return min(drawn, key=lambda settings: self._tried["settings", *settings])
 
     def _random_settings(self) -> dict[str, Any]:
-        """Vary most settings, whose usual values everyone has tested, or few, in case one hides bugs."""
+        """Draw values for either most of the settings or a few of them.
+
+        Most, because everyone has tested the usual values. A few, because an unusual value may hide bugs.
+        """
         variations = self.space.variations.items()
         share = self._random.choice(VARIED_SHARES)
         return {
@@ -293,7 +314,7 @@ class CaseGenerator:
         }
 
     def some_tasks(self) -> list[str]:
-        """Draw the maintenance of a case."""
+        """Draw which maintenance tasks, such as compaction, a case has. Untried ones are always included."""
         return [name for name in self._tasks if self._random.random() < 0.4 or not self._tried["fault", name]]
 
     def _least_tried(self, case: RealCase, tasks: Sequence[str], seconds: float) -> Episode:
@@ -320,7 +341,7 @@ class CaseGenerator:
         if length == "long" and (resets or self._takes_all_down(case, name)):
             length = "short"
             main = structs.replace(main, lasts=round(self.seconds_of("short"), 3))
-        return self._episode(case, main, length, [each for each in tasks if each != name])
+        return self._episode(case, main, length, [task for task in tasks if task != name])
 
     def _takes_all_down(self, case: RealCase, name: str) -> bool:
         fault = self.space.faults[name]
@@ -347,7 +368,7 @@ class CaseGenerator:
             lasts = max(at, ends) - at + recovery * random.uniform(0.3, 0.6)
             if self._takes_all_down(case, before.fault):
                 lasts += recovery / 2  # it can take effect only when the node has started again
-            has_leader = not any(str(each.target).startswith(("all", "majority")) for each in faults)
+            has_leader = not any(str(earlier.target).startswith(("all", "majority")) for earlier in faults)
             name = random.choice(self._main_faults)
             further = self.fault(case, name, at, lasts, has_leader=has_leader)
             if not any(self._pauses_the_dead(further, earlier) for earlier in faults):
@@ -388,7 +409,7 @@ class CaseGenerator:
         has_leader: bool = True,
         turn: int | None = None,
     ) -> PlannedFault:
-        """Let a fault draw its target and parameters, and push them further than a routine run would."""
+        """Plan a fault that draws its own target and parameters, made more severe than in a routine run."""
         random = self._random
         fault = self.space.faults[name]
         room = random.choice(self.space.rooms[case.nodes])
@@ -414,14 +435,17 @@ class CaseGenerator:
 
 
 def combinations(case: RealCase, episode: Episode) -> Iterator[tuple[object, ...]]:
-    """Yield the combinations of choices that an episode tries. The search wants each at least once."""
+    """Yield the combinations of fault, target, length and load that a group of faults tries.
+
+    The search aims to try each combination at least once.
+    """
     main, *company = episode.faults
     stalls = main.lasts in main.parameters.values()
     how = (main.target, main.parameters.get("shape"), stalls, episode.at_crash_points)
     yield case.workload, main.fault
     yield case.workload, main.fault, episode.length, *how
     yield case.workload, main.fault, episode.length, case.is_heavy, *sorted(case.settings)
-    yield case.workload, main.fault, frozenset(each.fault for each in company)
+    yield case.workload, main.fault, frozenset(fault.fault for fault in company)
     yield from (("fault", name) for name in episode.names)
     yield from (_on_role(episode), *_pairs(episode), *_series(episode))
 

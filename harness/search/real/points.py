@@ -1,7 +1,7 @@
 """The crash points that a search has seen in any of its runs, and what leads to each.
 
-One run sees a rare point once or twice, and may have no strike waiting then. So a later run repeats the
-maintenance and the settings that led there, and its strikes prefer the points that were never hit.
+One run sees a rare point once or twice, and may have no fault waiting for it then. So a later run repeats the
+maintenance and the settings that led there, and its faults prefer the points that were never hit.
 """
 
 from __future__ import annotations
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from random import Random
 
 MAX_ATTEMPTS = 2
-"""Some points never come again, such as those of a cluster's first start."""
+"""How often a search aims at one crash point. Some never recur, such as those of a cluster's first start."""
 MAX_PREFERRED = 12
 
 
 @dataclass
 class Point:
-    """A crash point. `tasks` and `settings` are those that all runs which saw it had in common."""
+    """A crash point, with the maintenance `tasks` and `settings` that all runs which saw it had in common."""
 
     tasks: frozenset[str]
     settings: dict[str, Any]
@@ -30,7 +30,10 @@ class Point:
 
 
 class Aim(NamedTuple):
-    """Points to strike at, each as its effect and what that follows, and how to get there."""
+    """The crash points that a run should hit, and the maintenance and settings that lead to them.
+
+    Each point is a disk call and the call before it.
+    """
 
     points: list[list[str]]
     tasks: frozenset[str]
@@ -38,12 +41,12 @@ class Aim(NamedTuple):
 
 
 class Points(dict[tuple[str, str], Point]):
-    """The points of a search, by effect and what that follows."""
+    """The crash points that a search has seen, keyed by the disk call and the call before it."""
 
     def add(
         self, seen: Iterable[Mapping[str, Any]], tasks: Collection[str], settings: Mapping[str, Any]
     ) -> None:
-        """Count the points of a run, as its verdict lists them."""
+        """Count the crash points that a run saw and hit, as its verdict lists them."""
         for found in seen:
             key = found["effect"], found.get("follows", "")
             point = self.setdefault(key, Point(frozenset(tasks), dict(settings)))
@@ -55,7 +58,10 @@ class Points(dict[tuple[str, str], Point]):
             point.hit += found.get("hit", 0)
 
     def aim(self, random: Random) -> Aim | None:
-        """Choose a point that was never hit, a rare one most likely, with others that lie on the same way."""
+        """Choose a crash point that was never hit, and others that the same maintenance leads to.
+
+        Rare points are favoured. Returns None if no point is left to try.
+        """
         untried = {
             key: point for key, point in self.items() if not point.hit and point.attempts < MAX_ATTEMPTS
         }

@@ -34,20 +34,20 @@ class CaseRun:
     plan: Plan
     result: RunResult
     ended: float
-    """Seconds into the search at which the run ended. While it goes on, those at which it began."""
+    """The seconds into the search at which the run ended, or at which it began if it is still going."""
     finding: Fingerprint | None = None
     run: Path | None = None
     leader_changes: int = 0
     occurrences: Sequence[Mapping[str, Any]] = ()
-    """The faults that struck, as in the `context` of its verdict."""
+    """The faults that were injected, as in the `context` of the run's verdict."""
     other_findings: Sequence[Fingerprint] = ()
     hit: Mapping[str, Sequence[str]] = field(default_factory=dict)
     not_tested: Mapping[str, Any] = field(default_factory=dict)
-    """Both as in the `coverage` of its verdict."""
+    """What the run left untested. This and `hit` are copied from the `coverage` of its verdict."""
 
     @property
     def findings(self) -> list[Fingerprint]:
-        """A finding for each distinct violation, that of its headline first."""
+        """A finding for each distinct violation of the run, the one that opens its verdict first."""
         if self.finding is None:
             return []
         return [self.finding, *self.other_findings]
@@ -81,19 +81,19 @@ class CaseRun:
 
 @dataclass
 class Progress:
-    """The state of a search. `seen` counts the runs that showed each feature."""
+    """The state of a search on real processes. `seen` counts the runs that showed each coverage feature."""
 
     case_runs: list[CaseRun] = field(default_factory=list)
     seen: Counter[Feature] = field(default_factory=Counter)
     points: Points = field(default_factory=Points)
     last_new: int = 0
-    """The number of the last run that showed something new."""
+    """The number of the last run that showed new coverage, such as a new kind of log line."""
     running: int = 0
     most_at_once: int = 0
     seconds: float = 0.0
     interrupted: bool = False
     cut_off: int = 0
-    """The runs that don't count, because the time ran out before they had ended."""
+    """How many runs don't count, because the time ran out before they had ended."""
     left_out: dict[str, str] = field(default_factory=dict)
     """The default faults that a host can't have, each with the reason."""
     optional: OptionalSteps = field(default_factory=OptionalSteps)
@@ -102,7 +102,7 @@ class Progress:
     has_new_finding: bool = False
     """Whether a run has shown a finding that is not marked as known."""
     unsettled: Sequence[RunResult] = ()
-    """The runs of earlier slices of the search whose outages are still open."""
+    """The runs from earlier batches of this search whose outages are neither proved nor cleared."""
 
     @property
     def findings(self) -> dict[str, list[CaseRun]]:
@@ -131,5 +131,5 @@ class Progress:
 
     @property
     def undecided(self) -> dict[int, Undecided]:
-        """The reason of each run that decided nothing, by seed."""
+        """Why each inconclusive run was inconclusive, by seed."""
         return self.tally.undecided

@@ -1,4 +1,4 @@
-"""Short faults in a row that don't wait for a recovery, to go with a fault that lasts."""
+"""Plans a series of short faults that don't wait for a recovery, to accompany one long fault."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ SHORTEST_SECONDS = 0.1
 def quick_faults(
     generator: CaseGenerator, case: RealCase, random: Draws, at: float, end: float
 ) -> Iterator[PlannedFault]:
-    """Yield faults from one second of an episode until another."""
+    """Yield short random faults, one after another, from the second `at` until the second `end`."""
     space = generator.space
     recovery = space.system.recovery
     names = [

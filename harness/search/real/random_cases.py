@@ -1,9 +1,10 @@
 """The usual source of a search's cases: generated ones, and mutants of those that showed something new.
 
-Several kinds of case take turns. Episodes wait for the system to recover, and so also test that it serves
-(`generate.py`). Weather tests only safety while it lasts (`weather.py`). Scenarios combine faults in ways
-that chance would not (`scenarios.py`), and storms let them meet each other (`storms.py`). Nodes that report
-their effects mostly get the simulator's cases, which have weather and scenarios of their own (`dense.py`).
+Several kinds of case take turns. Most wait for the system to recover after each group of faults (an episode),
+and so also test that it serves (`generate.py`). Cases with lasting loss or delay on all nodes test only
+safety meanwhile (`weather.py`). Scenarios combine faults in ways that chance would not (`scenarios.py`), and
+storms let them overlap freely (`storms.py`). Nodes that report their effects mostly get the simulator's
+cases, which have such conditions and scenarios of their own (`dense.py`).
 """
 
 from __future__ import annotations
@@ -32,15 +33,18 @@ if TYPE_CHECKING:
 
 MUTATED_SHARE = 0.3
 WARM_UP_RUNS = 6
-"""In the first runs everything is new, so none is mutated before this many have ended."""
+"""No case is mutated until this many runs have ended, since all coverage is new in the first runs."""
 EPISODES_PERIOD = 16
-"""Beside dense cases, one in so many has episodes. It takes as long as three of them."""
+"""When a search uses the simulator's cases, one case in this many waits for recovery after its faults.
+
+Such a case takes as long as three of the others.
+"""
 RUNS_KEPT = 3
 """How many runs are kept of each finding, and of each reason for which runs were undecided."""
 
 
 class RandomCases:
-    """Never runs out of cases. It records in `progress` what their runs showed."""
+    """An endless source of random and mutated cases. It records the coverage of their runs in `progress`."""
 
     def __init__(self, space: RealSpace, seed: int, progress: Progress) -> None:
         self._progress = progress
@@ -48,7 +52,7 @@ class RandomCases:
         self.begin(space, seed)
 
     def begin(self, space: RealSpace, seed: int) -> None:
-        """Start with the first case of a space. That happens again if a host turns out to lack a fault."""
+        """Start generating cases from a space. This is called again if a host turns out to lack a fault."""
         self._space = space
         self._generator = CaseGenerator(space, seed, self._progress.points)
         self._random = Random(seed)
@@ -97,8 +101,8 @@ class RandomCases:
         progress = self._progress
         if case_run.findings:
             return any(len(progress.findings[finding.id]) <= RUNS_KEPT for finding in case_run.findings)
-        if case_run.result.verdict == "valid":  # one shows what a pass rests on
-            return sum(each.result.verdict == "valid" for each in progress.case_runs) == 1
+        if case_run.result.verdict == "valid":  # keep one valid run, as an example of a pass
+            return sum(other.result.verdict == "valid" for other in progress.case_runs) == 1
         return any(case_run.case.seed in seeds[:RUNS_KEPT] for seeds in by_reason(progress.undecided))
 
     def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
@@ -106,8 +110,12 @@ class RandomCases:
         case = without_dead_node(self._space, case_run.case)
         self._ended += 1
         if case_run.result.verdict == "valid":
-            tested = {each["fault"] for each in case_run.occurrences if each.get("took_effect", True)}
-            if not case.is_dense:  # its run passes only if each took effect, and it knows their aims
+            tested = {
+                occurrence["fault"]
+                for occurrence in case_run.occurrences
+                if occurrence.get("took_effect", True)
+            }
+            if not case.is_dense:  # such a run passes only if each planned fault took effect on its role
                 tested.update(name for episode in case.episodes for name in episode.names)
             self._untested = [name for name in self._untested if name not in tested]
         if case.is_heavy and case_run.result.verdict == "valid":
@@ -129,7 +137,10 @@ class RandomCases:
 
 
 def _special_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase | None:
-    """Return the case of a turn, or None if it is the turn of episodes. They begin and end each round."""
+    """Return a case of lasting network or disk trouble, a scenario or a storm, if it is the turn of one.
+
+    Returns None for the first and the last turn of each round, which get ordinary cases.
+    """
     space = generator.space
     a_round: list[Callable[[CaseGenerator, int, float], RealCase] | None] = [
         None,

@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 
 
 class Records(Protocol):
-    """Those of `explore` are below. A campaign has its own, since it must be able to resume."""
+    """Where a search stores its runs.
+
+    `explore` uses `StoreRecords`. A campaign has its own implementation, since it must be able to resume.
+    """
 
     def scratch(self, seed: int, follow_up: int) -> Path:
         """Return a new store for one run."""
@@ -28,12 +31,12 @@ class Records(Protocol):
     def add(
         self, result: RunResult, verdict: Mapping[str, Any], folder: Path | None, /
     ) -> tuple[RunResult, Path | None]:
-        """Record a run, and keep its `folder` if given. Return the line, and the folder's new path."""
+        """Record a run, and keep its `folder` if given. Return its journal line and the folder's new path."""
 
 
 @dataclass
 class StoreRecords:
-    """Runs are made in `work`. Each gets a line in the journal of `store`, and some are kept there."""
+    """Records the runs of `explore`. Each is made in `work` and journaled in `store`, which keeps some."""
 
     store: Path
     work: Path

@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 
 class Pace(NamedTuple):
-    """One more cluster starts if `spare` cores were idle for some `seconds`, up to so many `per_core`."""
+    """When a search may start one more cluster: once `spare` cores were idle for `seconds`.
+
+    There are never more than `per_core` clusters for each core.
+    """
 
     seconds: float
     spare: float
@@ -32,12 +35,18 @@ class Pace(NamedTuple):
 
 
 OF_SERVERS = Pace(2.0, 0.6, 3, starts_slowly=True)
-"""A server may take seconds to start, and only then shows what it needs."""
+"""How fast clusters of servers are added.
+
+A server may take seconds to start, and only then shows its load.
+"""
 OF_DENSE_CASES = Pace(0.2, 0.35, 10)
-"""These are at work at once, and mostly wait."""
+"""How fast clusters are added for the simulator's cases, whose nodes start at once and mostly wait."""
 DEMANDS_KEPT = 30
 NEEDED_SHARE = 0.5
-"""A further cluster needs only this share of its demand to be free: on a fuller machine it sends less."""
+"""Another cluster may start if this share of its usual CPU demand is free.
+
+That is enough, because its clients send less on a fuller machine.
+"""
 LEAST_LOAD_FACTOR, LEAST_HEAVY_FACTOR = 0.5, 3.0
 
 
@@ -65,9 +74,9 @@ class Capacity:
         self._idle = _idle_seconds()
         self._most = pace.per_core * cores()
         self._setbacks = self._calm_runs = 0
-        """How often the clusters were reduced, and the runs in a row that then had no busy machine."""
+        """How often the clusters were reduced, and how many runs in a row since had no busy machine."""
         self._demands: deque[float] = deque(maxlen=DEMANDS_KEPT)
-        """The cores that were busy for each cluster, at the last measurements."""
+        """The number of busy cores per running cluster, at each of the last measurements."""
         self._load_factor = math.inf
         """How many times the usual load a run may have."""
 
@@ -94,7 +103,7 @@ class Capacity:
         return running < self._most and spare >= pace.spare and fits
 
     def back_off(self, clusters: int, options: RunOptions, usual: RunSpec, *, has_served: bool) -> None:
-        """Take note that the machine was busy during a run, with so many clusters.
+        """Reduce the load or the number of clusters, because the machine was busy during a run.
 
         A heavy load is halved anyway. The usual load and the clusters are reduced only after an outage.
         """
@@ -108,10 +117,10 @@ class Capacity:
             self._setbacks += 1
 
     def recover(self) -> None:
-        """Take note that a run has served on a machine that was not busy.
+        """Record that a run has served on a machine that was not busy, and maybe allow one more cluster.
 
-        One expensive case must not slow down the whole search. So two such runs in a row win a cluster back.
-        Each further setback doubles that number, since its outage costs a follow-up.
+        One expensive case must not slow down the whole search. So two such runs in a row allow one more
+        cluster again. Each further reduction doubles that number, since its outage costs a follow-up.
         """
         self._calm_runs += 1
         if self._calm_runs >= 2**self._setbacks:
@@ -140,4 +149,6 @@ def _idle_seconds() -> float:
     except OSError:
         return 0.0
     ours = {f"cpu{number}" for number in os.sched_getaffinity(0)}
-    return sum(int(each[4]) for each in lines if each and each[0] in ours) / os.sysconf("SC_CLK_TCK")
+    return sum(int(columns[4]) for columns in lines if columns and columns[0] in ours) / os.sysconf(
+        "SC_CLK_TCK"
+    )

@@ -1,11 +1,11 @@
-"""Cases that bring about situations which random episodes hardly ever reach. None knows a server or a bug.
+"""Cases that bring about situations which random faults hardly ever reach. None knows a server or a bug.
 
     cut-off leader   a leader that is cut off is asked to remove the other nodes
     changes          one node after another is replaced, among other faults and with restarts in between
     failing disks    a call fails on the disk of every node, and each takes writes until it is restarted.
                      With one such node, the others would make up for whatever it has lost
 
-Their faults may hide each other, so they are dense: a run claims only those that were seen to take effect.
+Their faults may hide each other, so a run counts as tested only those that were seen to take effect.
 """
 
 from __future__ import annotations
@@ -36,16 +36,19 @@ if TYPE_CHECKING:
     Scenario = Callable[[CaseGenerator, RealCase, Draws], Iterator[Episode]]
 
 CHANGES = 4
-"""So many nodes are replaced in one run."""
+"""How many nodes are replaced in one run of the scenario `changes`."""
 ASKING_SHARE = 0.6
-"""A cut-off leader is asked only during this share of the cut, so that no request waits until it heals."""
+"""A cut-off leader is asked to remove nodes only during this first share of the partition.
+
+That way no request is still waiting when the partition heals.
+"""
 FAILING_ROUNDS = 3
 RECOVERY_SHARE = 0.5
-"""A guess at the wait after each episode, as a share of the time that the system claims for a recovery."""
+"""A guess at the wait for recovery after each group of faults, as a share of the claimed recovery time."""
 
 
 def scenarios_of(space: RealSpace) -> list[Scenario]:
-    """Return the scenarios for which a search has the faults."""
+    """Return the scenarios that are possible with the faults of a search."""
     scenarios: list[Scenario] = []
     if isinstance(space.faults.get(ServerMembership.name), ServerMembership):
         if type(space.faults.get(Partition.name)) is Partition and len(space.system.roles) == 1:
@@ -57,7 +60,7 @@ def scenarios_of(space: RealSpace) -> list[Scenario]:
 
 
 def scenario_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
-    """Return a case of about some seconds at most. `turn` counts these cases, and chooses the scenario.
+    """Return a scenario's case, of at most about `seconds`. `turn` counts these cases, and picks which.
 
     Each scenario first has the default settings, so that a bug which an unusual one brings can't hide it.
     """
@@ -73,7 +76,10 @@ def scenario_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCa
 
 
 def cut_off_leader(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
-    """The cut lasts until the others have a new leader, so a correct cluster forgets the requests."""
+    """Yield a partition during which the isolated leader is asked to remove the others, then a restart.
+
+    The partition lasts until the others have a new leader, so a correct cluster forgets the requests.
+    """
     del random
     system = generator.space.system
     lasts = system.recovery + SLACK_WINDOW
@@ -86,7 +92,10 @@ def cut_off_leader(generator: CaseGenerator, case: RealCase, random: Draws) -> I
 
 
 def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
-    """A node reads the members from its log or its snapshot only when it starts, so restarts follow."""
+    """Yield replacements of one node after another, with a restart of all nodes after every second one.
+
+    The restarts matter because a node reads the members from its log or its snapshot only when it starts.
+    """
     tasks = generator.some_tasks()
     for number in range(1, CHANGES + 1):
         yield _change(generator, case, random, tasks, has_company=random.random() < 0.5)
@@ -107,7 +116,10 @@ def _change(
 
 
 def failing_disks(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
-    """Each node has a series of its own. Its disk chooses the calls, the rare and risky ones first."""
+    """Yield rounds in which calls fail on the disks of all nodes.
+
+    Each node has its own series of errors. Its disk chooses the calls, the rare and risky ones first.
+    """
     del random
     space = generator.space
     tasks = generator.some_tasks()

@@ -65,20 +65,20 @@ class _Running(NamedTuple):
     planned: PlannedRun
     needs_the_machine: bool
     space: RealSpace
-    """What seemed possible when it began."""
+    """The search space when the run began. It shrinks if a host turns out to lack a fault."""
 
 
 class RealSearch:
-    """One search, which can be made in one piece (`run`) or in slices (`run_slice`).
+    """A search on real processes, made in one piece (`run`) or in a campaign's batches (`run_slice`).
 
     Args:
         space: what may vary.
         store: where `run` records its runs.
         budget: when `run` ends.
-        seed: that of the first case.
+        seed: the seed of the first case.
         source: gives the cases in place of `RandomCases`. Like a sweep, it repeats them and ends by itself.
         main: the function behind the command line. With it, runs are forks of this process.
-        marks: they say which findings are known.
+        marks: says which findings are known.
         usual: options whose own runs are among the cases (`usual_cases.py`).
         follows_up: whether a run with an outage is repeated.
         fails_fast: whether the first run ends at its first violation. A bug that needs no fault shows there,
@@ -112,7 +112,11 @@ class RealSearch:
         self._cases = (partial(UsualCases, usual) if usual else RandomCases)(space, seed, self.progress)
         self._source = source or self._cases
         self._has_own_cases = source is None
-        """Only such cases may be lightened, cut off or repeated. A source needs its runs as it asked."""
+        """Whether the search generates its cases itself.
+
+        Only then may it lighten, cut off or repeat them. An external source needs its runs as it asked for
+        them.
+        """
         self._follows_up = follows_up and self._has_own_cases
         self._fails_fast = fails_fast and not any(map(marks.is_known, marks.remarks))
         self._agenda = Agenda(self.progress)
@@ -124,7 +128,10 @@ class RealSearch:
         self._revision = revision_of(space.system)
         self._failures = self._cases_begun = 0
         self._has_come_up = False
-        """Whether any cluster has. One that then crashes while it forms has a bug, and no wrong set-up."""
+        """Whether any cluster of this search has started serving.
+
+        If so, a later one that crashes while it forms has a bug, and is not just set up wrongly.
+        """
 
     def run(self, is_enough: Callable[[Progress], bool]) -> Progress:
         """Search until the budget is used up, an interrupt comes, or `is_enough`, which is asked often.
@@ -160,7 +167,7 @@ class RealSearch:
         unsettled: Sequence[RunResult] = (),
         has_come_up: bool = False,
     ) -> None:
-        """Go on from a seed, with all that the search has learnt. `progress` forgets the earlier runs.
+        """Continue the search from a seed, with all that it has learnt. `progress` forgets the earlier runs.
 
         `unsettled` are the runs of each outage whose follow-up is due. They may be from another process, as
         may the knowledge that a cluster `has_come_up`. Interrupts and errors are left to the caller.
@@ -248,7 +255,7 @@ class RealSearch:
         return left - self._overhead.seconds
 
     def warning_about_time(self) -> str:
-        """Say that the search may take longer than its time, if one run can."""
+        """Return a warning if a single run may take longer than the search's time limit, or else ""."""
         return self._budget.warning(self._space.system)
 
     def _ended(self) -> Iterator[tuple[Subcommand, Mapping[str, Any]]]:
@@ -332,7 +339,7 @@ class RealSearch:
         self._running[process] = _Running(begun, planned, needs_the_machine, self._possible)
 
     def _add(self, process: Subcommand, verdict: Mapping[str, Any], records: Records) -> bool:
-        """Take the verdict of a run that has ended. Return whether the run counts."""
+        """Record the verdict of a run that has ended. Return whether the run counts."""
         progress = self.progress
         running = self._running.pop(process)
         may_leave_out = self._has_own_cases and not self._space.has_named_faults
@@ -379,7 +386,10 @@ class RealSearch:
     def _take_up(
         self, case_run: CaseRun, planned: PlannedRun, verdict: Mapping[str, Any], folder: Path | None
     ) -> RunResult:
-        """Queue a follow-up if a run leaves an outage open. Return its result, with what would settle it."""
+        """Queue a repeat if a run's outage is neither proved nor cleared.
+
+        Returns the run's result, with the repeat and the command for it added.
+        """
         case, result = case_run.case, case_run.result
         usual = self._space.usual[case.workload].spec
         if is_busy := "busy" in (verdict.get("context") or {}) and not planned.plan.safety_only:
@@ -430,7 +440,7 @@ class RealSearch:
         return True
 
     def _with_news_first(self, verdict: Mapping[str, Any]) -> Mapping[str, Any]:
-        """If a violation is the headline of no earlier run, make it this run's, and rewrite its verdict.
+        """Rewrite a verdict to open with a violation that no earlier run opened with, if it has one.
 
         Otherwise a frequent bug would hide all others.
         """

@@ -57,13 +57,13 @@ MAX_REAL_SHRINKS = 3
 MAX_POINTS_TRIED = 6
 EXT4_RUNS = 3
 FILES_SHARE = 0.5
-"""The search for the file may add this share to the time of a shrink."""
+"""Looking for the file whose loss causes a failure may add this share to the time limit of a shrink."""
 SAME_MOMENT_NS = 100_000_000
 """Violations that show this close together count as one failure. Which of them comes first is chance."""
 
 
 class ShrinkStep(NamedTuple):
-    """One run of a shrink. `error` says why it had no verdict, if it had none."""
+    """One run made while shrinking a fault plan. `error` says why it had no verdict, if it had none."""
 
     number: int
     plan: Plan
@@ -98,7 +98,7 @@ class _Reruns:
         self._numbers = count(1)
 
     def with_setting(self, name: str, value: str) -> _Reruns:
-        """Return reruns of the same failure on another disk."""
+        """Return a runner for the same failure, with one of the disk's settings changed."""
         spec = replace(self.spec, settings={**self.spec.settings, name: value})
         reruns = _Reruns(spec, self._kind, self._anomalies, self._store, self._progress)
         reruns._numbers = self._numbers
@@ -121,7 +121,11 @@ class _Reruns:
         outcome = read_record(run).outcome
         assert outcome is not None
         self.interrupted = outcome.interrupted and not (outcome.stopped or outcome.lost)
-        found = [_anomaly(each) for each in verdict.to_json()["violations"] if each["kind"] == self._kind]
+        found = [
+            _anomaly(violation)
+            for violation in verdict.to_json()["violations"]
+            if violation["kind"] == self._kind
+        ]
         shown = [anomaly for anomaly in found if "" in self._wanted or anomaly in self._wanted]
         if failed := bool(shown):
             self.failures[repr(plan)] = run.path
@@ -136,12 +140,15 @@ class _Reruns:
 
 
 def can_be_shrunk(spec: RunSpec) -> bool:
-    """Return whether a run is shrunk by real runs. Nodes that can be simulated are shrunk there."""
+    """Return whether a run is shrunk by real runs. A system that can be simulated is shrunk in simulation."""
     return not (is_simulated(spec.on) or spec.plan.trials) and can(resolve(spec).system, FOREIGN)
 
 
 def is_worth_shrinking(run: RunDirectory, finding: str, kind: str) -> bool:
-    """Return whether to shrink a finding unasked. A running system gets no runs that nobody has planned."""
+    """Return whether to shrink a finding that the user has not asked about.
+
+    That of a running system is not, since it must get no runs that nobody has planned.
+    """
     spec = read_record(run).spec
     return not (spec.endpoints or UNDER in finding or kind in read_shrunk(run)) and can_be_shrunk(spec)
 
@@ -155,7 +162,10 @@ def shrink_run(
     output: Path | None = None,
     progress: Callable[[ShrinkStep], None] = lambda _: None,
 ) -> dict[str, Any]:
-    """Shrink the plan of a run with a violation of a kind. Write the plan, and keep a failing run of it."""
+    """Shrink the fault plan of a run with a violation of this `kind`.
+
+    The smaller plan is written to a file, and one run that fails with it is kept.
+    """
     spec = read_record(directory).spec
     folder = directory.path.resolve()
     if spec.plan.trials:
@@ -167,13 +177,15 @@ def shrink_run(
     output = output or folder / f"shrunk-{kind}.plan.json"
     write_plan(output, spec.plan)  # fail now if the folder can't be written
     become_root(spec.on, all_users=spec.is_of_compose_project)
-    violations = [each for each in directory.read("verdict.json")["violations"] if each["kind"] == kind]
+    violations = [
+        violation for violation in directory.read("verdict.json")["violations"] if violation["kind"] == kind
+    ]
     records, strikes = _suspects(directory, violations)
     with tempfile.TemporaryDirectory(prefix="splitbrain-shrink-") as store:
         reruns = _Reruns(spec, kind, anomalies_to_repeat(violations), Path(store), progress)
         shrunk = PlanShrinker(
             reruns,
-            suspects=list(dict.fromkeys(each.series or each.id for each in records)),
+            suspects=list(dict.fromkeys(record.series or record.id for record in records)),
             points=[*_points(spec.plan, records), *aimed_strikes(spec.plan, strikes)],
             recovery=system.recovery,
             seconds=seconds,
@@ -206,7 +218,7 @@ def shrink_run(
         "repeated": example is not None,
         "interrupted": reruns.interrupted,
         "faults": to_json(shrunk.plan)["faults"],
-        "files": [str(each) for each in (output, example) if each is not None],
+        "files": [str(path) for path in (output, example) if path is not None],
         "replay": shlex.join(
             ["splitbrain", "replay", str(example or folder), *allowing(spec.endpoints.values())]
         ),
@@ -223,7 +235,7 @@ def _seen_before_faults(violations: Sequence[Mapping[str, Any]]) -> float | None
 
 
 def _on_ext4(reruns: _Reruns, shrunk: ShrunkPlan) -> tuple[int, int] | None:
-    """Return in how many of how many runs a plan with power cuts fails on the milder disk."""
+    """Run a plan with power cuts on the milder ext4 disk, and return its failures and its number of runs."""
     faults = resolve(replace(reruns.spec, plan=shrunk.plan)).faults.values()
     has_cuts = any(isinstance(fault, PowerCut) for fault in faults)
     if not (has_cuts and shrunk.failed) or reruns.spec.settings.get(DISK) == "ext4" or reruns.interrupted:
@@ -240,7 +252,7 @@ def _on_ext4(reruns: _Reruns, shrunk: ShrunkPlan) -> tuple[int, int] | None:
 def _harmful_files(
     reruns: _Reruns, shrunk: ShrunkPlan, example: RunDirectory, seconds: float | None
 ) -> list[str] | None:
-    """Return the patterns of the files whose lost data was shown to bring the failure about."""
+    """Return the patterns of the files whose lost data was shown to cause the failure."""
     outcome = read_record(example).outcome
     evidence = example.read("verdict.json")["violations"][0]["evidence"]
     assert outcome is not None
@@ -282,7 +294,10 @@ def _telling_folders(example: RunDirectory, kind: str) -> dict[str, dict[str, An
 
 
 def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path | None) -> str:
-    """Keep what was found with the run, and return its finding, which the faults that it needs may change."""
+    """Store the result of shrinking with the run, and return the ID of the run's finding.
+
+    The ID may have changed, since it names the faults that the failure needs.
+    """
     kept = {name: value for name, value in result.items() if name not in ("files", "replay")}
     verdict = directory.read("verdict.json")
     with suppress(OSError):  # with --output, the run itself need not be writable
@@ -304,7 +319,7 @@ def _remember(directory: RunDirectory, result: Mapping[str, Any], example: Path 
 def _suspects(
     directory: RunDirectory, violations: Sequence[Mapping[str, Any]]
 ) -> tuple[list[FaultRecord], list[Strike]]:
-    """Return a run's faults and its struck messages, the likeliest cause of its violation first."""
+    """Return a run's faults and the messages that they hit, the likeliest cause of its violation first."""
     outcome = read_record(directory).outcome
     try:
         history = read_history(directory.history, format="jsonl", tolerate_torn=True)
@@ -317,20 +332,25 @@ def _suspects(
 
 
 def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
-    """Return a series for each of the first few crash points at which these faults struck."""
-    entries = {each.id: each for each in plan.faults}
+    """Return faults that each repeatedly hit one of the first few crash points that these faults hit."""
+    entries = {fault.id: fault for fault in plan.faults}
     found = [
-        at_one_point(entries[each.series], by) for each in records if each.series and (by := point_of(each))
+        at_one_point(entries[record.series], by)
+        for record in records
+        if record.series and (by := point_of(record))
     ]
-    distinct = {repr((each.fault, each.when and (each.when.effect, each.when.where))): each for each in found}
+    distinct = {
+        repr((fault.fault, fault.when and (fault.when.effect, fault.when.where))): fault for fault in found
+    }
     return list(distinct.values())[:MAX_POINTS_TRIED]
 
 
 def anomalies_to_repeat(violations: Sequence[Mapping[str, Any]]) -> dict[str, bool]:
-    """Return the anomalies of violations of one kind, each with whether it counts as the first one's failure.
+    """Return the anomalies among violations of one kind, each with whether it is the failure to shrink.
 
-    Another anomaly may be easier to show, and would lead away from this one. But one loss of data shows on
-    several keys at once, as a stale read here and an empty one there. Which of those came first is chance.
+    That failure is the first violation. Another anomaly may be easier to show, and would lead away from this
+    one. But one loss of data shows on several keys at once, as a stale read here and an empty one there.
+    Which of those came first is chance.
     """
     if not violations:
         return {}
@@ -348,7 +368,10 @@ def _seen(violation: Mapping[str, Any]) -> float:
 
 
 def _anomaly(violation: Mapping[str, Any]) -> str:
-    """Return what tells a violation from others of its kind. A stall's errors depend on the faults."""
+    """Return what tells a violation from others of its kind.
+
+    An outage has nothing of the sort, since its errors depend on the faults.
+    """
     evidence = violation.get("evidence", {})
     is_signed = violation["kind"] != "LIVE" and SIGNATURE in evidence
     return str(evidence.get("anomaly") or (evidence[SIGNATURE]["shape"] if is_signed else ""))

@@ -22,4 +22,7 @@ class CaseSource(Protocol):
         """Return whether the run of a case stays in the store."""
 
     def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
-        """Take the result of a case. `run` is its directory, if it has one; it may be gone afterwards."""
+        """Learn from the result of a case.
+
+        `run` is its directory, if any, which may be deleted afterwards.
+        """

@@ -34,7 +34,10 @@ OTHER_SIZE = 5
 
 @dataclass(frozen=True)
 class RealSpace:
-    """The choices of a search. `fixed` holds what the user gave; its `faults` and `plan` are unset."""
+    """What a search on real processes may vary.
+
+    `fixed` holds the options that the user gave, with `faults` and `plan` unset.
+    """
 
     fixed: RunOptions
     system: type[System]
@@ -47,20 +50,28 @@ class RealSpace:
     """A run without faults of each workload, which has its usual rate and number of clients."""
     varies_load: bool
     may_mount: bool = False
-    """Whether the faulty disk can be had, so that kills can aim at crash points too."""
+    """Whether the faulty file system can be mounted, so that kills can aim at crash points too."""
     weather: Mapping[str, Fault] = field(default_factory=dict)
-    """The faults that may be on all nodes for long. Unlike `faults`, a search can pass without them."""
+    """The faults, such as loss or delay, that may stay on all nodes for long.
+
+    A search can pass without them.
+    """
     final: Mapping[str, Fault] = field(default_factory=dict)
-    """`crash-stop`, if it only follows from `kill`. A search can pass without it too (`dead_nodes.py`)."""
+    """The fault `crash-stop`, if the system's claim to it only follows from `kill` (`dead_nodes.py`).
+
+    A search can pass without having tested it.
+    """
     has_named_faults: bool = False
     """Whether the user chose the faults, so that none may be left out."""
 
     def without(self, lacks: Collection[str]) -> RealSpace:
-        """Return the space without the faults that need some capabilities."""
+        """Return the space without the faults that need a capability which a host `lacks`."""
 
         def possible(faults: Mapping[str, Fault]) -> dict[str, Fault]:
             return {
-                name: each for name, each in faults.items() if needs_of(each, self.system).isdisjoint(lacks)
+                name: fault
+                for name, fault in faults.items()
+                if needs_of(fault, self.system).isdisjoint(lacks)
             }
 
         may_mount = self.may_mount and "disks" not in lacks
@@ -70,7 +81,7 @@ class RealSpace:
 
     @property
     def tasks(self) -> list[str]:
-        """The faults that are maintenance."""
+        """The names of the faults that are maintenance tasks, such as compaction."""
         return [name for name, fault in self.faults.items() if isinstance(fault, Maintenance)]
 
     @property
@@ -100,7 +111,7 @@ class RealSpace:
 
 
 def open_space(options: RunOptions) -> RealSpace:
-    """Return the space of a search. Options that are unset are varied."""
+    """Return what a search on real processes may vary. Options that the user left unset are varied."""
     if names_running_system(options.settings):
         raise UsageError(
             "`explore` starts a new cluster for each run, so it can't have --at, which names a system that "
@@ -116,12 +127,12 @@ def open_space(options: RunOptions) -> RealSpace:
     if options.bugs:  # the bug's own comes first
         workloads = tuple(dict.fromkeys((spec.workload, *workloads)))
     sizes = [options.nodes]
-    resizable = len(spec.members) == 3 and [each.fixed for each in system.roles.values()] == [False]
+    resizable = len(spec.members) == 3 and [role.fixed for role in system.roles.values()] == [False]
     # Servers without a leader may keep three copies however many they are, and then not any majority serves.
     resizable &= not can(system, OWN_CLIENT) or bool(system.leaders)
     if options.nodes is None and resizable and not is_program and not options.hosts:
         sizes.append(str(OTHER_SIZE))
-    clusters = {each: prepare(replace(quiet, nodes=each)) for each in sizes}
+    clusters = {size: prepare(replace(quiet, nodes=size)) for size in sizes}
     usual = {name: prepare(replace(quiet, workload=name)) for name in workloads}
     # Workers have a pace of their own. More load would only be a backlog, for which each run has to wait.
     has_own_pace = is_program or any(run.resolved.workload.awaited_notes for run in usual.values())
@@ -131,8 +142,8 @@ def open_space(options: RunOptions) -> RealSpace:
         system=system,
         workloads=tuple(workloads),
         rooms={
-            size: rooms_of(each.resolved.cluster(each.spec), system.serves, system.clock_bound)
-            for size, each in clusters.items()
+            size: rooms_of(prepared.resolved.cluster(prepared.spec), system.serves, system.clock_bound)
+            for size, prepared in clusters.items()
         },
         variations={
             name: values
@@ -171,7 +182,11 @@ def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
 
 
 def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> dict[str, Fault]:
-    """Return the weather among some faults, and that which follows from them, if all roles tolerate it."""
+    """Return the faults that may stay on all nodes for long: loss, delay and slow disks.
+
+    They must be among the `faults`, or with `may_add` follow from the system's claims. A fault that is
+    confined to some roles is left out.
+    """
     system = run.resolved.system
     weather = {}
     for name in WEATHER:
@@ -186,7 +201,7 @@ def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> di
 
 
 def _final(faults: Mapping[str, Fault], run: Prepared, usual: Mapping[str, Prepared]) -> dict[str, Fault]:
-    """Return `crash-stop` if it follows from a kill among some faults, under any of the usual runs."""
+    """Return `crash-stop` if tolerating `kill` implies it under some workload, or else nothing."""
     system = run.resolved.system
     is_implied = Kill.name in faults and implies_crash_stop(
         system,

@@ -1,12 +1,12 @@
-"""Storms: a few kinds of fault strike again and again, without waiting for each other.
+"""Storms: a few kinds of fault come again and again, without waiting for each other.
 
     partition    PPPPP    PPPP     PPPPPP
     kill           KK    KKK    K     KKK
     maintenance  mmmmmmmmmmmmmmmmmmmmmmmm
 
-An episode mostly meets a cluster at rest. In a storm, faults meet elections, restarts and transfers of
-snapshots, and a run has several times as many failovers. The run waits for a recovery only when no
-fault or maintenance is on.
+A fault that waits for the previous recovery mostly meets a cluster at rest. In a storm, faults meet
+elections, restarts and transfers of snapshots, and a run has several times as many failovers. The run waits
+for a recovery only when no fault or maintenance is on.
 """
 
 from __future__ import annotations
@@ -30,21 +30,33 @@ if TYPE_CHECKING:
 
 SECONDS = 20.0
 MAX_RECOVERY_SECONDS = 5.0
-"""A system that claims to need longer would not serve between the faults, so a storm would test nothing."""
+"""Only systems that claim to recover within this time get freely overlapping faults (storms).
+
+A slower one would not serve between the faults, so nothing would be tested.
+"""
 PACE_SECONDS = (1.5, 2.5)
-"""About how long a fault lasts, and then rests, if it is the only kind. Elections mostly take less."""
+"""The range of about how long a fault lasts, and then stays off, if it is the only kind in a storm.
+
+Elections mostly take less.
+"""
 MAX_KINDS = 3
 WIDE_SHARE = 0.25
 """This share of the kills, pauses and the like hits a majority or all nodes."""
 
 
 def has_storms(space: RealSpace) -> bool:
-    """Return whether a system is a cluster that recovers quickly, from faults that can come quickly."""
+    """Return whether a search gets cases with freely overlapping faults.
+
+    That needs a cluster that recovers quickly, and faults that can be repeated quickly.
+    """
     return space.is_cluster and space.system.recovery <= MAX_RECOVERY_SECONDS and bool(_kinds(space))
 
 
 def storm_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
-    """Return a case of at most some seconds. `turn` counts these cases, and chooses their first fault."""
+    """Return a case of freely overlapping faults that lasts at most `seconds`.
+
+    `turn` counts these cases, and chooses the first kind of fault.
+    """
     case = generator.lightened(generator.blank(may_be_heavy=False))
     random = draws(case.seed, "storm")
     kinds = _kinds(generator.space)
@@ -79,7 +91,7 @@ def _stream(
     pace: float,
     streams: int,
 ) -> Iterator[PlannedFault]:
-    """Yield faults of one kind. The more streams there are, the longer each rests."""
+    """Yield repeated faults of one kind. The more kinds (`streams`) a case has, the longer the gaps are."""
     space = generator.space
     may_be_wide = isinstance(space.faults[name], ProcessFault) and name in space.system.tolerated()
     at = random.uniform(0, min(pace * (streams - 1), end / 2))

@@ -1,4 +1,4 @@
-"""Cases that are the runs of `splitbrain run`, for the tests of a campaign that say what a run is to be."""
+"""Cases that are plain runs of `splitbrain run`, for campaign tests that specify their runs exactly."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ class UsualCase(RealCase):
 
 
 def usual_space(options: RunOptions) -> RealSpace:
-    """Return the space in which only the seed varies."""
+    """Return a search space in which only the seed varies."""
     prepared = prepare(replace(options, seed=0))
     workload = prepared.spec.workload
     return RealSpace(
@@ -58,7 +58,7 @@ def usual_space(options: RunOptions) -> RealSpace:
 
 
 class UsualCases(RandomCases):
-    """Makes the runs of some options, with each workload in turn.
+    """A source of cases that are plain runs of `splitbrain run`, with each workload in turn.
 
     If the space leaves anything to search, generated cases get half of the time. None of them is longer than
     the options' time limit.
@@ -69,7 +69,7 @@ class UsualCases(RandomCases):
         self._options = options
         self._workloads = cycle(space.workloads[: 1 if options.bugs else None])
         self._seconds_ahead = 0.0
-        """How much more time the usual runs have had than the generated ones."""
+        """How many more seconds the plain runs have had than the generated cases."""
 
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
         if self._space.rooms and self._seconds_ahead > 0:

@@ -62,12 +62,12 @@ def verdict_of(
         "seconds": round(progress.seconds, 1),
         "jobs": progress.most_at_once,
         "cut_off": progress.cut_off,
-        "valid_run": next((str(each.run) for each in _valid(progress) if each.run), None),
+        "valid_run": next((str(case_run.run) for case_run in _valid(progress) if case_run.run), None),
         "violations": [
             {**_violation(name, progress.findings[name]), "known": is_known(name)}
             for name in sorted(progress.findings, key=is_known)
         ],
-        "suspicions": [_suspicion(each, progress) for each in progress.tally.suspicions.values()],
+        "suspicions": [_suspicion(suspicion, progress) for suspicion in progress.tally.suspicions.values()],
         "remarks": [
             *_first_alarm(progress),
             *filter(None, [progress.stuck, outage]),
@@ -123,13 +123,13 @@ def _conclude(space: RealSpace, progress: Progress, is_known: Callable[[str], bo
 
 
 def _first_alarm(progress: Progress) -> list[str]:
-    """Repeat the alarm of the first run that had one, since such a run may have passed."""
+    """Return the warning (`alarm`) of the first run that had one, since that run may have passed."""
     runs = [case_run for case_run in progress.case_runs if case_run.result.alarm]
     return [f"In the run with seed {run.case.seed}: {run.result.alarm}" for run in runs[:1]]
 
 
 def _if_short(progress: Progress) -> str:
-    """Say how long a useful search would take, if this one had only a handful of runs."""
+    """Return advice on how long a useful search takes, if this one had only a few runs, or else ""."""
     passed = len(_valid(progress))
     if not 0 < passed < USEFUL_RUNS / 2 or not progress.seconds:
         return ""
@@ -153,7 +153,7 @@ def _suspicion(suspicion: Suspicion, progress: Progress) -> dict[str, Any]:
 
 
 def _violation(name: str, case_runs: list[CaseRun]) -> dict[str, Any]:
-    # A kept run that has it in its headline shows it best.
+    # The best example is a kept run whose verdict opens with this finding.
     first = min(case_runs, key=lambda case_run: (case_run.run is None, case_run.findings[0].id != name))
     finding = next(finding for finding in first.findings if finding.id == name)
     return {
@@ -164,7 +164,7 @@ def _violation(name: str, case_runs: list[CaseRun]) -> dict[str, Any]:
         ).text,
         "summary": finding.sentence,
         "runs": len(case_runs),
-        "seeds": [each.case.seed for each in case_runs],
+        "seeds": [failed.case.seed for failed in case_runs],
         "found_after": round(case_runs[0].ended, 1),
         "workload": first.case.workload,
         "settings": dict(first.case.settings),
@@ -179,13 +179,19 @@ def _valid(progress: Progress) -> list[CaseRun]:
 def _tested(case_run: CaseRun) -> list[tuple[list[str], float]]:
     """Return the groups of faults that were on together in a valid run, each with the seconds of its first.
 
-    Of dense faults only those count that were seen to take effect, and they have no groups in the plan.
+    If the faults did not wait for each other, the plan has no groups. Then the overlapping pairs are
+    returned, of those faults that were seen to take effect.
     """
     if not case_run.case.is_dense:
         return [
-            ([fault.fault for fault in each.faults], each.faults[0].lasts) for each in case_run.case.episodes
+            ([fault.fault for fault in episode.faults], episode.faults[0].lasts)
+            for episode in case_run.case.episodes
         ]
-    seen = [each for each in case_run.occurrences if each.get("took_effect", True) and each["ended"]]
+    seen = [
+        occurrence
+        for occurrence in case_run.occurrences
+        if occurrence.get("took_effect", True) and occurrence["ended"]
+    ]
     return [
         ([later["fault"], earlier["fault"]], later["ended"] - later["began"])
         for later in seen
@@ -198,7 +204,11 @@ def _fault_counts(space: RealSpace, case_runs: Sequence[CaseRun]) -> dict[str, i
     counts: Counter[str] = Counter()
     for case_run in case_runs:
         if case_run.case.is_dense:
-            counts.update(each["fault"] for each in case_run.occurrences if each.get("took_effect", True))
+            counts.update(
+                occurrence["fault"]
+                for occurrence in case_run.occurrences
+                if occurrence.get("took_effect", True)
+            )
         else:
             counts.update(fault.fault for episode in case_run.case.episodes for fault in episode.faults)
     optional = filter(counts.get, (*space.weather, *space.final))
@@ -206,19 +216,19 @@ def _fault_counts(space: RealSpace, case_runs: Sequence[CaseRun]) -> dict[str, i
 
 
 def _not_tested(valid: Sequence[CaseRun]) -> dict[str, Any]:
-    """Return what a run calls `not_tested`, for all valid runs together."""
-    hit = {(fault, role) for each in valid for fault, roles in each.hit.items() for role in roles}
-    lists = [each.not_tested for each in valid if each.not_tested]
+    """Return the faults, roles and values that no valid run tested, in the form of a run's `not_tested`."""
+    hit = {(fault, role) for case_run in valid for fault, roles in case_run.hit.items() for role in roles}
+    lists = [case_run.not_tested for case_run in valid if case_run.not_tested]
     spared = {
-        (fault, role) for each in lists for fault, roles in each["roles"].items() for role in roles
+        (fault, role) for of_run in lists for fault, roles in of_run["roles"].items() for role in roles
     } - hit
-    unused = Counter(name for each in lists for name in each["faults"])
+    unused = Counter(name for of_run in lists for name in of_run["faults"])
     return {
         "faults": [name for name, runs in unused.items() if runs == len(lists)],
         "roles": {
             fault: sorted(role for name, role in spared if name == fault) for fault, _ in sorted(spared)
         },
-        "values": list(dict.fromkeys(kind for each in lists for kind in each["values"])),
+        "values": list(dict.fromkeys(kind for of_run in lists for kind in of_run["values"])),
         "can_add_values": all(of_run.get("can_add_values", True) for of_run in lists),
     }
 
@@ -240,7 +250,7 @@ def _coverage(space: RealSpace, progress: Progress) -> dict[str, Any]:
     sorts = Counter(feature.sort for feature in progress.seen)
     return {
         "workloads": dict(Counter(case_run.case.workload for case_run in valid)),
-        "nodes": dict(Counter(str(len(_members(space, each.case.nodes))) for each in valid)),
+        "nodes": dict(Counter(str(len(_members(space, case_run.case.nodes))) for case_run in valid)),
         "settings": dict(Counter(name for case_run in valid for name in case_run.case.settings)),
         "heavy_load": sum(case_run.case.is_heavy for case_run in valid),
         "faults": _fault_counts(space, valid),

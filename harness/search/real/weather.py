@@ -5,7 +5,7 @@ another subset of the replicas, which is what a read that skips its write-back n
 has to serve meanwhile, so the faults don't wait for it to recover.
 
 Otherwise such a case is like any other: it varies the workload and the settings, has maintenance, and goes on
-with ordinary episodes once the system has recovered.
+with ordinary faults once the system has recovered.
 """
 
 from __future__ import annotations
@@ -23,13 +23,16 @@ if TYPE_CHECKING:
     from .generate import CaseGenerator
 
 TURNS = ("lossy", "slow", "lossy", "slow-disk")
-"""Loss finds the most, so it comes first and twice."""
+"""The order in which cases take the faults that stay on all nodes. Loss finds the most, so it comes twice."""
 SECONDS, RECOVERIES = 14.0, 3.0
-"""The weather lasts this long, or for so many of the system's recovery times if that is longer."""
+"""A fault on all nodes lasts for `SECONDS`, or for `RECOVERIES` recovery times if that is longer."""
 
 
 def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
-    """Return a case of at most some seconds. `turn` counts these cases, and chooses the kind of weather."""
+    """Return a case of at most `seconds` with lasting loss, delay or slow disks on all nodes.
+
+    `turn` counts these cases, and chooses which of the three it is.
+    """
     space = generator.space
     case = generator.blank(may_be_heavy=False)
     random = draws(case.seed, "weather")
@@ -46,7 +49,7 @@ def weather_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCas
 
 
 def _strength(name: str, random: Draws) -> dict[str, Any]:
-    """Draw what disturbs most rounds, but still lets TCP get on."""
+    """Draw a loss rate or a delay that disturbs most protocol rounds, but still lets TCP make progress."""
     if name == "lossy":
         return {"loss": round(random.uniform(0.1, 0.2), 2)}
     delay = round(random.spread(0.01, 0.06), 3)
