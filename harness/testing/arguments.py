@@ -34,7 +34,7 @@ KINDS_OF_VALUES = {
     **dict.fromkeys(("set", "set-full", "queue", "fifo-queue"), int),
     **dict.fromkeys(("kv", "objects", "plain-objects"), str),
 }
-"""By built-in workload, what its `WRITING` operations write."""
+"""The type of the values that the `WRITING` operations write, by built-in workload."""
 KEEPING_ANY_VALUE = {
     "mongodb": ("register", "set", "set-full"),
     "postgresql": ("register", "read-write"),
@@ -47,7 +47,7 @@ PREFIXES = {"watch": watches.PREFIX, "lease": leases.PREFIX}
 
 
 class OddValue(NamedTuple):
-    """An operation with a value of another kind than the workload's. `sentence` says so."""
+    """An operation of a test whose value has another type than the workload's. `sentence` explains that."""
 
     place: Place
     sentence: str
@@ -67,7 +67,7 @@ class OddValue(NamedTuple):
 
 
 def odd_value_behind(lines: Iterable[Mapping[str, Any]], odd_values: Sequence[OddValue]) -> OddValue | None:
-    """Return the odd value that explains one of some lines of the history, if there is one."""
+    """Return the value of an unexpected type that explains one of these lines of the history, or None."""
     return next((odd for line in lines for odd in odd_values if odd.explains(line)), None)
 
 
@@ -77,10 +77,12 @@ def written_values(f: str, value: Any) -> list[Any]:
 
 
 def check_operation(case: RunSpec, resolved: Resolved, f: str, key: Any, value: Any) -> str:
-    """Return a sentence if an operation has an odd value, and otherwise "".
+    """Check an operation that a test sends, and return a warning if its value may not suit the adapter.
+
+    Returns "" if nothing is unusual.
 
     Raises:
-        UsageError: it can't work. The message has an example.
+        UsageError: the operation can't work. The message has an example.
     """
     __tracebackhide__ = True
     workload = resolved.workload
@@ -133,7 +135,10 @@ def _why_wrong_shape(f: str, value: Any) -> str:
 
 
 def _why_method_does_not_fit(system: type[Servers], resolved: Resolved, f: str, key: Any, value: Any) -> str:
-    """Bind the arguments to the adapter's method, as `servers/sessions.py` will."""
+    """Return why an operation's arguments don't fit the adapter's method, or "" if they do.
+
+    They are bound as `servers/sessions.py` will bind them.
+    """
     workload = resolved.workload
     name = system.method_for(workload.name_among(system.workloads), f)
     method = inspect.getattr_static(system, name, None)

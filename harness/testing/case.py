@@ -46,18 +46,18 @@ class Case:
 
     spec: RunSpec  # everything that decides the run: nodes, settings, faults, operations and seed
     _space: Space | None
-    """What the case was drawn from; None if it was decoded, or read from a file."""
+    """The search space that the case was drawn from. None if it was decoded, or read from a file."""
     _lent: Mapping[tuple[str, str], type]
     """The test's own classes that `spec` names, by kind and name, since no registry has them."""
     _tested: type[System | BaseNode] | str | None = None
-    """This and `_client` are kept only to be printed."""
+    """The system or node class under test. This and `_client` are kept only for printing the case."""
     _client: type[Client] | None = None
 
     @classmethod
     def decode(
         cls, tested: type[System | BaseNode] | str, code: str, *, client: type[Client] | None = None
     ) -> Case:
-        """Return a case that was printed. `tested` and `client` are those of `cases`.
+        """Rebuild a case from the code that Hypothesis printed. `tested` and `client` are as for `cases`.
 
         Raises:
             UsageError: the code is damaged.
@@ -114,7 +114,7 @@ class Case:
 
     @property
     def faults(self) -> list[str]:
-        """Each fault in a few words."""
+        """A short description of each fault of the case."""
         faults = [_in_words(incident) for incident in incidents(self.spec)]
         # EVEN has fixed latencies, and overrides delay or drop single messages.
         if self.spec.environment != EVEN or self.spec.overrides:
@@ -139,7 +139,7 @@ class Case:
         return "Case.decode(\n" + "".join(f"    {line}\n" for line in arguments) + ")"
 
     def _repr_pretty_(self, printer: Any, _cycle: object) -> None:
-        """Without this hook, Hypothesis prints each field of a dataclass, whatever its `repr` is."""
+        """Make Hypothesis print the `repr`. Without this hook it prints each field of a dataclass."""
         for number, line in enumerate(repr(self).splitlines()):
             if number:
                 printer.break_()

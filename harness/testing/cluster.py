@@ -3,7 +3,7 @@
 This module reads its options. Its methods are in `driving/`, one module for each job, in classes that each
 extend the previous one: `Lifecycle`, `Inspection`, `Waiting`, `Messages`, `Faults` and `Clients`.
 
-The options become a *case*, the description of a run, which has no operations or faults yet. Each
+The options become a case, the description of a run, which has no operations or faults yet. Each
 step of the test is added to that case, so that the run can be repeated without the test.
 """
 
@@ -109,8 +109,7 @@ class Cluster(Clients):
         if clients < 1:
             raise UsageError(f"`clients` must be a whole number above 0, not {clients!r}.")
         workloads, lent_workloads = named("workloads", [] if workload is None else [workload])
-        # The test's own classes. A case names classes by text, so they are lent to the registry while it is
-        # read.
+        # A case names classes by text. So the test's own classes are added to the registry while it is read.
         lent = {**subject.lent, **lent_workloads}
         if on is None and not hosts and can(subject.system, STEPS):
             on = SIM

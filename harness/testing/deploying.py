@@ -86,7 +86,7 @@ def deploy(
     record = read_record(run)
     text = in_words(verdict, record)
     if verdict.valid is False:
-        kinds = tuple(dict.fromkeys(each.kind for each in verdict.violations))
+        kinds = tuple(dict.fromkeys(violation.kind for violation in verdict.violations))
         raise ViolationFound(text, kinds=kinds, seed=record.spec.seed, narrative=text, path=run.path)
     if verdict.exit_code == MISSED:
         raise SimulationFailure(text)

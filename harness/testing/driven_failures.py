@@ -1,8 +1,8 @@
 """Ends a run that a test has driven: hands it to the judge, and keeps its files if the test fails.
 
-A *driven* run is a simulation whose steps a test gives one by one. They add up to a *case* (`outcome.case`),
-from which the run's files and its replay are made by simulating it again. `assess` judges the outcome: it
-returns the `kinds` of its violations, and its `doubts`, the reasons why it can't pass.
+The test gives the steps of a simulation one by one. They add up to a case (`outcome.case`), from which the
+run's files and its replay are made by simulating it again. `assess` judges the outcome: it returns the
+`kinds` of its violations, and its `doubts`, the reasons why it can't pass.
 
 There are three ways to end:
 
@@ -38,7 +38,10 @@ if TYPE_CHECKING:
     from ..simulation.simulate import SimulatedOutcome
 
 NOTHING_TO_CHECK = (Cause.TESTED_TOO_LITTLE, Cause.NOT_CHECKED, Cause.DID_NOT_SERVE)
-"""A scenario is about one thing, and need not give every check something to decide."""
+"""The reasons for UNKNOWN that don't fail a test which drives a `Cluster`.
+
+Such a test is about one thing, and need not give every check something to decide.
+"""
 
 IF_MEANT = (
     "This showed only after the test's last step, when all faults had ended and splitbrain sent operations "
@@ -55,7 +58,11 @@ NO_REPLAY = (
 
 
 def _finish(run: DrivenRun, *, closes: bool) -> tuple[SimulatedOutcome, Assessment]:
-    """End a run and judge it. If its steps show a violation, a closing would only lengthen the story."""
+    """End a run that a test has driven, and judge it.
+
+    With `closes`, the faults then end and the system must serve again. That is skipped if the test's steps
+    already show a violation, since it would only lengthen the story.
+    """
     outcome = run.finish()
     assessment = assess(run.resolved, outcome)
     if assessment.kinds or not closes or (closed := run.close()) is None:
@@ -78,7 +85,7 @@ def judge_driven_run(run: DrivenRun, directory: Path | str | None, *, closes: bo
 
 
 def kinds_of_violations(run: DrivenRun, *, closes: bool = True) -> tuple[str, ...]:
-    """Finish a run, and return the kinds of its violations, the leading one first.
+    """Finish a run, and return the kinds of its violations, the main one first.
 
     Raises:
         Inconclusive: it has none, but a check was not decided.
@@ -91,7 +98,7 @@ def kinds_of_violations(run: DrivenRun, *, closes: bool = True) -> tuple[str, ..
 
 
 def _require_decision(run: DrivenRun, outcome: SimulatedOutcome, assessment: Assessment) -> None:
-    """Raise `Inconclusive` if the run was aborted, or has a doubt other than a lack of things to check."""
+    """Raise `Inconclusive` if the run was aborted, or is UNKNOWN for more than a lack of things to check."""
     __tracebackhide__ = True
     if outcome.aborted:
         raise Inconclusive(outcome.aborted)
@@ -108,7 +115,7 @@ def _require_decision(run: DrivenRun, outcome: SimulatedOutcome, assessment: Ass
 def keep_for_reading(
     run: DrivenRun, error: BaseException, directory: Path | str | None, *, closes: bool = True
 ) -> None:
-    """Finish the run of a test that has failed by itself, keep it, and name it in a note on the error.
+    """Finish and store the run of a test that raised an error, and add the run's path to that error.
 
     Raises:
         ViolationFound: a property was violated too.
@@ -131,7 +138,7 @@ def _violation(
 ) -> ViolationFound:
     """Return the error for a violation. It names no files if the case doesn't repeat without the test."""
     kinds = assessment.kinds
-    ending = f"\n\n{IF_MEANT}" if outcome.case.closing else ""  # a run closes only if its steps have passed
+    ending = f"\n\n{IF_MEANT}" if outcome.case.closing else ""  # set only if the test's steps passed
     if is_tried_by_hypothesis() or _repeats(run, outcome):
         found = violation_of(outcome.case, kinds, directory)
         found.args = (f"{found.args[0]}{ending}",)

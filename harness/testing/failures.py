@@ -46,7 +46,10 @@ class NeverHappened(SimulationFailure):
 
 
 class CallMisusedError(UsageError, NeverHappened):
-    """A `call` failed by a mistake of the test or its adapter. Older tests expect `NeverHappened` for it."""
+    """A `Cluster.call` failed by a mistake of the test or its adapter.
+
+    It is also a `NeverHappened`, because older tests expect that.
+    """
 
 
 class NotConsistent(PicklableError, AssertionError):  # noqa: N818  as above

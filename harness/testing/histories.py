@@ -92,7 +92,7 @@ def _required(verdict: Verdict, failure: type[NotConsistent]) -> Verdict:
         return verdict
     text = render_explanation(verdict.to_json(), verdict.history, width=WIDTH, colour=False)
     if verdict.valid is False:
-        raise failure(text, next(each for each in verdict.checks if each.valid is False))
+        raise failure(text, next(check for check in verdict.checks if check.valid is False))
     if verdict.exit_code == MISSED:
         raise SimulationFailure(text)
     raise Inconclusive(text)

@@ -27,14 +27,17 @@ class Place(NamedTuple):
 
     @classmethod
     def of_caller(cls) -> Place:
-        """Return the line that has called into this package."""
+        """Return the line of the test that has called into this package."""
         frame = sys._getframe(1)  # noqa: SLF001  documented, and far cheaper than `inspect.stack`
         while frame.f_back and frame.f_globals.get("__name__", "").startswith(f"{__package__}."):
             frame = frame.f_back
         return cls(frame.f_code.co_filename, frame.f_lineno, frame.f_globals.get("__name__", ""))
 
     def warn(self, sentence: str) -> None:
-        """Warn of this line. The text names it too, since a warning that is raised has no other place."""
+        """Give an `IdleStep` warning at this line of the test.
+
+        The text names the line too, since a warning that is raised as an error shows no other location.
+        """
         __tracebackhide__ = True
         text = f"{sentence} ({self.file}, line {self.line})"
         warnings.warn_explicit(text, IdleStep, self.file, self.line, self.module)
@@ -51,7 +54,7 @@ class Steps:
         self._steps.append((Place.of_caller(), why_idle))
 
     def idle(self) -> list[tuple[Place, str]]:
-        """Return what did nothing. A line that a loop repeats is named once."""
+        """Return each step that did nothing, with a sentence on why. A line in a loop is listed once."""
         found = {place: sentence for place, why_idle in self._steps if (sentence := why_idle())}
         return list(found.items())
 
@@ -59,7 +62,7 @@ class Steps:
 def why_fault_was_idle(
     fault: Occurrence, down: frozenset[str], nodes: Mapping[str, NodeRecord], *, is_real: bool
 ) -> str:
-    """Say why a fault did nothing, or return "". The nodes in `down` were so when the test began it."""
+    """Return why a fault did nothing, or "". `down` are the nodes that were down when the test began it."""
     name = fault.entry.fault
     trigger = fault.entry.when
     if fault.began is None or fault.injection is None:

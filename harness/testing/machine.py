@@ -24,12 +24,12 @@ if TYPE_CHECKING:
 
 USUAL_FAULTS = ("partition", "power-cut", "kill", "pause")
 WAITS = st.sampled_from([0.1, 0.001, 0.01, 0, 1.0])
-"""Seconds after a step. After 1 ms a request has just arrived, and its writes are not synced yet."""
+"""The seconds to wait after a step. After 1 ms a request has just arrived, and is not synced yet."""
 TRIGGERS = st.sampled_from([None, "answer", "send", "persist"])
 """A fault begins at once, or right after its node next answers a client, sends a message, or writes."""
 FAULT_SECONDS = st.sampled_from([0.01, 0.5, 2.0])
 IDLE_WITHIN = 600.0
-"""Longer than any client waits for an answer."""
+"""The seconds to wait for an idle client. That is longer than any client waits for an answer."""
 
 
 def _drawn_from(choices: Callable[[ClusterMachine], st.SearchStrategy[Any]]) -> st.SearchStrategy[Any]:
@@ -57,11 +57,11 @@ class ClusterMachine(RuleBasedStateMachine):
         super().__init__()
         self.cluster = self.make_cluster().start()
         self.invoked: list[Operation] = []
-        """The operations of the rule `operate`."""
+        """The operations that the rule `operate` has begun."""
         self._used: set[int] = set()
         """The indices of the sample operations that this example has taken."""
         self._earlier_error = sys.exception()
-        """What the caller was handling already, which is no failure of a step."""
+        """The exception that was being handled when the machine was made. It is no failure of a step."""
         if self.cluster.system.leaders:
             self.cluster.leader()
 
@@ -89,13 +89,13 @@ class ClusterMachine(RuleBasedStateMachine):
         wait=WAITS,
     )
     def inject(self, fault: str, node: str, when: str | None, lasts: float, wait: float) -> None:
-        """Let a fault hit a node for some seconds, now or after its next such effect. Let some time pass."""
+        """Let a fault hit a node for `lasts` seconds, now or after its next effect `when`. Then wait."""
         by_chance = {"keep": None} if fault in POWER_CUTS else {}  # a machine explores what may survive
         self.cluster.begin(fault, node, when=when, seconds=lasts, **by_chance)
         self.cluster.run(wait)
 
     def teardown(self) -> None:
-        """Judge the run. Hypothesis also calls this while the failure of a step is on its way."""
+        """Judge the run. Hypothesis also calls this while an exception from a step is propagating."""
         __tracebackhide__ = True
         if sys.exception() is self._earlier_error:
             with warnings.catch_warnings():
@@ -115,7 +115,7 @@ class ClusterMachine(RuleBasedStateMachine):
         if self.operations is not None:
             return self.operations
         if "_samples" not in vars(type(self)):  # they take a run to make, so all examples share them
-            type(self)._samples = self.cluster.sample_operations()  # noqa: SLF001  its own
+            type(self)._samples = self.cluster.sample_operations()  # noqa: SLF001  the class's own
         samples = self._samples
 
         def take(place: int) -> st.SearchStrategy[Mapping[str, Any]]:

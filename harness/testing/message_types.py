@@ -1,4 +1,4 @@
-"""The types of a system's messages, by which a misspelt one is found before a test waits for it in vain."""
+"""Lists the types of a system's messages, so that a test that misspells one gets an error at once."""
 
 from __future__ import annotations
 
@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 
 def handled_types(system: type[System], bugs: Sequence[str]) -> tuple[str, ...] | None:
-    """Return the types of messages that the nodes have handlers for, or None if handlers don't tell."""
+    """Return the types of message that the nodes have `on_` handlers for.
+
+    Returns None if some node can also handle messages in another way.
+    """
     classes = node_classes(system, bugs).values()
     if not all(map(_has_only_handlers, classes)):
         return None
@@ -24,7 +27,7 @@ def handled_types(system: type[System], bugs: Sequence[str]) -> tuple[str, ...] 
 
 
 def why_dropped(node: type, body: Mapping[str, Any]) -> str | None:
-    """Say why a node would drop a message without calling a handler, if its handlers tell."""
+    """Return why a node would drop a message without calling a handler, or None if that is not known."""
     if not _has_only_handlers(node):
         return None
     handler = handlers_of(node)["on_"].get(body["type"])

@@ -1,7 +1,6 @@
-"""What a test holds of a driven cluster (`cluster.py`): its operations, and its choices of messages.
+"""The objects that a test gets from its `Cluster` (`cluster.py`): operations, and choices of messages.
 
-A *driven cluster* is one that a test runs step by step. Its history is a growing list of lines: one
-for each invocation, and one for each completion.
+The cluster's history is a growing list of lines: one for each invocation, and one for each completion.
 """
 
 from __future__ import annotations
@@ -35,12 +34,12 @@ class Operation:
 
     @property
     def outcome(self) -> Literal["ok", "fail", "info"] | None:
-        """How it ended: "ok", "fail" if it had no effect, or "info" if nobody knows."""
+        """How the operation ended: "ok", "fail" if it had no effect, or "info" if nobody knows."""
         return self.completion.get("type")
 
     @property
     def value(self) -> Any:
-        """Its result if it is "ok", and otherwise None.
+        """The operation's result if it is "ok", and otherwise None.
 
         A cas gives its pair of values if it swapped, and False if not. An acquire gives True if it has got
         the lock and has no other result, such as a token.
@@ -55,7 +54,7 @@ class Operation:
 
     @property
     def error(self) -> Any:
-        """Why it is not "ok", as its client recorded that."""
+        """Why the operation is not "ok", as its client recorded it."""
         return self.completion.get("error")
 
     def __repr__(self) -> str:
@@ -68,7 +67,7 @@ class Operation:
 
     @property
     def completion(self) -> Mapping[str, Any]:
-        """The line of the history with which it has ended, or {} while it is open.
+        """The line of the history with which the operation ended, or {} while it is open.
 
         For maintainers: a process has one operation open at a time, so that is its next line.
         """
@@ -82,20 +81,23 @@ class Operation:
 
 
 class Load:
-    """Clients that each begin another of some operations as soon as their last one has ended."""
+    """The clients of `Cluster.keep_busy`.
+
+    Each begins the next operation as soon as its last one has ended.
+    """
 
     def __init__(
         self, invoke: Callable[..., Operation], operations: Iterable[Mapping[str, Any]], clients: int
     ) -> None:
         self.operations: list[Operation] = []
-        """All that were begun so far."""
+        """All operations that these clients have begun so far."""
         self._invoke = invoke
         self._remaining = iter(operations)
         self._clients = clients
         self._open: list[Operation] = []
 
     def has_idle_client(self) -> bool:
-        """Return whether `go_on` has something to do."""
+        """Return whether a client is free to begin its next operation."""
         self._open = [operation for operation in self._open if operation.outcome is None]
         return len(self._open) < self._clients
 
@@ -127,7 +129,7 @@ class MessageKeywords(TypedDict, total=False):
 
 @dataclass(frozen=True)
 class MessageChoice:
-    """A choice of messages, whose names are resolved. `types` is None for any type."""
+    """A predicate that selects messages by type, source and destination. `types` is None for any type."""
 
     types: Collection[str] | None
     sources: Collection[str]

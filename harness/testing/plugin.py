@@ -80,7 +80,7 @@ def pytest_load_initial_conftests(early_config: pytest.Config) -> None:
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
-    """Give the options to all that a test calls, with or without a fixture."""
+    """Apply the command line's seed and replay folder during a test, whether or not it uses a fixture."""
     config = item.config
     folder = config.getoption("--splitbrain-replays") or config.getini(REPLAYS)
     directory = config.rootpath / folder / _file_name(item.nodeid) if folder else None

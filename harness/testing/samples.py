@@ -23,22 +23,28 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 DRAWN = 200
-"""How many operations are drawn, of which those on one key are the samples."""
+"""How many operations are drawn from a workload. Those on its most frequent key become the samples."""
 OF_ONE_CLIENT = ("lock", "lease", "watch")
 """The workloads whose operations depend on the earlier ones of their client."""
 TAKING_RESULTS = ("renew", "revoke", "watch")
-"""Their operations whose value, if any, is something that the system has returned."""
+"""The operations on locks, leases and watches whose value, if any, is an earlier result of the system."""
 
 
 def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]:
-    """Return operations on one key. A simulation shows best what the workload makes of true answers."""
+    """Return sample operations of a workload on one key.
+
+    They come from a simulation if possible, since a workload may react to the system's answers.
+    """
     if can(resolved.system, STEPS) and resolved.workload.name not in OF_ONE_CLIENT:
         return driven_run.sample_operations(replace(case, on=SIM, hosts=(), scenario=UNSET), resolved)
     return drawn_operations(case, resolved)
 
 
 def drawn_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]:
-    """Return what a single client sends on its most frequent key, or on none, without any system."""
+    """Return sample operations of a workload, generated for one client with made-up answers.
+
+    Only those on the most frequent key, or without a key, are kept.
+    """
     try:
         drawn = _draw(case, resolved, dry_run.perfect)
     except Exception:  # noqa: BLE001  the workload can't make sense of made-up answers
@@ -64,7 +70,7 @@ def _refuse(invocation: Invocation, number: int) -> Completion:
 
 
 def as_call(sample: Mapping[str, Any]) -> str:
-    """Write a sample as a test would send it."""
+    """Format a sample operation as the `call(...)` with which a test would send it."""
     f = json.dumps(sample["f"])
     key, value = (repr(sample[name]).replace("'", '"') for name in ("key", "value"))
     if sample["key"] is None:

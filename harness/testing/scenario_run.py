@@ -26,7 +26,7 @@ class ScenarioRun(Protocol):
         """Whether the run can't go on, as after a node's crash."""
 
     def now(self) -> int:
-        """Return the time."""
+        """Return the nanoseconds since the run began."""
 
     def up(self) -> tuple[str, ...]:
         """Return the nodes that are not down."""
@@ -38,7 +38,7 @@ class ScenarioRun(Protocol):
         """Return the history so far, which is not a copy."""
 
     def free_threads(self, node: str | None) -> list[int]:
-        """Return the idle threads that are tied to a node, or with None the idle ones that are not tied."""
+        """Return the idle client threads that are tied to a node, or with None those tied to no node."""
 
     def run_until(self, condition: Callable[[], object], limit: int) -> bool:
         """Go on until a condition holds, the run crashes, or the time is `limit`; return whether it holds."""
@@ -60,10 +60,10 @@ class ScenarioRun(Protocol):
         """Begin a fault, or arm its trigger. Without `seconds` it lasts until `end_faults`."""
 
     def end_faults(self, faults: Iterable[Occurrence]) -> None:
-        """Begin to end those of some faults that are on."""
+        """Start ending these faults, except for any that are not on."""
 
     def found_leader(self, kind: str, among: Sequence[str], found: str) -> None:
-        """Hear what a wait for a leader has found, since a replay may find another."""
+        """Record which node a wait for a leader has found, since a replay may find another."""
 
     def abandon(self) -> None:
-        """End the run wherever it is."""
+        """End the run at once, without a verdict."""

@@ -19,7 +19,7 @@ class Defaults(NamedTuple):
 
 
 _stack = [Defaults()]
-"""Not a context variable: a test may call from another thread."""
+"""The last entry holds the current defaults. A context variable would not reach a test's other threads."""
 
 
 @contextmanager

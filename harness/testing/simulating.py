@@ -60,7 +60,7 @@ T = TypeVar("T")
 
 SEEDS = 100
 SHRINK_SECONDS = 5.0
-"""Processor seconds that shrinking what was found may take, so that a busy machine gets as far."""
+"""The default time for shrinking a failure. It is processor time, so that a busy machine gets as far."""
 
 
 @dataclass(frozen=True)
@@ -145,7 +145,7 @@ def simulate(
         None if nodes is None else str(nodes),
         next(iter(workloads), None),
         None if faults is None else allowed,
-        workload_options=tuple(as_typed({name: each}) for name, each in (workload_options or {}).items()),
+        workload_options=tuple(as_typed({name: value}) for name, value in (workload_options or {}).items()),
     )
     if subject.findable and has_python_programs(subject.system) and not is_pinned(hash_seed_of(settings)):
         given |= {"workload": limits.workload, "seeds": numbers, "faults": limits.faults}
@@ -235,7 +235,11 @@ def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationF
 
 @dataclass(frozen=True)
 class Subject:
-    """The name of what is tested, the classes to lend for it, and whether other processes find it too."""
+    """The system that a test has named or passed as a class.
+
+    `lent` has the test's own classes, to be added to the registry for the time of a run. `findable` is
+    whether other processes can load the system by its `name`.
+    """
 
     name: str
     system: type[System]
@@ -274,23 +278,23 @@ def names_in(given: Iterable[T] | str) -> list[T | str]:
 
 
 def named(kind: str, things: Sequence[str | type]) -> tuple[tuple[str, ...], Mapping[tuple[str, str], type]]:
-    """Return the names of things that may be names or classes, and the classes to lend under them."""
+    """Return names for a mix of names and classes, and the classes to register under those names."""
     lent = {(kind, reference(thing)[0]): thing for thing in things if not isinstance(thing, str)}
     return tuple(thing if isinstance(thing, str) else reference(thing)[0] for thing in things), lent
 
 
 def require_findable(classes: Iterable[type]) -> None:
-    """Raise `UsageError` unless other processes can find some classes."""
-    for each in classes:
-        if not reference(each)[1]:
+    """Raise `UsageError` unless other processes can import these classes."""
+    for user_class in classes:
+        if not reference(user_class)[1]:
             raise UsageError(
-                f"{each.__qualname__} can't be used with real nodes: define it at the top level of a file, "
-                "so that other processes can import it."
+                f"{user_class.__qualname__} can't be used with real nodes: define it at the top level of a "
+                "file, so that other processes can import it."
             )
 
 
 def reference(value: type) -> tuple[str, bool]:
-    """Return the reference of a class, and whether it is one that finds the class in another process.
+    """Return a class's reference, such as `file.py:Class`, and whether another process can load it by that.
 
     A class in a package is named by its module, since its file may import its neighbours, any other by its
     file.

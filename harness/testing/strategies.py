@@ -58,7 +58,7 @@ MAX_OPERATIONS = 100
 MILLISECOND = SECOND // 1000
 SEEDS = st.integers(0, 2**16 - 1)
 STAYS = 31 / 32
-"""The chance that a part of a case stays."""
+"""The chance that Hypothesis keeps each fault, network condition or varied setting of a generated case."""
 ANOTHER = 63 / 64
 """The chance that another operation follows. `st.lists` draws about five, which seldom meet a fault."""
 
@@ -125,7 +125,7 @@ def _strategy(value: T | st.SearchStrategy[T]) -> st.SearchStrategy[T]:
 
 
 def _narrowed(space: Space, nodes: str | None, settings: Mapping[str, Any]) -> Space:
-    """Return the space with a size and settings, which are refused as those of the command line are."""
+    """Return the search space with a fixed size and settings, validated as on the command line."""
     read_members(space.described, nodes or "")
     read_settings(space.described, [as_typed({name: value}) for name, value in settings.items()], nodes or "")
     limits = dataclasses.replace(space.limits, nodes=nodes)
@@ -135,8 +135,8 @@ def _narrowed(space: Space, nodes: str | None, settings: Mapping[str, Any]) -> S
 def _happens(chance: float) -> bool:
     """Draw a boolean with that chance of being true, which shrinks to False.
 
-    Hypothesis has no public way to do that. With a choice among many that mean the same, it would take each
-    for a new example. And it varies an example by copying between the draws of one strategy, which would
+    Hypothesis has no public way to do that. If it chose among many values that all mean true, it would take
+    each for a new example. And it varies an example by copying between the draws of one strategy, which would
     spend most examples on one seed with a fault more or less.
     """
     return bool(current_build_context().data.draw_boolean(chance))

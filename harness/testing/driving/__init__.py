@@ -2,7 +2,7 @@
 
     lifecycle.py   starting the run, and ending it with a verdict or without
     inspection.py  names, and looking into nodes
-    waiting.py     letting time pass, and saying why a wait was in vain
+    waiting.py     letting time pass, and saying why a wait timed out
     messages.py    choosing the messages that arrive
     faults.py      beginning and ending faults, early timeouts and forged messages
     clients.py     operations, and the requests of an administrator

@@ -1,14 +1,14 @@
-"""Sends the operations of clients, and the requests of an administrator, to a driven cluster.
+"""Sends the operations of clients, and the requests of an administrator, for a test's `Cluster`.
 
-A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
-of it. From the layers below it uses `run_until`, which lets simulated time pass, and `begin` and `end` of
-faults. `_run` is its run, and `_case` its description.
+`Clients` is one layer of `Cluster`, which a test runs step by step. From the layers below it uses
+`run_until`, which lets simulated time pass, and `begin` and `end` of faults. `_run` is its run, and `_case`
+its description.
 
 `arguments.py` finds the mistakes in an operation, and `samples.py` suggests right ones.
 
 An administrator's request is carried out as a fault, `Administration`, so that it is in the run's plan and
-replays. A *span* is an entry of the plan without actions, which only tells the judge that something is going
-on.
+replays. While a server is removed, the plan has an entry without actions (a `Span`), which only tells the
+judge so.
 """
 
 from __future__ import annotations
@@ -37,11 +37,14 @@ if TYPE_CHECKING:
 
 BUSY_CLIENTS = 4
 REPEAT_SECONDS = 0.1
-"""The pause before `call` sends a read again."""
+"""The seconds that `call` pauses before it sends a read again."""
 
 
 class Clients(Faults):
-    """Operations, which are recorded in the history, and requests, which are not."""
+    """The methods of `Cluster` that send clients' operations and an administrator's requests.
+
+    Operations are recorded in the history, and requests are not.
+    """
 
     def invoke(self, f: str, key: Any = None, value: Any = None, *, at: Names | None = None) -> Operation:
         """Begin an operation, and leave it open.
@@ -81,7 +84,10 @@ class Clients(Faults):
         return issubclass(self.system, Servers) and self.system.finds_the_leader()
 
     def _leader_to_ask(self, *, must_succeed: bool) -> tuple[str, ...]:
-        """Find the leader as the adapter's usual client would. In a scenario it stays with one node."""
+        """Return the leader that an adapter's client should ask, or nothing if it may ask any node.
+
+        The adapter's usual client would find the leader itself, but in a scenario it stays with one node.
+        """
         __tracebackhide__ = True
         if self.system.leaders and (must_succeed or set(self.leaders()) & set(self.served)):
             return (self.leader(self.served),)
@@ -141,7 +147,10 @@ class Clients(Faults):
         return self.wait(self._invoke(f, key, value, at, must_succeed=True))
 
     def _may_repeat(self, f: str, value: Any) -> bool:
-        """Return whether an operation only reads. The holder of a lock loses it with its connection."""
+        """Return whether an adapter's operation only reads, so that `call` may send it again.
+
+        No operation on a lock does, since a holder loses the lock with its connection.
+        """
         workload = self._resolved.workload
         if not (is_adapter(self.system) and is_ours(workload)) or workload.name == "lock":
             return False
@@ -187,7 +196,7 @@ class Clients(Faults):
         return answer
 
     def _follow_membership(self, request: Mapping[str, Any], answer: Mapping[str, Any] | None) -> None:
-        """Tell the judge while a server may be outside the cluster, where it need not catch up."""
+        """Record in the plan the time in which a server may be removed, so that it need not catch up then."""
         server = request.get("server")
         if not self.system.membership or server not in self.nodes:
             return
@@ -205,7 +214,7 @@ class Clients(Faults):
 
 
 def _why_not_tested(operation: Operation) -> str:
-    """Return a sentence if an operation has failed in the adapter's own code."""
+    """Return a warning if an operation has failed in the adapter's own code, or else ""."""
     if ADAPTERS_MISTAKE not in operation.completion:
         return ""
     return f"The outcome of {operation} says nothing about the server: {operation.error}"

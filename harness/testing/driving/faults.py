@@ -1,8 +1,8 @@
-"""Begins and ends the faults of a driven cluster.
+"""Begins and ends the faults of a test's `Cluster`.
 
-A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
-of it. From the layers below it uses `run_until`, which lets simulated time pass, and `_members`, which turns
-names of nodes and roles into nodes. `_run` is its run.
+`Faults` is one layer of `Cluster`, which a test runs step by step. From the layers below it uses `run_until`,
+which lets simulated time pass, and `_members`, which turns names of nodes and roles into nodes. `_run` is its
+run.
 
 All methods go through `begin` and `end`. An `Occurrence` is one fault of the run. Its `Phase` is ARMED while
 it waits for a trigger, WAITING and BEGINNING until it is ON, and ENDING while it is being undone.
@@ -42,7 +42,7 @@ POWER_CUTS = (PowerCut.name, StrictPowerCut.name, Blackout.name)
 
 
 class Faults(Messages):
-    """Any fault by its name, and short forms of the usual ones."""
+    """The methods of `Cluster` that begin and end any fault by name, with short forms for the usual ones."""
 
     def begin(
         self,
@@ -84,7 +84,7 @@ class Faults(Messages):
         when: str | Mapping[str, Any] | None,
         parameters: Mapping[str, Any],
     ) -> Occurrence:
-        """Begin a fault, of which the test is not warned if it does nothing."""
+        """Begin a fault as `begin` does, but without a warning if it turns out to do nothing."""
         __tracebackhide__ = True
         # A fault that is given as a class is lent to the registry, so that the plan can name it.
         (name,), lent = named("faults", [fault])

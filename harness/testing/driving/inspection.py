@@ -1,10 +1,10 @@
-"""What a test can see of a driven cluster. Nothing here changes the run.
+"""What a test can see of its `Cluster`. Nothing here changes the run.
 
-A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
-of it. `Lifecycle` supplies `_case`, the description of the run, and `_seen`, the run itself, which can be
-looked at even after its end. It then shows what the test's own steps have left.
+`Inspection` is one layer of `Cluster`, which a test runs step by step. `Lifecycle` supplies `_case`, the
+description of the run, and `_seen`, the run itself, which can be looked at even after its end. It then shows
+what the test's own steps have left.
 
-A *note* is an event that a node reports about itself, and a *record* is a value that it writes to its disk.
+A note is an event that a node reports about itself, and a record is a value that it writes to its disk.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class Inspection(Lifecycle):
-    """The names of the nodes, their state, and what they have done."""
+    """The methods of `Cluster` that show the names of the nodes, their state, and what they have done."""
 
     @property
     def nodes(self) -> tuple[str, ...]:
@@ -51,7 +51,7 @@ class Inspection(Lifecycle):
 
     @property
     def idle(self) -> tuple[str, ...]:
-        """Those of the `served` nodes that have a client without an open operation."""
+        """The nodes that take operations and have a client without an open operation."""
         return tuple(node for node in self.served if self._seen.free_threads(node))
 
     @property

@@ -1,11 +1,12 @@
-"""The start of a driven cluster, and its end with a verdict or without.
+"""Starts a test's `Cluster`, and ends it with or without a verdict.
 
-A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. `Lifecycle` is its lowest
-layer, and holds the state that the other layers share. How a `with` block ends decides how the run does:
+`Lifecycle` is the lowest layer of `Cluster`, which a test runs step by step. It holds the state that the
+other layers share. How a `with` block ends decides how the run does:
 
     without an error      `check` judges it
     by an exception       `explain` judges it, and keeps its files for the failure's message
-    by a `UsageError`     the same without a closing. A real run is dropped, so that the test is told at once
+    by a `UsageError`     the same, but the system need not serve again. A real run is dropped, so that the
+                          test is told at once
     by an interrupt       `close` drops it, as it does if the simulator itself has failed
 """
 
@@ -45,7 +46,7 @@ NOTHING_DEMANDED = (
 
 
 class Lifecycle:
-    """A run that starts once and ends once.
+    """The base of `Cluster`, which starts its run once and ends it once.
 
     `case` describes the run, and names its classes by text; `resolved` has those classes. `lent` has the
     test's own classes among them, which the registry finds only within `registry.lending`. The files of a
@@ -73,20 +74,20 @@ class Lifecycle:
         self._is_over = False
         self._faults: list[Occurrence] = []
         self._spans: dict[object, Occurrence] = {}
-        """The entries of the plan that only tell the judge of a rule about messages, or of a removed server.
+        """The plan's entries that only tell the judge that a message rule is on, or a server is removed.
 
         Each is kept by its cause, the rule or the server's name, while it is on.
         """
         self._spans_between_nodes: list[Occurrence] = []
-        """The entries of all rules so far that concern messages between nodes."""
+        """The plan's entries for all rules so far that hold, drop or copy messages between nodes."""
         self._loads: list[Load] = []
         """The clients of each `keep_busy` that has not been ended."""
         self._odd_values: list[OddValue] = []
         self._sent_to_dead_nodes: dict[Operation, tuple[tuple[str, ...], int]] = {}
-        """For each such operation its nodes, and how many faults the test had begun by then."""
+        """For each operation sent only to nodes that were down: those nodes, and the faults begun so far."""
         self._steps = Steps()
         self._place = Place.of_caller()
-        """Where the test has made the cluster."""
+        """The line of the test that made the cluster."""
 
     def __enter__(self) -> Self:
         return self.start()
@@ -128,7 +129,7 @@ class Lifecycle:
             self._warn(self._judge())
 
     def _judge(self) -> list[str]:
-        """End the run and judge it, without warnings. Return what else to warn of."""
+        """End the run and judge it. Return the remarks that the caller should give as warnings."""
         __tracebackhide__ = True
         with ExitStack() as ending:
             ending.callback(self.close)
@@ -139,7 +140,7 @@ class Lifecycle:
             return []
 
     def _closes(self) -> bool:
-        """Return whether the run ends with a closing, in which the system has to serve."""
+        """Return whether, after the test's last step, the faults end and the system has to serve again."""
         return bool(self._case.closing) and not self._beyond_fault_model()
 
     def _beyond_fault_model(self) -> str:
@@ -157,7 +158,10 @@ class Lifecycle:
         return self._real_ending
 
     def _fail_after_crash(self) -> None:
-        """End a run that can't go on. This raises if its crash is a violation, and a subclass in any case."""
+        """End and judge a run that can't go on after a node's crash.
+
+        This raises if the crash is a violation. The override in `Waiting` raises in any case.
+        """
         __tracebackhide__ = True
         self._judge()
 
@@ -206,7 +210,7 @@ class Lifecycle:
         return kinds
 
     def explain(self, error: BaseException) -> None:
-        """End the run after the test has failed by itself, keep it, and name it in a note on the error.
+        """End and store the run after the test has raised an error, and add the run's path to that error.
 
         Raises:
             ViolationFound: a property was violated, which may well be the cause.
@@ -243,25 +247,25 @@ class Lifecycle:
 
     @property
     def _seen(self) -> ScenarioRun:
-        """The run, to look at."""
+        """The run, for inspection only. It is available even after it has ended."""
         if self._started is None:
             raise UsageError("The cluster has not started: write `with Cluster(...) as cluster:`.")
         return self._started
 
     @property
     def _run(self) -> ScenarioRun:
-        """The run, to go on with."""
+        """The run, for taking further steps. Raises UsageError if it has ended."""
         if self._is_over:
             raise UsageError("The cluster's run is over; do this inside its `with` block.")
         return self._seen
 
     @property
     def _simulated(self) -> DrivenRun:
-        """The run, which is known not to be real."""
+        """The run as a simulation, for callers that know that it is not real."""
         return self._simulation("This")
 
     def _simulation(self, what: str) -> DrivenRun:
-        """Return the run to look at, for something that only a simulation can do."""
+        """Return the simulated run. If the run is real, raise UsageError saying that `what` can't be done."""
         __tracebackhide__ = True
         if isinstance(run := self._seen, DrivenRun):
             return run

@@ -1,11 +1,11 @@
-"""Chooses which messages of a driven cluster arrive. `backends/sim/chosen_messages.py` applies the rules.
+"""Chooses which messages of a test's `Cluster` arrive. `backends/sim/chosen_messages.py` applies the rules.
 
-A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
-of it. `_run` is its run, and `_seen` is the same for looking only, which also works after its end.
+`Messages` is one layer of `Cluster`, which a test runs step by step. `_run` is its run, and `_seen` is the
+same for looking only, which also works after its end.
 
 A `Rule` is an action and a `MessageChoice`, the predicate that selects its messages. The first rule that
-matches applies, so a new one is put in front. While a rule harms messages, the run's plan has a *span* for
-it: an entry without actions, without which the verdict would say that there were no faults.
+matches applies, so a new one is put in front. While a rule harms messages, the run's plan has an entry for it
+that has no actions (a `Span`). Without that, the verdict would say that there were no faults.
 """
 
 from __future__ import annotations
@@ -31,13 +31,13 @@ if TYPE_CHECKING:
     from ...simulation.driven_run import DrivenRun
 
 EXCHANGE_SECONDS = 0.02
-"""Enough for several round trips, each with its syncs."""
+"""The default seconds of `exchange`: enough for several round trips, each with its syncs."""
 CHOOSING = "Choosing single messages"
 SPANS: dict[str, type[Span]] = {"hold": HeldMessages, "drop": DroppedMessages, "copy": DuplicatedMessages}
 
 
 class Messages(Waiting):
-    """Rules about messages, and the messages that they hold."""
+    """The methods of `Cluster` that hold, drop, duplicate and deliver chosen messages."""
 
     @cached_property
     def message_types(self) -> tuple[str, ...] | None:
@@ -46,13 +46,13 @@ class Messages(Waiting):
 
     @property
     def _network(self) -> DrivenRun:
-        """The run, to choose its messages."""
+        """The simulated run, whose messages can be chosen. Raises UsageError if it is real or has ended."""
         self._simulation(CHOOSING)
         return cast("DrivenRun", self._run)
 
     @property
     def _rules(self) -> list[Rule]:
-        """The rules that are on. A real cluster has none."""
+        """The message rules that are on. A real cluster has none."""
         return [] if self._is_real else self._network.messages.rules
 
     @property
@@ -110,7 +110,7 @@ class Messages(Waiting):
         return messages
 
     def lose(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
-        """Give up the messages that are held, or some of them, and return them."""
+        """Discard the held messages, or those that match, and return them."""
         messages = self.held(kind, **which)
         for message in messages:
             self._network.messages.lose(message)
@@ -123,7 +123,7 @@ class Messages(Waiting):
         seconds: float | str = EXCHANGE_SECONDS,
         **which: Unpack[MessageKeywords],
     ) -> None:
-        """Deliver the held messages that match, and for 20 ms or some `seconds` let such ones pass.
+        """Deliver the held messages that match, and let new matching ones pass for 20 ms or `seconds`.
 
         After `hold()`, a test can so take a protocol through its phases, as in
         `exchange(["prepare", "promise"], among=["proposer1", "acceptor1"])`.
@@ -189,9 +189,14 @@ class Messages(Waiting):
         return MessageChoice(types, sources, destinations, which.get("where"), self.nodes)
 
     def _check_type(self, kind: str) -> None:
-        """Refuse a type of message that no node handles, and none has sent to another."""
+        """Raise `UsageError` for a type of message that no node handles, and that none has sent."""
         known = self.message_types
-        if known is None or kind in known or self._is_real or any(each.type == kind for each in self.sent()):
+        if (
+            known is None
+            or kind in known
+            or self._is_real
+            or any(message.type == kind for message in self.sent())
+        ):
             return
         have = f"there are {', '.join(known)}" if known else "they handle none"
         raise UsageError(

@@ -1,8 +1,7 @@
-"""Lets the time of a driven cluster pass. A wait that is in vain says what may be in the way.
+"""Lets time pass in a test's `Cluster`. A wait that times out says what may be in the way.
 
-A *driven cluster* is a cluster that a test runs step by step, through `Cluster`. This class is one layer
-of it. `_run` is its run, whose times are nanoseconds. `_loads` are the clients of `keep_busy`, which
-get their next operations during each wait.
+`Waiting` is one layer of `Cluster`, which a test runs step by step. `_run` is its run, whose times are
+nanoseconds. `_loads` are the clients of `keep_busy`, which get their next operations during each wait.
 """
 
 from __future__ import annotations
@@ -27,14 +26,14 @@ if TYPE_CHECKING:
     from ..operations import Names
 
 WAIT_SECONDS = 10.0
-"""The simulated time after which a wait fails, unless it names another."""
+"""The simulated seconds after which a wait fails, unless the test gives another limit."""
 REAL_WAIT_SECONDS = 30.0
 RECENT_MESSAGES = 200
-"""A failed wait names the types among so many of the last messages."""
+"""The error of a wait that timed out counts the message types among this many of the last messages."""
 
 
 class Waiting(Inspection):
-    """The waits, through which all time passes."""
+    """The methods of `Cluster` that wait. Simulated time passes only through them."""
 
     def run(self, seconds: float | str) -> None:
         """Let time pass."""
@@ -44,16 +43,16 @@ class Waiting(Inspection):
     def run_until(
         self, condition: Callable[[], object], *, within: float | str | None = None, what: str = ""
     ) -> None:
-        """Let time pass until a function returns something true. `what` names that for a failure.
+        """Let time pass until `condition()` is true. `what` describes the condition in the error message.
 
         Raises:
-            NeverHappened: it did not, `within` so many seconds: by default 10 simulated or 30 real ones.
+            NeverHappened: it was not true `within` so many seconds: by default 10 simulated or 30 real ones.
         """
         __tracebackhide__ = True
         if not callable(condition):
             raise UsageError(f"`run_until` takes a function, such as `lambda: ...`, and not {condition!r}.")
         began = self.now
-        if not self._wait(condition, self._patience if within is None else within):
+        if not self._wait(condition, self._default_timeout if within is None else within):
             raise self._failure(f"Waited {self.now - began:.6g} s in vain for {what or _source(condition)}.")
 
     def leader(
@@ -86,8 +85,8 @@ class Waiting(Inspection):
         return found[0]
 
     @property
-    def _patience(self) -> float:
-        """The seconds after which a wait fails, unless it names others."""
+    def _default_timeout(self) -> float:
+        """The seconds after which a wait fails, unless the test gives another limit."""
         return max(REAL_WAIT_SECONDS, 3 * self.system.recovery) if self._is_real else WAIT_SECONDS
 
     def _wait(self, condition: Callable[[], object], seconds: float | str) -> bool:
@@ -129,7 +128,7 @@ class Waiting(Inspection):
         return holds
 
     def _failure(self, sentence: str) -> NeverHappened:
-        """Return a failure that also says what may be in the way."""
+        """Return the error for a failed step, with the leaders, faults and messages that may explain it."""
         run = self._seen
         facts = {
             "leading": [node for kind in self.system.leaders for node in self.leaders(kind)],
@@ -150,7 +149,7 @@ def _counted(messages: Iterable[Message]) -> list[str]:
 
 
 def _source(condition: Callable[[], object]) -> str:
-    """Say where a function is written."""
+    """Return the file and line at which a condition is defined, for an error message."""
     code = getattr(condition, "__code__", None)
     if code is None:
         return repr(condition)

@@ -1,6 +1,6 @@
 """What a `Cluster` needs to run on real processes.
 
-The run is carried out by a child process, the *runner*, as `splitbrain run` would. So it goes on while the
+The run is carried out by a child process, the runner, as `splitbrain run` would. So it goes on while the
 test sleeps, can be root of a user namespace, and tears the cluster down however the test's process ends.
 
     set_up.py       what the hosts are prepared for, before any fault is known

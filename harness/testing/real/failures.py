@@ -43,13 +43,13 @@ class RealStore:
         self._is_temporary = chosen_folder(directory) is None
 
     def discard(self) -> None:
-        """Remove it if it is temporary."""
+        """Remove the store if it is a temporary folder."""
         if self._is_temporary:
             shutil.rmtree(self.path, ignore_errors=True)
 
 
 class RealEnding:
-    """A run that has been finished and judged."""
+    """A finished and judged scenario on real processes, whose verdict becomes the test's result."""
 
     def __init__(
         self,
@@ -88,12 +88,12 @@ class RealEnding:
         return {node.name: node for node in self._record.outcome.nodes} if self._record.outcome else {}
 
     def require_pass(self) -> list[str]:
-        """Fail unless the run is valid, or only gave a checker nothing to decide. Return what to warn of.
+        """Fail unless the run is valid, or only gave a checker nothing to decide. Return any warnings.
 
         Raises:
             ViolationFound: a property was violated.
             Inconclusive: the verdict is unknown for another reason.
-            UsageError: the adapter's own code has failed in the closing.
+            UsageError: the adapter's own code has failed after the test's last step.
         """
         __tracebackhide__ = True
         if self.kinds:
@@ -118,7 +118,7 @@ class RealEnding:
         return is_of_empty_history or check.cause in ("", Cause.NOT_CHECKED)
 
     def keep_for_reading(self, error: BaseException) -> None:
-        """Name the run in a note on the error with which its test has failed.
+        """Add the run's verdict and location as a note to the error with which its test has failed.
 
         Raises:
             ViolationFound: a property was violated too.
@@ -136,7 +136,7 @@ class RealEnding:
         return ViolationFound(text, kinds=self.kinds, seed=seed, narrative=text, path=self._folder.path)
 
     def _showed_in_the_steps(self, check: CheckResult) -> bool:
-        """Return whether a check has a violation for which the closing was not needed."""
+        """Return whether a check has a violation that the test's own steps show, without what followed."""
         ending = self._record.outcome.ending if self._record.outcome else None
         if check.valid is not False or check.checker == CLOSING:
             return False

@@ -33,13 +33,15 @@ if TYPE_CHECKING:
     from ...spec.run_spec import RunSpec
 
 MAX_DEPTH = 6
-"""Deeper data is not compared, so that a cycle does no harm."""
+"""Data that is nested deeper than this is not compared, so that a cycle does no harm."""
 _FIRST_ENVIRONMENT = dict(os.environ)
 _FIRST_FOLDER = os.path.realpath(os.curdir)
 
 
 class Description(NamedTuple):
-    """The values of a test's classes by name, and the environment and the folder in which they were loaded.
+    """A snapshot of a test's classes, by which another process detects that the test has patched them.
+
+    It has their attributes and globals by name, and the environment and folder in which they were loaded.
 
     A file may have been loaded twice, by `import` and by its path, so a name can have several values.
     """
@@ -50,7 +52,7 @@ class Description(NamedTuple):
 
 
 def describe(resolved: Resolved) -> Description:
-    """Describe the classes of a run as this process has them."""
+    """Return a snapshot of the attributes and globals of a run's classes, as this process has them."""
     values: dict[str, set[str]] = {}
     for tested in (resolved.system, resolved.workload, *resolved.classes.values()):
         for owner in filter(_can_be_patched, tested.__mro__):
@@ -163,7 +165,7 @@ def _describe_in_new_process(of_test: Description, spec: RunSpec) -> Mapping[str
 
 
 def main() -> None:
-    """Read the path of modules and a run, and write the values of its classes."""
+    """Read `sys.path` and a run's specification from stdin, and write a snapshot of its classes to stdout."""
     with os.fdopen(os.dup(1), "wb") as output:
         os.dup2(2, 1)  # the user's code may print
         sys.path[:] = pickle.load(sys.stdin.buffer)  # noqa: S301  from the runner

@@ -1,7 +1,7 @@
 """`RealRun`: the test's side of a scenario on real processes. It is a `ScenarioRun`.
 
-Each method asks the runner (`runner.py`), and each answer brings the news of the run. Times are nanoseconds
-since the nodes were ready.
+Each method asks the runner (`runner.py`), and each answer brings the run's latest state. Times are
+nanoseconds since the nodes were ready.
 """
 
 from __future__ import annotations
@@ -46,13 +46,16 @@ if TYPE_CHECKING:
     from .set_up import SetUp
 
 LOOK_INTERVAL = SECOND // 50
-"""A wait asks its condition at least this often, since that may depend on more than the run."""
+"""A wait checks its condition at least this often, since the condition may depend on more than the run."""
 LONGEST_ARMING = 30 * SECOND
 LOSING_ALL = {"keep": 0}
 
 
 class RealRun:
-    """A run in `store` whose nodes are up. If it ends by itself, a further step calls `fail`, which raises.
+    """The test's handle on a scenario that a child process runs on real nodes, and keeps in `store`.
+
+    The nodes are up when the constructor returns. If the run ends by itself, the next step calls `fail`,
+    which raises.
 
     Raises:
         UsageError: the system can't run where it should, or its nodes did not come up.
@@ -73,7 +76,7 @@ class RealRun:
         self._end: End | None = None
         self._fault_named = cache(lambda name: find_fault(resolved.system, name))
         self._ready_for_cut: set[str] = set()
-        """The nodes on which a plain power cut is known to fit."""
+        """The nodes for which a power cut without further options has already been validated."""
         listeners = self._start_runner()
         try:
             self._requests.send(sys.path)
@@ -86,9 +89,10 @@ class RealRun:
             raise
 
     def _check_power_cuts(self) -> None:
-        """Check each node's power cut while the nodes start.
+        """Validate a power cut of each node in advance, while the nodes start.
 
-        That takes as long as some servers leave a write unsynced, so it must not come between the two.
+        Validating takes as long as some servers leave a write unsynced. So it must not come between a test's
+        write and its power cut.
         """
         self._fault_named(PowerCut.name)
         for node in self._spec.names:
@@ -99,7 +103,10 @@ class RealRun:
                 self._ready_for_cut.add(node)
 
     def _start_runner(self) -> dict[str, int]:
-        """Start the process, and return the descriptors of the sockets that it has got for the nodes."""
+        """Start the child process that runs the scenario.
+
+        Returns, by node, the descriptor of the listening socket that the child forwards to that node.
+        """
         spec = self._spec
         prefix = as_root(spec.on, all_users=spec.is_of_compose_project)
         private_nodes = spec.names if has(spec.on, NAMESPACES) else ()
@@ -134,7 +141,7 @@ class RealRun:
 
     @property
     def own_lines(self) -> list[Mapping[str, Any]]:
-        """A copy of that."""
+        """A copy of the history so far, without the operations that the harness sends after the steps."""
         return list(self.history())
 
     @property
@@ -267,7 +274,10 @@ class RealRun:
             return self._receive(self._number)
 
     def _receive(self, number: int) -> Any:
-        """Read up to the answer to a request. An earlier one is left if an exception has ended its wait."""
+        """Read from the runner until the request with this number is answered, and return the result.
+
+        An earlier answer may still be unread, if an exception interrupted the wait for it.
+        """
         __tracebackhide__ = True
         while True:
             try:

@@ -21,7 +21,7 @@ SHORTEST_SECONDS = 0.001
 
 
 class Recording:
-    """The steps so far. `entries` are those of the faults that they have begun."""
+    """The steps that a test has taken on real processes. `entries` are the faults that they began."""
 
     def __init__(self, stage: Stage) -> None:
         self.entries: list[PlannedFault] = []
@@ -31,10 +31,10 @@ class Recording:
         self._milestones_seen = 0
         self._completions_seen = 0
         self._origins: dict[str, int | None] = {}
-        """By its `repr`, the operation whose result a value first was, or None if the test had it first."""
+        """By `repr`, the operation that first returned each value, or None if the test used it first."""
 
     def timed(self, step: Step) -> Step:
-        """Return a step that is about to be taken, with what has happened since the last one."""
+        """Return a step that is about to be taken, with the time and the events since the previous one."""
         now = self._stage.run.now()
         reached = dict(islice(self._stage.milestones().items(), self._milestones_seen, None))
         if isinstance(step, InvokeStep):
@@ -43,13 +43,13 @@ class Recording:
         return replace(step, gap=now - self._last_step, after=tuple(reached), rest=rest)
 
     def add(self, step: Step) -> None:
-        """Keep a `timed` step, which has been taken."""
+        """Record a step that has been taken, as `timed` returned it."""
         self._steps.append(step)
         self._last_step += step.gap
         self._milestones_seen += len(step.after)
 
     def _origin_of(self, value: Any) -> int | None:
-        """Return the operation from which the test has learnt a number or a text, if it has."""
+        """Return the number of the operation whose result gave the test this number or text, or None."""
         completions = self._stage.completions
         for number, line in islice(completions.items(), self._completions_seen, None):
             if line["type"] == "ok":
@@ -58,7 +58,7 @@ class Recording:
         return self._origins.setdefault(repr(value), None) if type(value) in (int, str) else None
 
     def add_to(self, spec: RunSpec) -> RunSpec:
-        """Return a run with these steps, and with a plan that has their faults as they were."""
+        """Return a run's specification with the recorded steps, and a plan of the faults as they happened."""
         duration = round(self._last_step / SECOND + 2 * SHORTEST_SECONDS, 3)
         faults = tuple(replace(entry, lasts=self._lasted(entry, duration)) for entry in self.entries)
         return replace(
@@ -74,7 +74,7 @@ class Recording:
         return max(round(seconds, 3), SHORTEST_SECONDS)
 
     def _as_they_went(self) -> tuple[Step, ...]:
-        """Return the steps. An operation that has failed all the same need not succeed in a replay."""
+        """Return the recorded steps. An operation that did not succeed here need not succeed in a replay."""
         steps = list(self._steps)
         places = (place for place, step in enumerate(steps) if isinstance(step, InvokeStep))
         for number, place in enumerate(places):

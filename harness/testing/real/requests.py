@@ -1,8 +1,8 @@
-"""What a test and its runner say to each other, as pickles over two pipes.
+"""The messages between a test and the child process that runs its real cluster, as pickles over two pipes.
 
 The test sends an `Order`, and then numbered requests: a step of `spec/scenario.py`, or one of the classes
-here. The runner gives each an `Answer`, and never speaks unasked, so a test that sleeps can't block it. Its
-last message is an `End`, which also stands for the answer to any open request.
+here. The child process (the runner) gives each an `Answer`, and never speaks unasked, so a test that sleeps
+can't block it. Its last message is an `End`, which also stands for the answer to any open request.
 """
 
 from __future__ import annotations
@@ -27,51 +27,54 @@ if TYPE_CHECKING:
 
 
 class Order(NamedTuple):
-    """The run to start. `listeners` has, by node, the descriptor of a socket to forward (`forwarding.py`)."""
+    """The test's first message to the child process that runs its cluster: which run to start.
+
+    `listeners` has, by node, the descriptor of a socket to forward (`forwarding.py`).
+    """
 
     spec: RunSpec
     set_up: SetUp
     store: Path
     listeners: Mapping[str, int]
     classes: Description
-    """The classes of the run as the test has them."""
+    """A snapshot of the run's classes in the test's process, to detect patches (`patches.py`)."""
 
 
 class Look(NamedTuple):
-    """Asks for the news. The answer comes when something has happened, or after `wait` nanoseconds."""
+    """A request for the run's state. It is answered when something happens, or after `wait` nanoseconds."""
 
     wait: int = 0
 
 
 class Begin(NamedTuple):
-    """Begins a fault. Without `seconds`, it lasts until it is ended."""
+    """A request to begin a fault. Without `seconds`, the fault lasts until it is ended."""
 
     entry: PlannedFault
     seconds: float | None
 
 
 class FreeThreads(NamedTuple):
-    """Asks for the idle threads of a node, or with None for those that know all nodes."""
+    """A request for the idle client threads of a node, or with None for those that know all nodes."""
 
     node: str | None
 
 
 class Address(NamedTuple):
-    """Asks where a node takes clients."""
+    """A request for the address at which a node takes clients."""
 
     node: str
 
 
 class Finish(NamedTuple):
-    """Ends the steps. With `closes`, the system then has to serve again."""
+    """A request to end the test's steps. With `closes`, the system then has to serve again."""
 
     closes: bool
 
 
 class FaultNews(NamedTuple):
-    """What the test sees of an `Occurrence`: nothing that holds a function, which can't be pickled.
+    """The state of a fault (`Occurrence`) as it is sent to the test, without anything that can't be pickled.
 
-    `actions` are those that began it, or None until it has begun.
+    `actions` are those that began the fault, or None until it has begun.
     """
 
     entry: PlannedFault
@@ -88,7 +91,7 @@ class FaultNews(NamedTuple):
 
     @classmethod
     def of(cls, fault: Occurrence) -> FaultNews:
-        """Return the news of the runner's fault."""
+        """Return the picklable state of a fault in the process that runs the cluster."""
         actions = None
         if fault.injection is not None:
             actions = tuple(action for action in fault.injection.begin if not isinstance(action, Ask))
@@ -122,7 +125,10 @@ class FaultNews(NamedTuple):
 
 
 class News(NamedTuple):
-    """The state of the run. `lines` are the new ones of its history, and `faults` are by their IDs."""
+    """The state of a real run, sent with each answer.
+
+    `lines` are new history lines, and `faults` are by ID.
+    """
 
     now: int
     lines: Sequence[Mapping[str, Any]]
@@ -133,7 +139,10 @@ class News(NamedTuple):
 
 
 class Started(NamedTuple):
-    """The result of the `Order`: what the hosts are prepared for, and why not for other capabilities."""
+    """The reply once a real cluster has started.
+
+    `needs` are the capabilities that its hosts are prepared for, and `lacks` says why others are missing.
+    """
 
     needs: frozenset[str]
     lacks: Mapping[str, str]

@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 
 class LiveSteps:
-    """The director (`runner/scenario_stage.py`) whose steps come from a test that is running."""
+    """Directs a real run (`runner/scenario_stage.py`) by the steps that a running test sends over a pipe."""
 
     def __init__(self, order: Order, requests: Connection, answers: Connection) -> None:
         self.needs = order.set_up.needs
@@ -52,7 +52,7 @@ class LiveSteps:
         self._answers = answers
         self._lacks: dict[str, str] = {}
         self._fault_kinds: dict[str, Fault] = {}
-        """Those that the test has used so far. The nemesis looks into it."""
+        """The kinds of fault that the test has used so far, by name. The nemesis shares this dictionary."""
         self._forwarded: set[str] = set()
         self._lines_sent = 0
         self._look: int | None = None
@@ -62,7 +62,7 @@ class LiveSteps:
         self._closes = True
 
     def carry_out(self) -> End:
-        """Carry the run out. If a host can't have the usual set-up, begin again with less."""
+        """Execute the run. If a host lacks a capability that the test didn't ask for, retry without it."""
         prepared = prepare_again(self._order.spec)
         refuse_patches(self._order.classes, self._order.spec, prepared.resolved)
         self._fault_named = cache(partial(find_fault, prepared.resolved.system))
@@ -188,7 +188,7 @@ class LiveSteps:
 
 
 def main() -> None:
-    """Carry out the order of a test, and tell it how the run has ended."""
+    """Carry out the run that a test sends over the pipes, and tell the test how it has ended."""
     descriptors = [int(word) for word in sys.argv[1:]]
     requests = Connection(descriptors[0], writable=False)
     answers = Connection(descriptors[1], readable=False)

@@ -39,12 +39,12 @@ class SetUp:
 
     @property
     def needs(self) -> frozenset[str]:
-        """All of them."""
+        """All capabilities that the hosts should be prepared for."""
         return self.asked | self.usual
 
 
 def set_up_for(system: type[System], on: str, faults: NamedFaults) -> SetUp:
-    """Return the set-up for the `faults` of a cluster.
+    """Return the capabilities that a real cluster's hosts need, for the `faults` and the usual ones.
 
     Raises:
         UsageError: there is no such fault, or the backend or the system can't have it.
