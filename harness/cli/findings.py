@@ -138,8 +138,8 @@ def show(name: str, store: Path, *, json_output: bool) -> None:
 def known(name: str, store: Path, *, until: date, why: str, in_repository: bool = False) -> None:
     """Mark a finding as known until a date. After that date it needs attention again.
 
-    A known finding excuses only the same symptom, in runs with the faults that the bug needs. That ends once
-    the finding is gone.
+    A known finding covers only the same symptom, in runs with the faults that the bug needs. It also expires
+    once the finding is gone.
     """
     finding, scope = _finding_and_scope(store, name)
     narrowing = scope._asdict() if scope else {}
@@ -150,7 +150,7 @@ def known(name: str, store: Path, *, until: date, why: str, in_repository: bool 
     if scope:
         emit(scope.sentence)
     elif is_outage_id(finding.id if finding else name):
-        emit("This known finding excuses every outage of this system that no run proves.")
+        emit("This known finding covers every outage of this system that no run proves.")
     else:
         emit("The next search that has its runs finds out which faults the bug needs.")
 

@@ -1,4 +1,4 @@
-"""`splitbrain systems | workloads | models | promises | faults`: lists what is available."""
+"""`splitbrain systems | workloads | models | properties | faults`: lists what is available."""
 
 from __future__ import annotations
 

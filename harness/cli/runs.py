@@ -135,7 +135,7 @@ def runs(store: Path, *, limit: int, form: str, rebuild: bool, **wanted: str | N
 
 
 def _with_stories(index: Index, runs: list[dict[str, Any]]) -> list[dict[str, Any]]:
-    """Give each failing run the brief story of its finding if that was shrunk, and say if it is excused."""
+    """Give each failing run the short story of its finding if that was shrunk, and say if it is known."""
     stories: dict[str, str] = {}
     states: dict[str, set[str]] = {}
     for finding in findings(index, datetime.now(UTC).date()):
