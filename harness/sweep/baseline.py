@@ -1,10 +1,11 @@
-"""The *baseline runs*: trials without faults, from which the steps are learned.
+"""The baseline runs: trials without faults, from which a sweep learns the steps of each operation.
 
-The *survey* makes each call in many states, to see where an operation behaves differently. The second run
-repeats each of those states, to see which messages always come, and makes each trial once without its fault.
+The first run, the survey, makes each call in many states, to see where an operation behaves differently. The
+second run repeats each of those states, to see which messages always come, and makes each trial once without
+its fault.
 
-A survey doesn't wait for work in the background. If it leaves a write unexplained, a *thorough* one follows.
-That waits after every call, and listens for longer at rest, to hear slow timers.
+A survey doesn't wait for work in the background. If it leaves a write unexplained, a more thorough survey
+follows, which waits after every call, and listens for longer at rest, to hear slow timers.
 """
 
 from __future__ import annotations

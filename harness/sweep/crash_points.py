@@ -68,7 +68,7 @@ _TEXT_LOG = re.compile(r"(?:^|/)(?:LOG(?:\.old.*)?|[^/*]*[a-z][^/]*\.(?:log|out|
 
 
 class Tier(IntEnum):
-    """The order of a sweep. The *harshest* fault is a power cut, or else a kill, unless its control fails."""
+    """The order of a sweep. Its harshest fault is a power cut, or else a kill, unless its control fails."""
 
     DESTROYING = 1
     HARSHEST = 2

@@ -1,4 +1,4 @@
-"""Decides, from the record of a trial, whether it did what its cell claims.
+"""Decides, from the record of a trial, whether it did what its cell of the grid asks for.
 
 A fault counts only if it met the request of its step, and the kind of reply too if it struck that. So an
 empty poll never stands for a fetch, nor a refusal for a success.

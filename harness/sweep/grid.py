@@ -23,7 +23,7 @@ RIVAL_PLACES = {
     (False, True): "on the same node",
     (True, True): "on another key and the same node",
 }
-"""The words for a rival, by whether it has a key of its own and whether it shares the operation's node."""
+"""The name of a rival, by whether it has a key of its own and whether it shares the operation's node."""
 
 
 class Result(StrEnum):

@@ -1,6 +1,6 @@
 """Lists each kind of message of the baseline runs, and whether it was struck.
 
-A *kind of message* is a request with a kind of reply. A poll that found work is another kind than an empty
+A kind of message is a request with a kind of reply. A poll that found work is another kind than an empty
 one. A write that an operation may have sent, and that is no step, withholds the pass. So do unreadable bytes.
 """
 

@@ -1,4 +1,4 @@
-"""The scenarios of a sweep. A *scenario* is an operation with the calls that run before it, and its steps.
+"""The scenarios of a sweep: each is an operation with the calls that run before it, and its steps.
 
 Each state that the survey has chosen (`survey.py`) gives one, with the steps that most of its repeats have. A
 call that sent a write which no scenario of its operation has adds its own steps: such a write comes only on

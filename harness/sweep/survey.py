@@ -1,8 +1,8 @@
 """Reads a survey (`baseline.py`): in which states each operation is swept, and which operations race with it.
 
-The *behaviour* of a call is the shape of its result, and its requests with the kinds of their replies. An
-operation is swept in the first state in which it shows each behaviour. It is also swept *at a limit*: at the
-last call that succeeds as earlier ones did, before a result changes, such as the last of three seats.
+Two calls behave alike if their results differ only in values, and they have the same requests and kinds of
+reply. An operation is swept in the first state in which it shows each behaviour. It is also swept at the last
+call that succeeds as earlier ones did, before a result changes, such as the last of three seats.
 
 The headings of the scenarios in the grid, and when an operation gets each:
 

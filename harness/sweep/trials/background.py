@@ -92,8 +92,8 @@ def _may_stay_open(message: Message) -> bool:
 class Jobs:
     """Knows which jobs have ended. A job gets `patience` seconds, and `skippable` more with `--skip-idle`.
 
-    Many queues recover old jobs only when new ones come. So a job that is late gets company: *fillers*, which
-    belong to no trial.
+    Many queues recover old jobs only when new ones come. So while a job is late, further jobs (fillers) are
+    submitted, which belong to no trial.
     """
 
     def __init__(self, stage: Stage, traffic: Traffic, patience: float, skippable: float) -> None:

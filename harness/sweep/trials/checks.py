@@ -1,7 +1,7 @@
 """The check after each trial, which tells the trial that broke a property from those before it.
 
-It only decides whether the run goes on to its next trial. The verdict is that of the ordinary judge.
-To *rehearse* is to run the workload's final operations for such a check, and keep them out of the history.
+It only decides whether the run goes on to its next trial. The verdict is that of the ordinary judge. Such a
+check may run the workload's final operations (it rehearses them), and keeps them out of the history.
 """
 
 from __future__ import annotations

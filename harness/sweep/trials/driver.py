@@ -1,8 +1,8 @@
 """Runs the trials of a plan one after another, in place of the workload's load.
 
-A *trial* (`faults/trials.py`) is one *operation* on a quiet cluster, with a fault at one of its messages, and
-perhaps a second one in the recovery from that. Its *rival* is another operation, which runs while that
-message is held. Its *record* (`sweep/trials/log.py`) has the messages and what came of it.
+A trial (`faults/trials.py`) is one operation on a quiet cluster, with a fault at one of its messages, and
+perhaps a second one in the recovery from that. Its rival is another operation, which runs while that
+message is held. Its record (`sweep/trials/log.py`) has the messages and what came of it.
 
 The steps of a trial, which `_Trials.run` takes in this order:
 

@@ -128,7 +128,7 @@ class TrialRecord(Struct, kw_only=True, omit_defaults=True):
     passed: bool = False
     """Whether every property of the run was checked right after it, and held."""
     broken: list[str] = []
-    """The kinds of violation that this check found. The run's verdict has the last word."""
+    """The kinds of violation that this check found. The run's verdict decides in the end."""
 
 
 class TrialLog(Struct, kw_only=True):

@@ -1,4 +1,4 @@
-"""Gives each message its *marks*: the evidence that the present trial's operation caused it.
+"""Marks each message with the evidence that the present trial's operation caused it.
 
 A label alone can't tell the statement that finishes our job from the same statement of a periodic task. A
 message point may therefore count only the messages with a mark. From the surest to the weakest:

@@ -7,6 +7,6 @@ words, so `user:alice` stays as it is, unless `alice` is the operation's key. Re
 together, such as a pipeline, are one step, and so is all from Redis's `MULTI` to its `EXEC`. A fault at a
 reply strikes when the request has taken effect.
 
-A request *may write* unless it is known not to, as `GET` is, or its reply shows that it changed nothing, as
-`UPDATE 0` does.
+A request counts as one that may write, unless it is known not to, as `GET` is, or its reply shows that it
+changed nothing, as `UPDATE 0` does.
 """

@@ -1,4 +1,4 @@
-"""The *shape* of a reply or a result: its text without the values.
+"""Reduces a reply or a result to its shape: its text without the values.
 
 An empty poll can't be recognised by itself, since it may be `[]`, `{"messages": []}` or `none`. But it has
 the same shape each time, and a poll that found work has another.
