@@ -298,6 +298,6 @@ def _step_name(system: str, number: int, systems: Sequence[Tested]) -> str:
 
 
 def quote(*words: str) -> str:
-    """Return words for a shell, in which no CI service finds an expression such as `${{ }}` or `$[[ ]]`."""
+    """Quote a command for a shell, so that no CI service finds an expression such as `${{ }}` or `$[[ ]]`."""
     # Quoting for the shell is not enough, since expressions are replaced before it sees the line.
     return re.sub(r"\$(?=\{\{|\[\[)", "$''", shlex.join(words))

@@ -24,7 +24,7 @@ def render(template: str, job: jobs.Job, file: str) -> str:
     """Return the text of a job, which will be saved as `file`. Templates can use the constants of `jobs.py`.
 
     Raises:
-        UsageError: a user's words would break a line.
+        UsageError: a user's argument would break a line.
     """
     import jinja2
 

@@ -4,9 +4,9 @@ A shrunk plan strikes at one call, and the usual fix removes that call or adds o
 would then never strike, or miss a bug that has only moved. So the replay also strikes before and after each
 call that the server now makes, or only at the new ones if the recorded call is still there.
 
-A *plan* lists a run's faults, and a *shrunk* one has only those that its failure needs. A fault *strikes*
-when its trigger (`fault.when`) sees a call on the server's disk. A call is named by its `effect`, such as
-`fsync wal/*.log`, and by the call that it `follows`. The trigger's `where` may hold:
+A shrunk plan has only the faults that its failure needs. A fault is injected (it strikes) when its trigger
+(`fault.when`) sees a call on the server's disk. A call is named by its `effect`, such as `fsync wal/*.log`,
+and by the call that it `follows`. The trigger's `where` may hold:
 
     follows    the previous call on the file
     phase      whether to strike before or after the call

@@ -10,10 +10,10 @@ fails, or until so many repetitions have passed that luck is an unlikely reason 
     undecided       too few passed, since time ran out or the others had no verdict          exit 2
 
 If the plan aims at a call on the disk, the repetitions also aim at those that a fix has put in its place
-(`moved_calls.py`). An *aim* is one such call, with whether the fault strikes before or after it. A repetition
-without an aim uses the recorded plan. While the server still makes the recorded call, only passes of that
-plan count towards `passes_needed`. If the call was removed, passes at the new aims count instead. Either way,
-each new aim needs some passes of its own.
+(`moved_calls.py`). Each aim (`Aim`) names one such call, and whether the fault comes before or after it. A
+repetition without an aim uses the recorded plan. While the server still makes the recorded call, only passes
+of that plan count towards `passes_needed`. If the call was removed, passes at the new aims count instead.
+Either way, each new aim needs some passes of its own.
 """
 
 from __future__ import annotations

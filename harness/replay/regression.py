@@ -5,10 +5,10 @@ have missed it. So runs near it are searched. Each is aligned with the recorded 
 those that follow it furthest are varied further (`neighbours.py`). The search is seeded, so it repeats unless
 its time runs out first.
 
-A run *reaches the scenario* if every fault and crash point strikes, and most of the recorded steps happen in
-their order. Not all steps are required, because a fix changes what comes after it. The failure counts as gone
-if no run fails, and enough runs reach the scenario and pass the checks that once failed. Other checks may be
-undecided, but one that raises makes the verdict UNKNOWN.
+A run counts as having reached the scenario if every fault and crash point strikes, and most of the recorded
+steps happen in their order. Not all steps are required, because a fix changes what comes after it. The
+failure counts as gone if no run fails, and enough runs reach the scenario and pass the checks that once
+failed. Other checks may be undecided, but one that raises makes the verdict UNKNOWN.
 
 A run needs 60 % of the recorded steps, and 100 runs with 30 different seeds have to reach the scenario. The
 search ends early when 100 seeds have reached it, and the last 300 such runs came no closer to the recording.

@@ -1,12 +1,12 @@
 """`splitbrain run SYSTEM --on sim`: one simulated run, judged from the files it leaves, like a real one.
 
-A *case* is the whole description of a simulated run, and its *trace* the list of its steps.
+A case is the whole description of a simulated run, and its trace the list of its steps.
 `execute_simulated` takes these steps:
 
-1. It simulates the case, while another process does the same. A difference between their traces, a
-*divergence*, shows that the nodes are not deterministic.
+1. It simulates the case, while another process does the same. If their traces differ, the nodes are not
+   deterministic.
 2. It writes the history, the faults and the nodes' notes as a real run would, and judges those files.
-3. For a violation without a divergence, it writes a replay file, with which the run repeats exactly.
+3. If the traces agree and there is a violation, it writes a replay file, with which the run repeats exactly.
 """
 
 from __future__ import annotations
@@ -173,7 +173,8 @@ def _keep(
 ) -> tuple[Verdict, RunSpec | None]:
     """Write the files of a simulated run and complete its record, and then judge it from those.
 
-    If it was repeated with patient clients, who got a wrong answer or met a crash, also return that case.
+    If it was repeated with longer client timeouts, and that showed a wrong answer or a crash, also return
+    that case.
     """
     with slow_step("storing the run"):
         write_files(directory, outcome)

@@ -4,7 +4,7 @@ After it has shrunk the plan of a real run, `shrink` looks for the cause by thes
 
     Which faults matter?  Plans with fewer faults are run. "Each of the faults matters" means that every run
                           without one of them passed.
-    Which file?           A *spared* file loses nothing in a power cut. First every file is spared, and the
+    Which file?           A spared file loses nothing in a power cut. First every file is spared, and the
                           plan has to pass four times. Then a few files at a time may lose data, as with
                           `--spare '*,!FORMAT'`, until the plan fails again. For this, `shrink` may run half
                           as long again as `--time-limit` says.

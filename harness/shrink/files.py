@@ -1,4 +1,4 @@
-"""Finds, by trial, the files whose lost data makes a plan with power cuts fail.
+"""Finds, by experiment, the files whose lost data makes a plan with power cuts fail.
 
 The last file that was damaged, or the one that a log mentions, is only a guess. Files are named when the plan
 fails while nothing else can lose data, and passes while nothing at all can.

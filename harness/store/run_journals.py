@@ -145,7 +145,7 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
     alarm: str = ""
     """Its remarks that the verdict on many runs has to repeat, as on two leaders in one term."""
     excused_outage: tuple[float, str] | None = None
-    """The seconds of the longest outage of a run that passed, and a sentence on why it was excused."""
+    """The seconds of the longest outage of a run that passed, and a sentence on why it does not count."""
     cleared_outage: str = ""
     """A sentence on an unexplained outage of a simulated run, which its follow-up did not have."""
     runs: int = 1
@@ -162,23 +162,23 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
                 causes=(cause, *set_up),
                 away=verdict.get("away", {}),
             )
-        word = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
+        outcome = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
         causes = set(verdict.get("causes", ()))
         context = verdict.get("context") or {}
         excused = context.get("excused")
-        if word == "unknown" and "outage" in context:
+        if outcome == "unknown" and "outage" in context:
             causes.add("did-not-serve")  # the verdict names only what has excused it
         run = replace(
             self,
-            verdict=word,
+            verdict=outcome,
             kinds=tuple(dict.fromkeys(violation["kind"] for violation in verdict["violations"])),
             findings=findings,
-            reason="" if word == "valid" else verdict["reason"],
+            reason="" if outcome == "valid" else verdict["reason"],
             causes=tuple(sorted(causes)),
             under_faults=_seconds_under_faults(verdict),
             excused_outage=(excused["seconds"], excused["sentence"]) if excused else None,
         )
-        if word != "invalid":
+        if outcome != "invalid":
             return run
         undecided = (check for check in verdict.get("checks", ()) if check["valid"] == "unknown")
         doubts = {check.get("cause", "not-checked"): check["reason"] for check in undecided}
@@ -187,7 +187,7 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
         return run.with_doubts(doubts)
 
     def with_doubts(self, doubts: Mapping[str, str]) -> Self:
-        """Return a failed run with the doubts that stay if its violations are excused, given by cause."""
+        """Return a failed run with its reasons for UNKNOWN, by cause. They stay if its findings are known."""
         if self.bugs:
             return self  # it was meant to fail
         explains_silence = "CRASH" in self.kinds or not OUTAGE_KINDS.isdisjoint(self.kinds)

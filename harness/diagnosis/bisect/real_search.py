@@ -1,6 +1,6 @@
 """Bisection on real processes: repeats one fault plan on each revision, as often as its failure rate needs.
 
-A real run doesn't repeat, so each is a random trial for the model of `suspects.py`.
+A real run doesn't repeat, so each is a random sample for the model of `suspects.py`.
 """
 
 from __future__ import annotations

@@ -1,11 +1,11 @@
 """The numbered runs that test one revision for a replay file's failure.
 
-Number 0 is the replay itself. Even numbers are *near* it: operations and faults move a little, and network,
-disks and nodes get new randomness. They fail often if the code is nearly the same, but may never fail after
-an unrelated change alters the run. So their failure is proof, while their passing is no evidence.
+Number 0 is the replay itself. Even numbers are slight variations of it: operations and faults move a little,
+and network, disks and nodes get new randomness. They fail often if the code is nearly the same, but may never
+fail after an unrelated change alters the run. So their failure is proof, while their passing is no evidence.
 
-Odd numbers are *drawn* as `explore` draws them. Their failure rate depends little on unrelated changes, so
-enough passes show that the bug is absent.
+Odd numbers are random cases, drawn as `explore` draws them. Their failure rate depends little on unrelated
+changes, so enough passes show that the bug is absent.
 """
 
 from __future__ import annotations
