@@ -138,7 +138,10 @@ class _Reader:
         try:
             test.check()
         except UsageError as error:
-            shared = (key for key in self._document["tests"][number] if key in SHARED)
+            given = self._document["tests"][number]
+            shared = [key for key in given if key in SHARED]
+            if path[0] == "system" and "on" in given:  # the first backend is applied before any system
+                shared.append("on")
             key = next((key for key in shared if self._passes_without(key, test, entry, number)), None)
             place = (key,) if key else path
             raise self.mistake(_for_a_plan(error, test.system), ("tests", number, *place)) from error
@@ -147,7 +150,8 @@ class _Reader:
         field = next(field for field in fields(Entry) if field.encode_name == key)
         try:
             common = self._common(structs.replace(entry, **{field.name: field.default}), number)
-            replace(test, nodes=common.nodes, numbers=common.numbers, settings=common.settings).check()
+            on = common.on if key == "on" else test.on
+            replace(test, on=on, nodes=common.nodes, numbers=common.numbers, settings=common.settings).check()
         except UsageError:
             return False
         return True

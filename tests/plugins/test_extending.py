@@ -17,7 +17,7 @@ FORGETFUL = "splitbrain run docs/examples/counter.py:Counters --bug forgetful --
 EARLY = "splitbrain run docs/examples/counter.py:Counters --bug early-answer"
 PRIMARY = "splitbrain run primary-backup --faults kill,partition --time-limit 12"
 PROMISE = (
-    "splitbrain run paxos --promise docs/examples/few_ballots.py:FewBallots --faults kill --time-limit 8"
+    "splitbrain run paxos --property docs/examples/few_ballots.py:FewBallots --faults kill --time-limit 8"
 )
 HOT_KEY = "splitbrain run raft --workload docs/examples/hot_key.py:HotKey --faults none --time-limit 2"
 CHECK = "splitbrain check --model docs/examples/counter_model.py:Counter docs/examples/counter.jsonl"
