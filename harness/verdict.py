@@ -7,7 +7,7 @@ first (`findings/leading.py`). The JSON form is what `--json` prints and what `v
 
 A verdict has four sources:
 
-    checks         the result of each checker, with its violations and perhaps a *certificate*, its proof
+    checks         the result of each checker, with its violations and perhaps a certificate, its proof
     gates          sanity checks of the test itself, such as that its faults took effect
     requirements   bounds on measurements that the user has asked for
     remarks        sentences below the verdict. An `Aside` may explain an unknown verdict, a `Caveat` says
@@ -91,13 +91,13 @@ KINDS = {
     "UNREADABLE": "a key that was written can't be read any more",
     "UNWRITABLE": "a key that was written can't be written any more",
     "VALIDITY": "a value was chosen that was never proposed",
-    "WORD": "a node said what its disk or a quorum did not back, whether or not a client was hurt",
+    "WORD": "a node broke an invariant, whether or not a client was hurt",
 }
 """Descriptions of the kinds of violations. User-defined properties may add other kinds."""
 
 
 def kind_in_words(kind: str, summary: str = "") -> str:
-    """Return a kind and what it means, unless the summary of its violation says that anyway."""
+    """Return the code of a violation with its meaning, or only the code if `summary` says the same."""
     words = KINDS.get(kind, "")
     return f"{kind} ({words})" if words and words not in summary else kind
 
@@ -139,7 +139,7 @@ BEFORE_ANY_FAULT = "Another violation came earlier, before any fault:"
 """Begins the sentence of `_before_any_fault`. Pages find that sentence in a reason by these words."""
 
 REMARK_KINDS: dict[str, type[str]] = {"asides": Aside, "caveats": Caveat, "alarms": Alarm}
-"""For each of these, the JSON form has the indices of the remarks of that kind."""
+"""The classes of remarks, by the key under which a verdict's JSON lists the indices of such remarks."""
 
 
 def remarks_of(document: Mapping[str, Any]) -> list[str]:
@@ -191,7 +191,7 @@ SANITY_CHECK_CAUSES = {
     "files-complete": Cause.HARNESS_ERROR,
     "ran-to-its-end": Cause.INTERRUPTED,
 }
-"""The cause that a failed sanity check stands for. Any other says that the system did not serve."""
+"""Why a run is unknown if a sanity check fails. For one that is not listed, the system did not serve."""
 
 
 def causes_of(checks: Sequence[CheckResult], gates: Sequence[SanityCheck] = ()) -> tuple[Cause, ...]:
@@ -215,7 +215,7 @@ class SanityCheck:
 
 
 BY_CHANCE = "missing by chance"
-"""The field of `SanityCheck.observed` with the excused kinds of operation (`judging/rules/gaps.py`)."""
+"""The key in `SanityCheck.observed` for the kinds of operation that may be missing only by chance."""
 
 
 @dataclass(frozen=True)
@@ -273,7 +273,7 @@ class Verdict:
 
     @property
     def certificate(self) -> Certificate | None:
-        """The proof of the verdict on a history, if there is one. A run has one in each of `checks`."""
+        """The proof of the verdict on a history file, if any. For a run, each of `checks` has its own."""
         return self.checks[0].certificate if self.checks and self.run is None else None
 
     @property
@@ -441,7 +441,7 @@ def _with_clearest_first(checks: Sequence[CheckResult], *, is_of_file: bool) -> 
 
 
 def _put_leading_check_first(checks: Sequence[CheckResult]) -> Sequence[CheckResult]:
-    """Put the check first whose violation the reason and the reports should tell of."""
+    """Move to the front the check whose violation the verdict's reason and the reports should describe."""
     if sum(bool(check.violations) for check in checks) <= 1:
         return checks
     from .findings.leading import leading_check
@@ -457,7 +457,7 @@ def _violations_of(checks: Sequence[CheckResult]) -> list[Violation]:
 def _before_any_fault(
     violations: Sequence[Violation], context: Mapping[str, Any] | None, history: History | None
 ) -> str:
-    """Return a sentence on a violation that came before any fault, unless the leading one did too."""
+    """Return a sentence on a violation that came before any fault, unless the one reported first did too."""
     if len(violations) <= 1:
         return ""
     from .findings.before_faults import earlier_in_file, earlier_in_run
@@ -474,9 +474,9 @@ def _reason(
     gates: Sequence[SanityCheck],
     requirements: Sequence[Requirement],
 ) -> str:
-    """Return the reasons of all checks for a pass, and otherwise that of the first check with this result.
+    """Return the reason of a verdict: that of the first check with the same result, or of all for a pass.
 
-    If no check has it, only a sanity check made the verdict unknown, and the reason names that.
+    If no check has that result, only a sanity check made the verdict unknown, and the reason names it.
     """
     if valid is True:
         # Several properties may give the same reason. Report it once.

@@ -2,7 +2,7 @@
 
 `judge.py` takes these steps:
 
-    1. gather.py         reads the facts: each attempt of a client, each life of a process, each fault
+    1. gather.py         reads the facts: each attempt of a client, each process of a node, each fault
     2. checks.py         runs the checkers on the history and on the nodes' notes
     3. rules/            judges the facts. A new rule goes there
     4. measurements.py   measures, and evaluates `--require`

@@ -1,12 +1,12 @@
-"""Checks the answers to an administrator: what a node confirms was true while the request was open.
+"""Checks that each change which a node confirmed to an administrator was really made.
 
 For example, a node confirms `add_server` of n4. Then n4 must be among the members of some configuration that
 was in force between the request and its answer. That is linearizability, with the nodes' notes in the place
 of reads.
 
-A *note* is an event that a node records for the checkers. Nodes note each committed version of such a set,
-with a number that rises, before they act on it. A version is in force from its first note until the first
-note of a higher one. A system without such notes is not checked.
+A note is an event that a node records for the checkers. Nodes note each committed version of the set that is
+changed, such as the members, with a number that rises, before they act on it. A version is in force from its
+first note until the first note of a higher one. A system without such notes is not checked.
 """
 
 from __future__ import annotations
@@ -51,7 +51,10 @@ SETS = (
 
 
 class Version(NamedTuple):
-    """A committed version of a set. It was first noted between `earliest` and `latest`."""
+    """A committed version of a set, such as a cluster's members.
+
+    The nodes first noted the version between the times `earliest` and `latest`.
+    """
 
     number: int
     elements: Sequence[str]
@@ -61,7 +64,10 @@ class Version(NamedTuple):
 
 
 def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckResult]:
-    """Return the result, if any request was confirmed and the nodes have noted what it changes."""
+    """Check that each change of members or shards that a node confirmed was really made.
+
+    The list is empty unless a request was confirmed and the nodes have noted the set that it changes.
+    """
     actions = [action for fault in faults for action in fault.evidence]
     confirmed = [action for action in actions if "answered_at" in action.get("outcome", ())]
     results: list[Violation | None] = []
@@ -83,7 +89,10 @@ def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckR
 
 
 def _versions(run: Run, administered: AdministeredSet, node: str) -> list[Version]:
-    """Return the versions that the group of a node has noted. Each group numbers its own."""
+    """Return the committed versions of a set that a node's group has noted, ordered by their numbers.
+
+    Each group of nodes numbers its own versions.
+    """
     groups = {member.name: (member.role, member.group) for member in run.members}
     notes = [note for note in run.known(administered.note) if groups.get(note.node) == groups.get(node)]
     versions: dict[int, Version] = {}
@@ -104,7 +113,10 @@ def _refute(
     administered: AdministeredSet,
     versions: list[Version],
 ) -> Violation | None:
-    """Return the violation if no version that may have been in force agrees with a confirmation."""
+    """Return a violation if a node confirmed a change to a set, such as the members, that was not made.
+
+    That is so if no version of the set that may have been in force during the request shows the change.
+    """
     element = request.get(administered.argument)
     adds = request["type"] == administered.add
     # In force were at most the last version that certainly preceded the request, and those that may have

@@ -1,17 +1,18 @@
 """Checks a system's claim that its members catch up, by the positions that its nodes note.
 
 Clients can't see a member that stays behind while a majority serves, but the system then survives one failure
-less than it claims. A *note* is an event that a node records for the checkers. `System.catches_up` (`fields`
-below) maps a kind of note to the field that shows a node's *position*, such as its last slot.
+less than it claims. A note is an event that a node records for the checkers. `System.catches_up` (`fields`
+below) maps a kind of note to the field that shows a node's position, such as its last slot.
 
 The check has three steps. `_calm_spans` finds the times without any disturbance. `_standstills` finds those
-in which a node made no headway. `_as_stall` keeps a standstill if a peer was ahead, since an idle cluster
-stands still too. The *patience* is a multiple of the time in which the system claims to recover.
+in which a node made no progress. `_as_stall` keeps a standstill if a peer was ahead, since an idle cluster
+stands still too.
 
-A member *stalls* if a peer has noted a higher position, and it then makes no headway for the system's whole
-patience, although no fault is on and all members run and reach each other. Headway is any note of a position,
-or more bytes of a snapshot than have arrived of any since its last position and the last fault. So no speed
-is assumed: a large snapshot may take long, but a transfer that starts over again and again is a stall.
+A member stalls if a peer has noted a higher position, and the member then makes no progress for the whole
+liveness timeout, although no fault is on and all members run and reach each other. That timeout is a multiple
+of the time in which the system claims to recover. Progress is any note of a position, or more bytes of a
+snapshot than have arrived of any since the member's last position and the last fault. So no speed is assumed:
+a large snapshot may take long, but a transfer that starts over again and again is a stall.
 
 On real processes a busy machine could stop a member for that long. There a stall is a violation only if a
 peer went on all the time and the member itself is known to have run meanwhile, or shares the peer's machine.
@@ -42,12 +43,15 @@ if TYPE_CHECKING:
 
 CHECK, KIND = "members-catch-up", "LAG"
 STEADY_PARTS = 5
-"""A peer went on all the time if it noted a position in each of so many parts of a stall."""
+"""A peer counts as having worked throughout a stall if it noted a position in each of this many parts."""
 FAULTS_NAMED = 2
 
 
 class Standstill(NamedTuple):
-    """A calm span in which a node made no headway. `reached` is the note of its highest position, if any."""
+    """A span without faults in which a node's position, such as its last slot, did not advance.
+
+    `reached` is the note in which the node reported its highest position, if there is one.
+    """
 
     node: str
     start: int
@@ -57,7 +61,10 @@ class Standstill(NamedTuple):
 
 
 class Stall(NamedTuple):
-    """A standstill, which counts from `start` on, when a peer had noted a higher position in `ahead`."""
+    """A time in which a node did not advance although a peer was further along.
+
+    The stall counts from `start` on. `ahead` is the note in which the peer reported its higher position.
+    """
 
     standstill: Standstill
     start: int
@@ -67,9 +74,10 @@ class Stall(NamedTuple):
 def check_catching_up(
     system: type[System], run: Run, absent: Collection[str], *, certain: bool
 ) -> list[CheckResult]:
-    """Return the result for a system with that claim, if the run was calm for long enough to test it.
+    """Check that no member stayed behind its peers, if the system claims `catches_up`.
 
-    `absent` nodes are not judged. `certain` says that the run was simulated, so no machine can be to blame.
+    The list is empty unless the run was undisturbed for long enough to test that. `absent` nodes are not
+    judged. `certain` says that the run was simulated, so no machine can be to blame.
     """
     fields = system.catches_up
     liveness_timeout = (
@@ -138,7 +146,10 @@ def _disturbed_spans(run: Run) -> Iterator[tuple[int, int]]:
 
 
 def position_in(note: NodeNote, fields: Mapping[str, str]) -> int:
-    """Return the position that a note shows, or 0. The name of a field may be a dotted path."""
+    """Return how far a node has got by one of its notes, such as its last slot, or 0 if that is not shown.
+
+    `fields` names the field with that position for each kind of note. A name may be a dotted path.
+    """
     value: object = note.fields
     for name in fields[note.kind].split("."):
         value = value.get(name) if isinstance(value, dict) else None
@@ -148,14 +159,17 @@ def position_in(note: NodeNote, fields: Mapping[str, str]) -> int:
 def _standstills(
     run: Run, node: str, fields: Mapping[str, str], calm: Sequence[tuple[int, int]], liveness_timeout: int
 ) -> Iterator[Standstill]:
-    """Yield the calm spans of at least `liveness_timeout` in which a node made no headway."""
+    """Yield the spans of at least `liveness_timeout` in which a node reported no progress.
+
+    Only the time within `calm`, the spans without any disturbance, is considered.
+    """
     last_headway = 0
     position = 0
     reached = None
     most_received = 0  # the bytes of a snapshot, since its last position and the last fault
 
     def standstills_until(time: int) -> Iterator[Standstill]:
-        """Yield the long calm parts of the time since the last headway."""
+        """Yield the long, undisturbed spans between the node's last progress and `time`."""
         for calm_start, calm_end in calm:
             start = max(calm_start, last_headway)
             end = min(calm_end, time)
@@ -175,7 +189,7 @@ def _standstills(
             most_received = received  # it may be lower, since a fault may make a transfer start over
         else:
             most_received = 0
-        # The note is headway, so it ends any standstill.
+        # The note is progress, so it ends any standstill.
         if note.time - last_headway >= liveness_timeout:
             yield from standstills_until(note.time)
         last_headway = note.time
@@ -188,7 +202,7 @@ def _standstills(
 def _as_stall(
     run: Run, standstill: Standstill, fields: Mapping[str, str], liveness_timeout: int
 ) -> Stall | None:
-    """Return the stall if a peer was ahead for long enough during a standstill."""
+    """Return a `Stall` if a peer was ahead for `liveness_timeout` while a node did not advance."""
     groups = {member.name: (member.role, member.group) for member in run.members}
     for peer, notes in run.notes.items():
         if peer == standstill.node or groups.get(peer) != groups.get(standstill.node):
@@ -204,7 +218,10 @@ def _as_stall(
 
 
 def _rules_out_busy_machine(run: Run, stall: Stall, fields: Mapping[str, str]) -> bool:
-    """Return whether the peer went on throughout a stall, and the stalled member got to run too."""
+    """Return whether a busy machine can't explain why a member stayed behind.
+
+    That is so if the peer that was ahead kept advancing, and the member got processor time too.
+    """
     standstill = stall.standstill
 
     def is_steady(notes: Iterator[NodeNote]) -> bool:
@@ -219,7 +236,10 @@ def _rules_out_busy_machine(run: Run, stall: Stall, fields: Mapping[str, str]) -
 
 
 def _faults_before(run: Run, stall: Stall) -> str:
-    """Name the last faults before a stall, after a space. They are those of its node, if it had any."""
+    """Return a sentence, with a leading space, that names the last faults before a member got stuck.
+
+    If any faults hit that member itself, only those are named.
+    """
     node = stall.standstill.node
     earlier = [fault for fault in run.faults if fault.began <= stall.start]
     own = [fault for fault in earlier if node in fault.nodes]

@@ -4,7 +4,7 @@
 (a `Property`), and for the general claims on elections, administration, log growth and catching up. Models
 and properties may be user code, so one that raises leaves only its own check undecided.
 
-A *note* is an event that a node records for the checkers. `Resolved` holds what a run's names stand for: its
+A note is an event that a node records for the checkers. `Resolved` holds what a run's names stand for: its
 system, workload, model, consistency levels (`of_history`) and properties (`promises`).
 """
 
@@ -44,7 +44,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class RecordedRun:
-    """What a run has recorded.
+    """What a run has recorded for the checkers: its history, the nodes' notes, the faults and the exits.
 
     `reach` lists each change of which nodes were silent and which links impaired. It is `certain` if a
     simulation has recorded it to the end, and otherwise may only be derived from the faults' `records`.
@@ -63,13 +63,13 @@ class RecordedRun:
     margins: Mapping[str, int] = field(default_factory=dict)
     """The error bound of note times in nanoseconds, for each node on another host."""
     quick: bool = True
-    """Whether only faults can have slowed the nodes."""
+    """Whether the network and the disks were fast and reliable, so only faults can have slowed a node."""
     settled: int | None = None
-    """If not `quick`, the time from which only faults could slow them, if any."""
+    """If they were slow at first (not `quick`), the time from which they were fast, if they ever were."""
 
     @property
     def excused_reach(self) -> Sequence[Reach]:
-        """`reach`, with all members counted as silent while a slow or lossy environment excuses them.
+        """`reach`, with all members counted as silent while the network or the disks are slow or lossy.
 
         If the network is slow until 5 s, all members are silent from 0 s, and a new entry at 5 s restores the
         true state. Every change keeps its entry, since a property may ask what began within some span.
@@ -80,11 +80,11 @@ class RecordedRun:
         before = [change for change in self.reach if self.settled is None or change.time <= self.settled]
         after = self.reach[len(before) :]
         until_settled = [Reach(0, frozenset(), frozenset()), *before]
-        excused = [change._replace(silent=everyone) for change in until_settled]
+        all_silent = [change._replace(silent=everyone) for change in until_settled]
         if self.settled is None:
-            return excused
+            return all_silent
         when_settled = until_settled[-1]._replace(time=self.settled)
-        return [*excused, when_settled, *after]
+        return [*all_silent, when_settled, *after]
 
     errors = excused_reach  # its name in earlier releases
 
@@ -128,7 +128,7 @@ def check_nodes(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
 
 
 def as_run(recorded: RecordedRun) -> Run:
-    """Return a run as properties see it."""
+    """Convert the records of a run to the `Run` that a `Property` is given to check."""
     return Run(
         members=recorded.members,
         operations=recorded.history,

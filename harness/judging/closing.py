@@ -1,5 +1,6 @@
-"""Judges whether a system served in the *closing* of a scenario (`runner/scenario_driver.py`).
+"""Judges whether a system served in the closing phase of a scenario, after the steps of its test.
 
+In the closing all faults have ended, and splitbrain sends its own operations (`runner/scenario_driver.py`).
 During the test's steps the system need not serve, since a test may ask only nodes that have to refuse. In the
 closing it must, by the rules of any other run, and what makes a run unknown makes a scenario unknown too.
 
@@ -44,7 +45,10 @@ CLOSING = "closing"
 
 
 def as_closing(facts: Facts) -> Facts:
-    """Return the facts with the claim to serve, and with all from the first fault on as a single one."""
+    """Return a scenario's facts, changed so that the usual rules require service after the test's steps.
+
+    The whole time from the first fault until all faults have ended counts as one single fault.
+    """
     healed = facts.ending.healed or 0
     injections = (time for fault in facts.faults if (time := facts.injection_of(fault)) is not None)
     steps = FaultRecord("steps", "steps", began=min(injections, default=healed), ended=healed, cleared=healed)
@@ -52,7 +56,7 @@ def as_closing(facts: Facts) -> Facts:
 
 
 def check_closing(facts: Facts) -> list[CheckResult]:
-    """Return the check of the closing, unless it has passed."""
+    """Check that the system served after a scenario's steps. Return an empty list if nothing is wrong."""
     began = facts.ending.final
     if began is None or not must_serve(closing := as_closing(facts)):
         return []
@@ -72,7 +76,8 @@ def check_closing(facts: Facts) -> list[CheckResult]:
 def adapters_mistake(facts: Facts) -> str:
     """Return the error with which the adapter's own code fails each operation of some kind, or "".
 
-    A server that is still recovering may give an answer that the adapter can't read, so it gets its time.
+    A server that is still recovering may give an answer that the adapter can't read, so after faults the
+    error must last for the system's `recovery`.
     """
     duration = facts.recovery if facts.had_faults else 0
     for tries in _by_kind(facts.attempts.all.invoked_during(facts.ending.final or 0, FOREVER)):
@@ -82,7 +87,7 @@ def adapters_mistake(facts: Facts) -> str:
     return ""
 
 
-# What the driver asks while the closing goes on.
+# The driver calls these functions while the closing goes on.
 
 
 def awaits_nodes(facts: Facts, kind: str, since: int) -> bool:
@@ -103,15 +108,18 @@ def awaits_nodes(facts: Facts, kind: str, since: int) -> bool:
     if is_recovering and not any(_shows_a_standby(facts, attempt) for attempt in later):
         return True
     return any(
-        not has_lasted(lapse.failures, facts.liveness_timeout_of(node))
+        not has_lasted(of_node.failures, facts.liveness_timeout_of(node))
         for outage in found
-        for node, lapse in outage.by_node.items()
+        for node, of_node in outage.by_node.items()
         if not outage.is_proved
     )
 
 
 def _shows_a_standby(facts: Facts, attempt: Attempt) -> bool:
-    """Return whether a node has turned an operation down although it has nothing left to recover from."""
+    """Return whether a failed operation suggests that its node is a standby, and is not just recovering.
+
+    That is so if the node refused although it serves other operations, or although no fault has hit it.
+    """
     serves_others = facts.attempts.by_node[attempt.node].first_served(facts.ending.final or 0) is not None
     return attempt.status == "fail" and (serves_others or attempt.node not in _hit(facts))
 
@@ -120,12 +128,16 @@ def _shows_a_standby(facts: Facts, attempt: Attempt) -> bool:
 
 
 def _judge_outages(facts: Facts) -> Iterator[Objection]:
-    """Yield the objection to the outages at the end. The driver insists for longer than a recovery takes."""
+    """Yield a violation or a doubt for the outages that were still going on at the end of a scenario.
+
+    An outage counts only if it lasted for the system's `recovery`. The driver keeps asking for longer than
+    that.
+    """
     for view in facts.with_and_without_aborts:
         lasting = [
             outage
             for outage in _outages(view, facts.ending.healed or 0)
-            if any(has_lasted(lapse.failures, facts.recovery) for lapse in outage.by_node.values())
+            if any(has_lasted(of_node.failures, facts.recovery) for of_node in outage.by_node.values())
         ]
         if lasting and view.after_faults is not None:
             yield objection_to(view, view.after_faults, lasting)
@@ -151,11 +163,14 @@ def _hit(facts: Facts) -> set[str]:
     return {node for fault in facts.faults for node in fault.nodes}
 
 
-# What that rule can't see, for lack of a success before the faults.
+# Outages that the usual rule misses, because it needs a success before the faults to compare with.
 
 
 def _judge_silence(facts: Facts, began: int) -> Iterator[Objection]:
-    """Object if nothing was served since the closing `began`, or if no node served some kind or read."""
+    """Yield a violation or a doubt for what was never served after a scenario's steps, from `began` on.
+
+    That may be everything, one kind of operation, or the read of a key that the scenario has used.
+    """
     attempts = facts.attempts.all.invoked_during(began, FOREVER)
     earlier = [
         attempt for attempt in facts.attempts.all if attempt.invoked < began and attempt.status == "ok"
@@ -197,7 +212,7 @@ def _by_kind(attempts: Iterable[Attempt]) -> list[list[Attempt]]:
 
 
 def _reads(facts: Facts, attempts: Sequence[Attempt]) -> list[list[Attempt]]:
-    """Group the reads of the closing by key, and by node too if each node has to answer for itself."""
+    """Group the reads that follow a scenario's steps by key, and also by node if all nodes must converge."""
     read_back = FOREVER if facts.ending.read_back is None else facts.ending.read_back
     groups: dict[tuple[str, str], list[Attempt]] = {}
     for attempt in attempts:

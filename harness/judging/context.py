@@ -13,7 +13,7 @@ of a verdict's JSON. Times are seconds since the run began.
     notes         those in the evidence: `node`, `line`, `time`
     size          a sentence, if a search changed the number of nodes
     outage        if a real run leaves an outage unproved: `during`, the groups of faults under which it was
-    excused       the longest outage of a run that passed: its `seconds`, and a `sentence` with the reason
+    excused       the longest outage of a run that passed: its `seconds`, and a `sentence` on why it passed
     busy          how the machine of a real run was too busy, if it was
     mishaps       in simulation, the messages that were lost, duplicated or late (`spec/mishaps.py`)
 """
@@ -54,7 +54,10 @@ def context_of(
     mishaps: Mishaps | None = None,
     size: str = "",
 ) -> dict[str, Any]:
-    """Return the context of some violations. `lines` are those of a history that has no file."""
+    """Return the nodes, times and faults around some violations, as the `context` of a verdict's JSON.
+
+    `lines` are the entries of the history, if that has no file.
+    """
     evidence = [violation.evidence for violation in violations]
     # A witness is the few operations that prove a violation. Other evidence only cites some by position.
     in_witness = {op["position"] for fields in evidence for op in fields.get("operations", ())}
@@ -120,7 +123,10 @@ def _seconds(nanoseconds: int | None) -> float | None:
 def _describe_operations(
     history: History, in_witness: set[int], cited: set[int], lines: Sequence[Mapping[str, Any]] | None
 ) -> Iterator[dict[str, Any]]:
-    """Yield node and times of each operation; the evidence has only the position of a cited one."""
+    """Yield the node and the times of each operation that a violation's evidence names.
+
+    A `cited` operation is described in full, because the evidence has only its position.
+    """
     indices = {position: bisect_left(history.invoke, position) for position in sorted(in_witness | cited)}
     operations = [
         history[index]
@@ -146,7 +152,10 @@ def _describe_operations(
 def entries_at(
     history: History, positions: Collection[int], only: Collection[str] = ()
 ) -> dict[int, Mapping[str, Any]]:
-    """Read some entries again, or `only` some of their fields: a `History` doesn't keep their nodes."""
+    """Read the history's entries at some positions from its file again, or `only` some of their fields.
+
+    That is needed because a `History` doesn't keep the node that an entry names.
+    """
     entries: dict[int, Mapping[str, Any]] = {}
     if not positions or history.lines is None or history.format != "jsonl":
         return entries
@@ -198,7 +207,7 @@ def cut_in_words(links: Collection[tuple[str, str]]) -> str:
 
 
 def _by_targets(links: Iterable[tuple[str, str]]) -> list[tuple[list[str], tuple[str, ...]]]:
-    """Group the sources that have the same targets; those with the most targets come first."""
+    """Group the senders of some links by the set of their receivers, the largest sets first."""
     targets = defaultdict(list)
     for source, target in sorted(links):
         targets[source].append(target)

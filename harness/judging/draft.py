@@ -33,7 +33,7 @@ class StoredRun(FinishedRun):
 
 @dataclass
 class Draft:
-    """The fields of a verdict that a part may change."""
+    """The fields of an unfinished verdict, which optional features such as the sweep may still change."""
 
     results: list[CheckResult]
     gates: list[SanityCheck]
@@ -52,7 +52,7 @@ class Draft:
 
 
 def amendments(run: StoredRun) -> Iterator[Callable[[StoredRun, Draft], None]]:
-    """Yield the function with which each part that a run has used amends its verdict."""
+    """Yield a function for each optional feature that a run has used, which adds to the run's verdict."""
     if run.resolved.uses_maelstrom:
         yield parts.judge_programs
     if run.spec.plan.trials:

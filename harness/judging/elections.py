@@ -38,21 +38,21 @@ ADVICE = (
 
 
 class Term(NamedTuple):
-    """A term, with the first claim of each node that led in it, in the order of time."""
+    """A term, and in `claims` the first note of each node that said it led in it, in the order of time."""
 
     number: Any
     claims: Sequence[NodeNote]
 
     @property
     def sentence(self) -> str:
-        """Say that it had two leaders."""
+        """A sentence that names the first two leaders of this term."""
         return f"{self.claims[0].node} and {self.claims[1].node} were both leader in term {self.number}."
 
 
 def check_elections(
     system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
 ) -> list[CheckResult]:
-    """Return the result for a system that claims one leader in a term, if its nodes have named any term."""
+    """Check that no term had two leaders, if the system claims that and its nodes have named any term."""
     if not (system.one_leader_per_term and (terms := _terms(system, members, notes))):
         return []
     if (contested := _first_with_two_leaders(terms)) is None:
@@ -73,7 +73,11 @@ def remarks_on_elections(
     notes: Mapping[str, Sequence[NodeNote]],
     violations: Sequence[Violation],
 ) -> list[str]:
-    """Name two leaders of one term if the system makes no claim, and a claim that could not be tested."""
+    """Return a remark if a term had two leaders, but the system doesn't say whether it allows that.
+
+    If the system claims `one_leader_per_term` and no leader named its term, the remark says that this was not
+    tested.
+    """
     if system.one_leader_per_term is False or any(violation.kind == "ES" for violation in violations):
         return []
     terms = _terms(system, members, notes)
@@ -91,7 +95,7 @@ def remarks_on_elections(
 def _terms(
     system: type[System], members: Sequence[Member], notes: Mapping[str, Sequence[NodeNote]]
 ) -> list[Term]:
-    """Group the nodes' claims to lead by role, group and term."""
+    """Collect the notes in which nodes say that they lead, as one `Term` for each role, group and term."""
     # Take the first kind of leader that is ranked by a term. Later ones are other posts, such as a backup's.
     leader = next((leader for leader in system.leaders.values() if leader.rank_by), ELECTED)
     claims: dict[object, dict[str, NodeNote]] = defaultdict(dict)

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class FinishedRun:
-    """What was run, and what was recorded of it."""
+    """A run that is over: its options, its history, the nodes' notes, and how it went."""
 
     spec: RunSpec
     resolved: Resolved

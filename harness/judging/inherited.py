@@ -1,4 +1,4 @@
-"""Says so when a system is convicted by a claim that it has only inherited from a built-in one."""
+"""Tells users when their system violates a claim that it has only inherited from a built-in system."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def inherited_from(system: type[System], claim: str) -> type | None:
 
 
 def with_way_out(result: CheckResult, system: type[System], claim: str) -> CheckResult:
-    """Return the result of a claim's check, whose violations give the line that drops an inherited claim."""
+    """Add to each violation of a check how to drop the violated claim, if the system only inherited it."""
     if not result.violations or not (base := inherited_from(system, claim)):
         return result
     advice = (

@@ -1,10 +1,10 @@
-"""Turns what the simulator saw of the nodes' words (`systems/invariant.py`) into the result of a check.
+"""Turns what the simulator saw of the nodes' invariants (`systems/invariant.py`) into a check's result.
 
-A broken word is a violation although no client may have noticed. Any other violation of the run leads, and
-decides its finding (`findings/fingerprint.py`).
+A broken invariant is a violation although no client may have noticed. Any other violation of the run is
+reported first, and decides its finding (`findings/fingerprint.py`).
 
-A word that raises has checked nothing. If it is the user's own, the run is undecided. A built-in one may just
-not fit what a subclass has made of the node, so the run can pass, and says what was left out.
+An invariant that raises has checked nothing. If it is the user's own, the run is undecided. A built-in one
+may just not fit what a subclass has made of the node, so the run can pass, and says what was left out.
 """
 
 from __future__ import annotations
@@ -33,45 +33,54 @@ CHECK, KIND, METHOD = "kept-words", "WORD", "simulation"
 
 
 def check_invariants(
-    system: type[System], words: Sequence[InvariantRecord], others: Sequence[CheckResult]
+    system: type[System], records: Sequence[InvariantRecord], others: Sequence[CheckResult]
 ) -> list[CheckResult]:
-    """Return the result for a run whose nodes keep words. `others` are the results of all other checks."""
+    """Report whether a node broke an invariant in a simulated run, or return [] if none was tested.
+
+    `others` are the results of all other checks, which show whether a client was hurt.
+    """
     breaches = sorted(
-        ((invariant, invariant.breach) for invariant in words if invariant.breach),
+        ((invariant, invariant.breach) for invariant in records if invariant.breach),
         key=lambda pair: pair[1].time,
     )
     if breaches:
         violations = [_violation(system, invariant, breach, _harm(others)) for invariant, breach in breaches]
         return [CheckResult(CHECK, False, METHOD, violations[0].summary, violations)]
     if failed := next(
-        (invariant for invariant in words if invariant.error and not invariant.is_built_in), None
+        (invariant for invariant in records if invariant.error and not invariant.is_built_in), None
     ):
         reason = f"The rule {failed.name} can't be checked: it raised {failed.error}."
         return [CheckResult(CHECK, "unknown", METHOD, reason, cause=Cause.SET_UP)]
-    is_tested = any(invariant.claims for invariant in words)
-    return [CheckResult(CHECK, True, METHOD, "No node broke its word.")] if is_tested else []
+    is_tested = any(invariant.claims for invariant in records)
+    return [CheckResult(CHECK, True, METHOD, "No node broke an invariant.")] if is_tested else []
 
 
 def remarks_on_breaches(violations: Sequence[Violation]) -> list[str]:
-    """Tell of the first broken word if another violation leads, since it is often the cause of that."""
+    """Return a remark on the first broken invariant if the run also has another kind of violation.
+
+    That other violation is the one reported, but the broken invariant is often its cause.
+    """
     broken = [violation.summary for violation in violations if violation.kind == KIND]
     return broken[:1] if len(broken) < len(violations) else []
 
 
-def remarks_on_unchecked(system: type[System], words: Sequence[InvariantRecord]) -> list[str]:
-    """Name the claims and words that a run without a violation has not checked. A real run has no `words`."""
+def remarks_on_unchecked(system: type[System], records: Sequence[InvariantRecord]) -> list[str]:
+    """Return remarks that name the claims and invariants which a run without a violation has not checked.
+
+    `records` is empty for a real run, since only the simulator checks invariants.
+    """
     sentences = [lost_claims_in_words(system)]
-    if unfit := sorted({invariant.name for invariant in words if invariant.error}):
+    if unfit := sorted({invariant.name for invariant in records if invariant.error}):
         sentences.append(f"These rules don't fit the nodes, and were not checked: {listed(unfit)}.")
-    reached = {invariant.name for invariant in words if invariant.claims or invariant.error}
-    if idle := sorted({invariant.name for invariant in words if not invariant.is_built_in} - reached):
+    reached = {invariant.name for invariant in records if invariant.claims or invariant.error}
+    if idle := sorted({invariant.name for invariant in records if not invariant.is_built_in} - reached):
         sentences.append(f"No node said anything that falls under the rule {listed(idle)}.")
     kept = (
         invariant
         for role in system.roles.values()
         for invariant in attribute_of(role.node, "checked_invariants")
     )
-    if not words and any(
+    if not records and any(
         not is_ours(invariant) and name_of(invariant) not in system.skipped_invariants for invariant in kept
     ):
         sentences.append("The nodes' `checked_invariants` were not checked. That needs `--on sim`.")
@@ -79,7 +88,7 @@ def remarks_on_unchecked(system: type[System], words: Sequence[InvariantRecord])
 
 
 def _harm(others: Sequence[CheckResult]) -> str:
-    """Say that no client was hurt, if that is known. Otherwise the other violations tell."""
+    """Return a sentence saying that a broken invariant hurt no client, or "" if another check has failed."""
     if any(check.violations for check in others):
         return ""
     if all(check.valid is True for check in others):

@@ -9,8 +9,8 @@ machine. The steps are:
 4. Add measurements and remarks. These steps are optional: if one fails, the verdict still stands.
 
 `judge` does all that. The functions with `keep` in their names also write the verdict into the directory. A
-*gate* is a sanity check, without which a pass would mean nothing. A *certificate* is a checker's proof of its
-result, and a *note* is an event that a node has recorded for the checkers.
+certificate is a checker's proof of its result, and a note is an event that a node has recorded for the
+checkers.
 """
 
 from __future__ import annotations
@@ -240,7 +240,7 @@ def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) ->
 
 
 def _with_harmful_files(verdict: Verdict, directory: RunDirectory) -> Verdict:
-    """Say anew what the power cuts lost, now that the violations name the files that matter."""
+    """Rewrite a verdict's remark on what power cuts lost, once `shrink` has found the files that matter."""
     outcome = read_record(directory, as_it_was=True).outcome
     context = verdict.context or {}
     strike = last_strike(outcome.faults, verdict.violations, _history(directory, None)) if outcome else None
@@ -377,7 +377,7 @@ def _measure_properties(resolved: Resolved, recorded: RecordedRun) -> dict[str, 
 
 
 def _void_violation(result: CheckResult, edited: str) -> CheckResult:
-    """Void a violation whose evidence is in an edited file."""
+    """Turn a failed check into an undecided one, because the file `edited` was changed after the run."""
     if result.valid is not False:
         return result
     reason = f"{edited} was changed after the run, so it can't be used as evidence."
@@ -385,7 +385,7 @@ def _void_violation(result: CheckResult, edited: str) -> CheckResult:
 
 
 def _with_logs(result: CheckResult, directory: RunDirectory, outcome: Outcome) -> CheckResult:
-    """Add to each violation that consists of errors what the nodes logged when those began."""
+    """Add to each violation that consists of clients' errors what the nodes logged when the errors began."""
     violations = []
     for violation in result.violations:
         evidence = dict(violation.evidence)
@@ -399,7 +399,7 @@ def _with_logs(result: CheckResult, directory: RunDirectory, outcome: Outcome) -
 
 
 def _stored_verdict(directory: RunDirectory, record: RunRecord, error: UsageError) -> Verdict:
-    """Return the verdict that a run has, where it can't be judged again because a library is missing."""
+    """Return a run's stored verdict if a missing library keeps it from being judged again, or else raise."""
     stored = directory.path / "verdict.json"
     if not needs_a_library(error) or damage(directory, record) or not stored.exists():
         raise error

@@ -1,8 +1,8 @@
 """Judges a run. Every command gets its answer here, for a real run and for a simulated one.
 
 The record becomes `Facts` (`gather.py`). The checkers look for wrong answers (`checks.py`), and the rules for
-crashes, outages and runs that tested too little (`rules/`). If a repeat with more patient clients was served,
-the outage is withdrawn (`second_runs.py`).
+crashes, outages and runs that tested too little (`rules/`). If a repeat with longer timeouts was served, the
+outage is withdrawn (`second_runs.py`).
 """
 
 from __future__ import annotations
@@ -40,12 +40,12 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
     only_slow = (*run.second_run.only_slow, *run.second_run.not_asked)  # the checks whose outage is withdrawn
     checked += check_nodes(run.resolved, recorded)
     checked += without_slow_answers(check_total_stalls(facts, recorded, run.outcome.waits), only_slow)
-    gates = []
+    checks_of_replies = []
     if run.resolved.uses_maelstrom and "requests-answered" not in facts.system.skipped_gates:
         checked += parts.check_replies(run.history)
-        gates = parts.replies(run.history, run.resolved.workload)
+        checks_of_replies = parts.replies(run.history, run.resolved.workload)
     judgement = judge_facts(facts, checked, recorded.notes, interrupted=run.outcome.interrupted)
-    judgement = replace(judgement, gates=[*judgement.gates, *gates])
+    judgement = replace(judgement, gates=[*judgement.gates, *checks_of_replies])
     checks = with_doubts_of_repeat(without_slow_answers(judgement.checks, only_slow), run.second_run)
     # Elements that only one node was seen to lack are reported as missing, and not as lost. Runs from before
     # 0.8.0 have no `mix`. They keep the old kind of violation, so that their findings keep their IDs.

@@ -58,7 +58,7 @@ WAIT_FACTOR = 3
 """The wait after a check, as a multiple of its duration."""
 
 CHECK_TIMEOUT_SECONDS = 5.0
-"""Seconds that deciding one object may take; one that takes longer is left to the check afterwards."""
+"""The seconds that checking one key or object may take. A slower one is left to the check after the run."""
 
 BLOCK_BYTES = 1 << 20
 """How much of the history is read at a time."""
@@ -191,7 +191,7 @@ class LiveChecker:
         ]
         self._resolved = resolved
         # Only a property that overrides `check_so_far` can judge an unfinished run.
-        self._promises = [
+        self._properties = [
             prop for prop in resolved.promises if type(prop).check_so_far is not Property.check_so_far
         ]
         self._lines: list[Mapping[str, Any]] = []
@@ -203,7 +203,7 @@ class LiveChecker:
     def add(self, lines: Sequence[Mapping[str, Any]]) -> None:
         """Append new history lines."""
         self._has_lines |= bool(lines)
-        if self._file is None and (self._promises or self._levels):
+        if self._file is None and (self._properties or self._levels):
             self._lines += lines
         if self._stream is not None:
             for line in lines:
@@ -223,14 +223,14 @@ class LiveChecker:
         error bounds of the nodes' clocks, in nanoseconds.
         """
         found = self.look_at_new_operations()
-        if found or not (self._levels or self._promises):
+        if found or not (self._levels or self._properties):
             return found
         history = self._history_so_far()
         for level in self._levels:
             result = check_consistency(level, self._resolved, history, self._timeout)
             if result.violations:
                 return result.violations[0].summary
-        if not self._promises:
+        if not self._properties:
             return None
         return self._find_violated_property(Run(self._members, history, notes(), margins=margins or {}))
 
@@ -241,7 +241,7 @@ class LiveChecker:
         return build_history(self._lines)
 
     def _find_violated_property(self, run: Run) -> str | None:
-        for prop in self._promises:
+        for prop in self._properties:
             try:
                 with registry.answering_for(type(prop)):
                     for broken in prop.check_so_far(readable(prop, run)) or ():

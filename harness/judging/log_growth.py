@@ -24,11 +24,14 @@ if TYPE_CHECKING:
 
 CHECK, KIND = "bounded-log", "GROWTH"
 FIELDS = ("length", "threshold")
-"""The numbers that a note of the log's length has. Without them, a note only happens to have that name."""
+"""The fields that a note of a log's length must have. A note without them only happens to share its name."""
 
 
 def check_log_growth(system: type[System], run: Run) -> list[CheckResult]:
-    """Return the result for a system with that claim, unless all logs stayed too short to be noted."""
+    """Check that no node's log outgrew its limit, if the system claims `bounded_log`.
+
+    The list is empty if all logs stayed so short that no node noted their length.
+    """
     if not system.bounded_log:
         return []
     if not any(type(member.settings.get(name)) is int for member in run.members for name in SETTINGS):

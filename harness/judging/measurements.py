@@ -1,8 +1,8 @@
 """Measures throughput, latency, availability, outages and recovery, and evaluates `--require`.
 
 Times in a history, and these figures, are only for display: real-time order comes from line positions alone.
-An *outage* is a period with no ok completion. The first and last timed lines bound the run, so a system that
-never answered has one outage over the whole run. *Recovery* is the time from a fault's start, or its end, to
+An outage is a period with no ok completion. The first and last timed lines bound the run, so a system that
+never answered has one outage over the whole run. Recovery is the time from a fault's start, or its end, to
 the next ok completion of an operation invoked after that instant. An operation that was already open proves
 nothing about the time after.
 
@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 MILLISECOND = 1_000_000
 SLICE = SECOND // 10
-"""Length of the time slices of which `served` is a share, in nanoseconds."""
+"""The length in nanoseconds of the time slots for `served`, which is the share of slots with a success."""
 
 FINAL_READS = ("final-read", "final-dequeue")
 
@@ -54,7 +54,7 @@ REQUIRABLE = {
     "stable-p99": "ms",
     "stable-max": "ms",
 }
-"""What can be required, and the unit that each is measured in."""
+"""The measurements that `--require` can bound, each with its unit."""
 
 COMPARISONS = {">=": operator.ge, "<=": operator.le, ">": operator.gt, "<": operator.lt}
 UNITS = {("ms", "ms"): 1.0, ("s", "ms"): 1000.0, ("s", "s"): 1.0, ("ms", "s"): 0.001}
@@ -124,7 +124,7 @@ def _final_reads_begin(history: History) -> float:
 
 
 def _ok_times(history: History, before: float) -> tuple[Sequence[int], Sequence[int]]:
-    """Return invocation and completion times of the ok operations that have both."""
+    """Return the start and end times of the ok operations that began before a time, and have both."""
     starts = column(())
     ends = column(())
     for status, start, end in zip(history.status, history.time, history.end_time, strict=True):
@@ -141,7 +141,7 @@ def _first_and_last_time(history: History, before: float) -> tuple[int, int]:
 
 
 def _percentile(ordered: Sequence[int], percent: int) -> float | None:
-    """Return the smallest latency that that percentage of operations did not exceed, in milliseconds."""
+    """Return a percentile of some sorted latencies, in milliseconds."""
     if not ordered:
         return None
     rank = _divide_rounding_up(percent * len(ordered), 100)
@@ -190,7 +190,7 @@ def _longest_outage(completions: Sequence[int], first: int, last: int) -> float 
 def _longest_outage_of_each(
     completions: Sequence[int], first: int, last: int, windows: Sequence[tuple[int, int | None]]
 ) -> list[float]:
-    """Return for each fault the longest outage that touches its time, in seconds."""
+    """Return for each fault the longest time without a success that overlaps the fault, in seconds."""
     times = column(chain([first], completions, [last]))
     outages = []
     for begin, end in windows:
@@ -232,7 +232,10 @@ def _measure_recoveries(
 def _slowest_recovery(
     recoveries: Sequence[_Recovery], windows: Sequence[tuple[int, int | None]]
 ) -> float | None:
-    """Return the longest known time to a success, or None if nothing succeeded after some fault had ended."""
+    """Return the longest time from a fault's begin or end to the next success, in seconds.
+
+    Return None if nothing succeeded after some fault had ended.
+    """
     for recovery, (_, fault_end) in zip(recoveries, windows, strict=True):
         if fault_end is not None and recovery.after_end is None:
             return None

@@ -8,7 +8,7 @@ once. From that the search decides whether and how to repeat the run with enough
     outage.during   lists of ids of faults that were on together while the system did not serve
     outage.prompt   true if most failures were refusals that came at once, and so were no timeouts
 
-A *gate* is a sanity check. The check `recovery` is about nodes that don't serve, and `readable` about keys.
+The check `recovery` is about nodes that don't serve, and `readable` about keys.
 """
 
 from __future__ import annotations
@@ -60,15 +60,20 @@ def faults_with_an_outage(judgement: Judgement) -> list[list[str]]:
 
 
 def first_trouble(facts: Facts) -> int | None:
-    """Return the time from which the first lapse or rise counts, or None if the run has neither."""
-    lapses = (missed.outage.failures[0].invoked for missed in missed_claims(facts))
-    return min(chain(lapses, (span.changed for span in spans_with_a_rise(facts))), default=None)
+    """Return when the system first served less than it claims or failed more than usual, or else None.
+
+    That is the first failed request of an outage that was too long, or the change of faults after which the
+    rate of failures rose.
+    """
+    outage_starts = (missed.outage.failures[0].invoked for missed in missed_claims(facts))
+    return min(chain(outage_starts, (span.changed for span in spans_with_a_rise(facts))), default=None)
 
 
 def _were_refused_at_once(facts: Facts) -> bool:
-    """Return whether most failures that count were prompt refusals, which no busy machine explains.
+    """Return whether most of a run's failed operations were refused at once, and did not time out.
 
-    Those of a node that has not served since its restart don't count: it may still be reading its files.
+    A busy machine can't explain such refusals. Only times in which the system had to serve are considered.
+    Failures at a node that has not served since its restart don't count: it may still be reading its files.
     """
     must_serve_in = [(Span(span.start, span.end), span.nodes) for span in spans_to_serve(facts)]
     failures = [
@@ -89,7 +94,7 @@ def _is_back(facts: Facts, attempt: Attempt) -> bool:
 
 
 def has_outage(judgement: Judgement, *, interrupted: bool) -> bool:
-    """Return whether a run has an outage that is no violation, because it was too short or was excused."""
+    """Return whether a run has an outage that is no violation, because it was too short or has an excuse."""
     undecided = [check for check in judgement.checks if check.valid == "unknown"]
     # `SANITY_CHECK_CAUSES` lists the sanity checks that fail for other reasons than an outage.
     failed = [

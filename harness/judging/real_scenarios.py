@@ -1,8 +1,9 @@
-"""Fits the sanity checks to a scenario on real processes, so that its test and `check` agree.
+"""Drops the sanity checks that a scenario on real processes can't meet, so its test and `check` agree.
 
-A scenario is about one thing. It sends a handful of operations, so it can't meet the checks that ask for a
-load, and need not give every property of the protocol something to decide. Its own evidence is the closing
-(`closing.py`). A step that did nothing is remarked, as a test is warned of it.
+A scenario tests one thing. It sends a handful of operations, so it can't meet the checks that ask for a load,
+and need not give every property of the protocol something to decide. What shows that the system works is the
+service after its steps (`closing.py`). A step that had no effect gets a remark, just as the test gets a
+warning.
 """
 
 from __future__ import annotations
@@ -27,7 +28,11 @@ OF_IDLE_STEPS = ("faults-took-effect", "triggers-fired")
 
 
 def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:
-    """Return a judgement without the objections that a scenario can't avoid."""
+    """Return a judgement without the complaints that a scenario has tested too little.
+
+    A fault without an effect and a property without evidence become remarks. The sanity checks that need a
+    load are dropped.
+    """
     # Without a model, the properties are all that could have failed.
     optional = [prop.name for prop in resolved.promises] if resolved.model else []
     checks = []
@@ -38,10 +43,10 @@ def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:
             remarks.append(check.reason)
         else:
             checks.append(check)
-    gates = []
+    sanity_checks = []
     for sanity_check in judgement.gates:
         if sanity_check.gate in OF_IDLE_STEPS and not sanity_check.held:
             remarks.append(f"The scenario does not show that {SANITY_CHECKS[sanity_check.gate]}.")
         elif sanity_check.gate not in ASKING_FOR_A_LOAD:
-            gates.append(sanity_check)
-    return replace(judgement, checks=checks, gates=gates, remarks=[*remarks, *judgement.remarks])
+            sanity_checks.append(sanity_check)
+    return replace(judgement, checks=checks, gates=sanity_checks, remarks=[*remarks, *judgement.remarks])

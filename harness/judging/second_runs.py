@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 FILE = "second-run.json"
 RECOVERY = "recovery"
 SAME_OUTAGE = {"liveness": RECOVERY, **OLD_CHECKS}
-"""For the name of a check, another check that reports the same outages. If the first passes, so does that."""
+"""Maps a check to another that reports the same outages. If the first is cleared, so is the second."""
 ONLY_SLOW = "Some operations timed out, but clients that waited for longer were served."
 
 
@@ -37,21 +37,21 @@ class SecondRun(Struct, frozen=True, kw_only=True):
     served_beside: bool = False
     """Whether a real run without faults served on the same machine meanwhile."""
     only_slow: tuple[str, ...] = ()
-    """The checks that passed when a simulated run was repeated with patient clients."""
+    """The checks that passed when a simulated run was repeated with longer timeouts."""
     not_asked: tuple[str, ...] = ()
-    """The checks of which that repeat showed nothing, since it did not send what had failed."""
+    """The checks that the repeat could not decide, because it did not send the operations that had failed."""
     other_outage: str = ""
-    """A sentence on an outage that the patient clients met all the same, whether or not they proved it."""
+    """A sentence on an outage that the repeat had despite its longer timeouts, whether proved or not."""
     other_failure: str = ""
-    """A sentence on a wrong answer that they got, or on a crash."""
+    """A sentence on a wrong answer or a crash in the repeat."""
 
     def keep(self, directory: RunDirectory) -> None:
-        """Store it with the run that it is about."""
+        """Write this result into the directory of the first run."""
         directory.write(FILE, to_json(self))
 
 
 def second_run_of(directory: RunDirectory) -> SecondRun:
-    """Return what is stored with a run. Most have nothing."""
+    """Read a run's `second-run.json`, or return an empty `SecondRun` if, like most runs, it has none."""
     path = directory.path / FILE
     return from_json(SecondRun, directory.read(FILE), str(path)) if path.exists() else SecondRun()
 
@@ -68,10 +68,10 @@ def without_slow_answers(checks: Sequence[CheckResult], only_slow: Collection[st
 
 
 def with_doubts_of_repeat(checks: Sequence[CheckResult], second_run: SecondRun) -> list[CheckResult]:
-    """Leave the check of recovery undecided unless the repeat with patient clients has passed.
+    """Make the check `recovery` undecided if the run's repeat with longer timeouts did not pass.
 
-    The rules report only a run's first outage, so a slow one may hide a real one. The repeat has shown that,
-    but in a history that is not stored, so this run can't prove it.
+    The rules report only a run's first outage, so one that was mere slowness may hide a real one. The repeat
+    shows the real one, but in a history that is not stored, so this run can't prove it.
     """
     has_violation = any(check.checker == RECOVERY and check.valid is False for check in checks)
     reason = _why_repeat_did_not_pass(second_run)

@@ -14,8 +14,8 @@
 
 A violation's evidence has one of these forms, which the functions below tell by their keys:
 
-    operations         a *witness*: a few operations that no order explains. `stuck` is the position of the
-                       one that is *blamed*, because it can't be ordered
+    operations         a witness: a few operations that no order explains. `stuck` is the position of the
+                       one that is blamed, because it can't be ordered
     errors             an outage: the clients' errors, the `time` at which they began, and the kinds of
                        operation that were `refused`
     status, log        a crash
@@ -48,11 +48,11 @@ if TYPE_CHECKING:
 
 SHRUNK = "shrunk.json"
 HEADLINE = "headline.json"
-"""Names the shape of the violation that a run shall stand for, if that is not its first."""
+"""The file that names the violation under which a run is to be filed, if that is not its first."""
 ERROR_WORDS, ERROR_CHARACTERS = 4, 1000
-"""An error is known by its first words. Later ones often describe the request."""
+"""How many words, from how many characters, identify an error. Later words often describe the request."""
 WRITES = ("write", "put", "append", "add", "cas", "delete")
-"""Which of these made the value that a read should have seen is chance."""
+"""The functions that signatures leave out, since it is chance which of them wrote a value that was missed."""
 
 
 def read_shrunk(directory: RunDirectory) -> dict[str, Any]:
@@ -61,11 +61,11 @@ def read_shrunk(directory: RunDirectory) -> dict[str, Any]:
 
 
 def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]) -> str | None:
-    """Return the shape of a new bug that a run shows behind a known one, or None.
+    """Return the signature's `shape` of a new bug that a run shows behind a known one, or None.
 
-    A run is filed under its leading violation, so a frequent bug would hide all others. If the leading shape
-    is among the `known` ones, look for a violation of the same kind that blames another operation. Of
-    several, the shortest shape is returned.
+    A shape is a few words that identify a bug from run to run. A run is filed under its first violation, so a
+    frequent bug would hide all others. If that violation's shape is among the `known` ones, look for a
+    violation of the same kind that blames another operation. Of several, the shortest shape is returned.
     """
     first = nearest(violations)
     of_same_kind = [
@@ -84,7 +84,10 @@ def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]
 def signed(
     result: CheckResult, history: History, faults: Sequence[FaultRecord], directory: RunDirectory
 ) -> CheckResult:
-    """Return a result whose violations have signatures, by what `shrink` and `explore` left in the run."""
+    """Add a signature, which tells different bugs apart, to each violation of a check, and sort them.
+
+    This uses the files that `shrink` and `explore` have left in the run's directory.
+    """
     if not result.violations:
         return result
     shrunk = read_shrunk(directory)
@@ -129,7 +132,10 @@ def _is_exit(violation: Violation) -> bool:
 
 
 def with_shrunk(violation: Violation, known: Mapping[str, Any]) -> Violation:
-    """Add what `shrink` has found out about its kind to the signature of a violation, if it has one."""
+    """Add to a violation's signature the faults and files that `shrink` has found to cause it.
+
+    A violation without a signature is returned as it is.
+    """
     if SIGNATURE not in violation.evidence:
         return violation
     signature = dict(violation.evidence[SIGNATURE])
@@ -154,7 +160,7 @@ def _rank_in_time(violation: Violation) -> tuple[bool, float]:
 
 
 def _sign_crash(violation: Violation, signature: Mapping[str, Any]) -> Violation:
-    """Give a crash the shape of the cause that its status and log show, and name that in its summary."""
+    """Add a signature to a crash, by the cause that its status and log show, and name that in its summary."""
     node, status = violation.evidence["node"], violation.evidence["status"]
     cause = cause_of(status, violation.evidence.get("log", ""))
     summary = violation.summary
@@ -166,10 +172,11 @@ def _sign_crash(violation: Violation, signature: Mapping[str, Any]) -> Violation
 
 
 def _shape(evidence: Mapping[str, Any]) -> str:
-    """Return the shape of an outage or a witness.
+    """Return a few words that identify a violation from run to run, given its evidence.
 
-    For an outage, that is the refused kinds and the first words of the commonest error. For a witness, it is
-    what the blamed operation did, then any function other than reads and writes: "get nothing incr", say.
+    For an outage, those are the refused kinds of operation and the first words of the commonest error. For a
+    wrong answer, they say what the blamed operation did, and then name any function other than reads and
+    writes: "get nothing incr", say.
     """
     if "errors" in evidence:
         error = str(evidence.get("commonest_error", evidence["errors"])).partition("\n")[0]

@@ -1,7 +1,7 @@
 """The sanity checks of the run itself: it ended in order, its files are whole, and it can be repeated.
 
-A sanity check is a `SanityCheck`. If one doesn't hold, the run can't be valid. These need only the run's
-record, `run.json`; those that need the history are in `rules/sanity_checks.py`.
+If a sanity check doesn't hold, the run can't be valid. These need only the run's record, `run.json`; those
+that need the history are in `rules/sanity_checks.py`.
 """
 
 from __future__ import annotations
@@ -40,18 +40,18 @@ def sanity_checks_of_run(
 
     `damaged` says which of the run's files differ from its record. `cut_short` is from `why_cut_short`.
     """
-    gates = _check_repetition(outcome)
+    checks = _check_repetition(outcome)
     if outcome.wrong_program:
-        gates.append(
+        checks.append(
             SanityCheck("built-program-ran", held=False, observed=outcome.wrong_program.removesuffix("."))
         )
-    if not record.spec.scenario:  # its test knows whether it should meet the bug
-        gates += _check_seeded_bug(record.spec.bugs, results)
-    gates.append(
+    if not record.spec.scenario:  # a scenario's test knows whether it should meet the bug
+        checks += _check_seeded_bug(record.spec.bugs, results)
+    checks.append(
         SanityCheck("ran-to-its-end", held=not outcome.interrupted, observed=cut_short or "to its end")
     )
-    gates.append(_check_files(damaged, record))
-    return gates
+    checks.append(_check_files(damaged, record))
+    return checks
 
 
 def _check_seeded_bug(bugs: Sequence[str], results: Sequence[CheckResult]) -> list[SanityCheck]:

@@ -1,7 +1,7 @@
 """Tells a lost write from a stale read, by what clients saw of the key afterwards.
 
-Both look the same to the checker: a read or a cas, the *blamed* operation, misses a write that came before
-it. The few operations that prove this are the *witness*. The answer only words a title
+Both look the same to the checker: a read or a cas, the blamed operation, misses a write that came before it.
+The few operations that prove this are the witness. The symptom only chooses the wording of a title
 (`findings/titles.py`). It changes no verdict, and no finding's ID.
 
     stale read   a later operation found the write, so the system still had it. Or the old value was found
@@ -32,11 +32,11 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 MAX_EARLIER_WRITES = MAX_LATER_ANSWERS = 50
-"""Each write is compared with each answer, and a key may have many thousands."""
+"""Limits the work: each write is compared with each answer, and a key may have many thousands of both."""
 
 
 def with_symptoms(result: CheckResult, history: History) -> CheckResult:
-    """Add the `symptom` to the evidence of each missed write."""
+    """Mark each violation in which an operation missed a write as a stale read or a lost write, if known."""
     keys = [
         violation.evidence.get("key") for violation in result.violations if missed_a_write(violation.evidence)
     ]
@@ -60,7 +60,10 @@ def _name_symptom(violation: Violation, operations: Sequence[Operation]) -> Viol
 
 
 def _classify(blamed: Operation, on_key: Sequence[Operation], in_witness: Collection[int]) -> str:
-    """Return the symptom of the operation that missed a write, by the rules at the top of this module."""
+    """Return whether the `blamed` operation, which missed a write, shows a stale read or a lost write.
+
+    The module's docstring has the rules.
+    """
     writes = [op for op in on_key if op.f not in READS and op.applied and op is not blamed]
     # Only the `earlier` writes had certainly taken effect. A later answer proves nothing if one of the other,
     # `uncertain` writes can have put its value there.
@@ -105,7 +108,10 @@ def _classify(blamed: Operation, on_key: Sequence[Operation], in_witness: Collec
 def _later_answers(
     blamed: Operation, on_key: Sequence[Operation], uncertain: Sequence[Operation]
 ) -> list[Operation]:
-    """Return the next operations that show the key's value, unless an `uncertain` write explains that."""
+    """Return the operations after `blamed` that show the key's value, such as reads.
+
+    One is left out if an `uncertain` write, which may have taken effect at any time, explains its value.
+    """
     later = [op for op in on_key if op.invoke > blamed.invoke and _shows_the_value(op)][:MAX_LATER_ANSWERS]
     return [op for op in later if not any(_shows_in(write, _value_seen(op)) for write in uncertain)]
 

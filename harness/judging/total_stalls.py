@@ -1,15 +1,15 @@
 """Proves with a certificate that a system served nothing at all while it had to (`checkers/liveness.py`).
 
-A *certificate* is a proof that other code can verify. Here it names a *healthy span*, in which enough nodes
-were up and connected, and the operations that waited in it for longer than the *patience*: the time for which
-a system may fail to serve.
+A certificate is a proof that other code can verify. Here it names a span in which enough nodes were up and
+connected, and the operations that waited in it for longer than the liveness timeout: the time for which a
+system may fail to serve.
 
 The other rules of service compare a system with what it did before the faults. A certificate needs no such
 baseline, so it also covers a system that never served, and a shrunk run with a few operations. But it needs
 to know exactly when each node and link was healthy, so only simulated runs get one.
 
 The checker first gets the healthy spans by the simulator's record of reachability (a list of `Reach`). If it
-finds a stall, it is asked again with two more excuses:
+finds a stall, it is asked again with two more things left out:
 
 - Faults under which the system doesn't claim to serve (`claimed_reach`). So a simulated system must serve
   only where it would have to on real processes.
@@ -41,7 +41,11 @@ if TYPE_CHECKING:
 
 
 def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> list[CheckResult]:
-    """Return the check of liveness, if it has a certificate. `waits` say what each node was waiting for."""
+    """Check that a simulated system never stopped serving altogether while enough nodes were healthy.
+
+    The list is empty unless the result has a certificate, or is undecided because no client may have asked
+    the leader. `waits` are sentences on what each node was waiting for.
+    """
     if not (facts.timing.is_exact and facts.claims_to_serve):
         return []
     if not (spans := _healthy_spans(facts, run.excused_reach)):
@@ -60,7 +64,10 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
 
 
 def _healthy_spans(facts: Facts, reaches: Sequence[Reach]) -> list[HealthySpan]:
-    """Return the healthy spans before the final operations. Those may ask only for what has never worked."""
+    """Return the spans in which enough nodes were up and connected, before the final operations.
+
+    The final operations are left out, because they may ask only for what has never worked.
+    """
     end = facts.now if facts.ending.final is None else facts.ending.final
     changes = membership_changes(facts.faults, end)
     earlier = [reach for reach in reaches if reach.time <= end]

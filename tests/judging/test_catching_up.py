@@ -55,7 +55,7 @@ def test_a_long_transfer_is_headway_but_one_that_starts_over_is_not():
     assert verdict(applies("n3", 2) + receives([1, 2] * 13)) is False
 
 
-def test_a_member_has_the_whole_patience_after_the_last_fault():
+def test_a_member_has_the_whole_liveness_timeout_after_the_last_fault():
     cut = [Disturbance(2 * SECOND, frozenset(), frozenset({("n1", "n3")}))]
     healed = Disturbance(22 * SECOND, frozenset(), frozenset())
     assert verdict(applies("n3", 12), disturbances=[cut[0]._replace(time=12 * SECOND), healed]) is True

@@ -116,7 +116,7 @@ def test_a_pass_names_the_outage_of_a_leader_that_clients_could_not_reach(tmp_pa
     cut = {"id": "cut", "fault": "partition", "at": 2, "for": 11, "parameters": {"links": links}}
     verdict = simulated(tmp_path, capsys, "raft", cut)
     assert verdict["valid"] is True
-    assert "excused because clients could not reach" in " ".join(verdict["remarks"])
+    assert "does not count, because clients could not reach" in " ".join(verdict["remarks"])
 
     # A search names the longest of its runs' outages.
     shorter = RunResult(system="raft", started="", seed=2, excused_outage=(4.0, "It was short."))

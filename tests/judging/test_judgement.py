@@ -291,7 +291,7 @@ def test_success_counts_only_from_invocation_to_completion_within_the_span():
     assert [track.open_during(*span) for span in ((1, 5), (11, 11), (50, 60))] == [1, 0, 1]
 
 
-def test_service_has_lapsed_where_a_node_that_served_now_refuses():
+def test_service_has_stopped_where_a_node_that_served_now_refuses():
     served = asked("n1", 0, 5)
     refused = asked("n1", 5, 9, "fail")
     stories = ([*served, *refused], served, refused, SOUND)

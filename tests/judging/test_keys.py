@@ -29,7 +29,7 @@ def test_a_key_that_one_node_keeps_refusing_is_unreadable_although_another_reads
     assert [each["f"] for each in violation.evidence["cited_operations"]] == ["write", "read", "read"]
 
 
-def test_a_key_gets_the_systems_patience():
+def test_a_key_gets_the_liveness_timeout():
     assert judged(OTHER_KEY, BEFORE, refused(23.5)) == "did-not-serve"
     assert judged(OTHER_KEY, BEFORE, refused(), asked("n2", 24, 25, key="bad")) == ""
 

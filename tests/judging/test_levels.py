@@ -32,7 +32,7 @@ def held_to(level):
 
 
 @pytest.mark.parametrize(("level", "valid"), [("snapshot-isolation", True), ("serializable", False)])
-def test_the_promised_level_decides_after_the_run_and_while_it_goes(level, valid):
+def test_the_claimed_level_decides_after_the_run_and_while_it_goes(level, valid):
     remains = RecordedRun(build_history(WRITE_SKEW), (), {}, (), (), 0, ())
     result = check_run(held_to(level), remains, timeout=60)[0]
     assert (result.checker, result.valid) == (level, valid)
@@ -59,7 +59,7 @@ def test_a_level_that_the_model_lacks_is_refused_before_the_run():
         resolve_parts(KvSystem, (), RegisterWorkload, {}, ["serializable"])
 
 
-def test_the_promise_of_a_workload_without_a_model_replaces_the_systems_level():
+def test_the_property_of_a_workload_without_a_model_replaces_the_systems_level():
     resolved = resolve_parts(KvSystem, (), LockWorkload, {})
     assert not resolved.of_history
     assert "one-holder" in [each.name for each in resolved.promises]

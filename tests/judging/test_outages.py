@@ -28,19 +28,19 @@ def one(start, end, status="ok", f="read", node="n1"):
 
 
 @pytest.mark.parametrize(("until", "expected"), [(9.5, []), (14, [("write", 8.5)])])
-def test_a_lapse_begins_before_the_first_success_of_its_stretch(until, expected):
+def test_an_outage_begins_before_the_first_success_of_its_interval(until, expected):
     writes = asked(ALL, 5, until, "fail", "write"), asked(ALL, until, 30, functions="write")
     assert missed(AT_FIRST, asked(ALL, 5, 30, functions="read"), *writes) == expected
 
 
 @pytest.mark.parametrize(("until", "expected"), [(13, []), (20, [(None, 10)])])
-def test_a_lapse_counts_in_the_middle_of_a_tolerated_fault(until, expected):
+def test_an_outage_counts_in_the_middle_of_a_tolerated_fault(until, expected):
     attempts = asked(ALL, 0, 10), asked(ALL, 10, until, "info"), asked(ALL, until, 40)
     assert missed(*attempts, faults=[fault(5, 30)]) == expected
 
 
 @pytest.mark.parametrize(("refusing", "is_missed"), [("n2 n3", False), (ALL, True)])
-def test_a_lapse_needs_a_failure_at_a_node_that_serves(refusing, is_missed):
+def test_an_outage_needs_a_failure_at_a_node_that_serves(refusing, is_missed):
     leader = asked("n1", 0, 30, functions="read"), asked("n1", 0, 10, functions="write")
     refused = asked(refusing, 10, 20, "fail", "write")
     assert bool(missed(*leader, refused, asked("n1", 20, 30, functions="write"))) is is_missed
@@ -88,7 +88,7 @@ def test_prompt_refusals_are_no_slowness_although_answers_take_longer():
     assert [kind for kind, _ in missed(refused, answered)] == [None]
 
 
-def test_a_rare_kind_whose_requests_were_lost_early_has_no_lapse():
+def test_a_rare_kind_whose_requests_were_lost_early_has_no_outage():
     lost = [attempt for start in (5.8, 5.9, 6.1) for attempt in one(start, start + 5, "info", "write")]
     reads = asked(ALL, 5, 30, functions="read")
     assert missed(AT_FIRST, reads, lost, one(20, 20.1, f="write")) == []
@@ -100,12 +100,12 @@ def test_a_rare_kind_whose_requests_were_lost_early_has_no_lapse():
     [(2, 2, False), (2, 0.1, True), (0.1, 2, True), (5, 5, True)],
     ids=["slow", "it stood still", "it was down", "slower than its claim"],
 )
-def test_timeouts_are_cleared_by_patient_clients_that_are_answered(took, next_took, is_missed):
+def test_timeouts_are_cleared_by_longer_waiting_clients_that_are_answered(took, next_took, is_missed):
     answers = one(11, 11 + took), one(11.1 + took, 11.1 + took + next_took), one(25, 25.1)
     assert bool(missed(AT_FIRST, asked("n1", 6, 11, "info", "read"), *answers)) is is_missed
 
 
-def test_clients_that_still_wait_at_followers_after_the_last_request_are_no_lapse():
+def test_clients_that_still_wait_at_followers_after_the_last_request_are_no_outage():
     waiting = [attempt for start in (19.1, 19.2, 19.3) for attempt in one(start, 30, "fail", node="n2")]
     assert missed(AT_FIRST, asked("n1", 5, 20), waiting, one(30, 30.1), ending=ending(final=30)) == []
 

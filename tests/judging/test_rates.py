@@ -48,7 +48,7 @@ def test_the_chance_of_a_rise_is_that_of_fishers_exact_test():
     ("nodes", "end", "found"),
     [("n2", 14, "did-not-serve?"), ("n2", 39, "did-not-serve?"), ("n2", 41, "LIVE"), (ALL, 25, "LIVE")],
 )
-def test_a_lasting_rise_is_a_doubt_until_it_has_outlasted_the_patience(nodes, end, found):
+def test_a_lasting_rise_is_a_doubt_until_it_has_outlasted_the_liveness_timeout(nodes, end, found):
     assert judged(*degraded(end, nodes=nodes)) == found
 
 

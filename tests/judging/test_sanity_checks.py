@@ -114,7 +114,7 @@ def test_reads_that_overlap_only_after_the_last_write_are_no_concurrency():
     assert "operations-overlapped" in failed(history=build_history(lines))
 
 
-def test_a_run_that_tested_something_passes_every_gate_and_says_how_much():
+def test_a_run_that_tested_something_passes_every_check_and_says_how_much():
     found = gates()
     assert not [name for name, sanity_check in found.items() if not sanity_check.held]
     assert list(found) == [
@@ -137,7 +137,7 @@ def test_a_run_that_tested_something_passes_every_gate_and_says_how_much():
     assert found["protocol-moved"].observed == {"elected": 1, "role role='leader'": 1}
 
 
-def test_a_run_without_faults_holds_the_gates_of_faults():
+def test_a_run_without_faults_holds_the_checks_of_faults():
     assert failed(records=()) == set()
 
 
@@ -247,7 +247,7 @@ def test_a_fault_that_was_not_seen_to_heal_fails(seen):
     assert failed(records=[record(has_ended=seen)]) == {"faults-ended"}
 
 
-def test_a_trigger_that_never_fired_fails_its_own_gate_alone():
+def test_a_trigger_that_never_fired_fails_its_own_check_alone():
     never = record(
         began=None,
         ended=None,
@@ -327,7 +327,7 @@ def without_cas(start, end):
 
 
 @pytest.mark.parametrize(("writes", "holds"), [(4, True), (0, False), (40, False)])
-def test_a_stretch_of_mostly_reads_may_miss_a_kind_of_write_by_chance(writes, holds):
+def test_a_period_of_mostly_reads_may_miss_a_kind_of_write_by_chance(writes, holds):
     kinds = list(Registers.functions * 160)
     kinds[10:110] = ["read"] * 100
     kinds[30 : 30 + writes] = ["write"] * writes
@@ -433,7 +433,7 @@ def test_a_late_recovery_is_not_blamed_on_a_fault_that_the_system_had_got_over()
     assert list(found["served-after-faults"].observed["missing"]) == ["b"]
 
 
-def test_a_stretch_in_which_no_client_asked_is_a_gap():
+def test_an_interval_in_which_no_client_asked_is_a_gap():
     history = [operation for operation in operations(48.0) if not 4 < operation.time / SECOND < 7]
     found = gates(history, [record("a", 2.0, 4.0), record("b", 7.0, 8.0)])["served-after-faults"]
     assert found.observed == {"asked": 2, "missing by chance": {"a": ["cas", "read", "write"]}}
@@ -467,13 +467,13 @@ def test_the_report_lists_each_gap_with_its_fault():
         (
             lambda: without_cas(4, 7),
             [record("a", 2.0, 4.0), record("b", 7.0, 8.0)],
-            "no cas succeeded in the stretch after a",
+            "no cas succeeded in the interval after a",
         ),
         (
             lambda: operations(kinds=["cas", *["read", "write"] * 80]),
             [record("a", 2.0, 2.6), record("b", 3.0, 3.6)],
             (
-                "no cas succeeded in the stretch after a; no cas succeeded in the stretch after b; "
+                "no cas succeeded in the interval after a; no cas succeeded in the interval after b; "
                 "no cas was tried during any kill"
             ),
         ),
@@ -481,8 +481,8 @@ def test_the_report_lists_each_gap_with_its_fault():
             lambda: one_lost_cas(5.0),
             [record(), record("j", 12.0, 12.5)],
             (
-                "no cas succeeded in the whole run; no cas succeeded in the stretch after k; "
-                "no cas succeeded in the stretch after j; "
+                "no cas succeeded in the whole run; no cas succeeded in the interval after k; "
+                "no cas succeeded in the interval after j; "
                 "and 1 more, which the report lists with the sanity checks"
             ),
         ),
@@ -703,5 +703,5 @@ def under_lossy_links(*, silent):
 
 
 @pytest.mark.parametrize(("silent", "missing"), [(0, []), (1, ["l2"]), (2, ["l2", "l10"])])
-def test_service_under_other_lossy_links_makes_up_for_no_lapse(silent, missing):
+def test_service_under_other_lossy_links_makes_up_for_no_outage(silent, missing):
     assert list(under_lossy_links(silent=silent).observed.get("missing", ())) == missing

@@ -41,7 +41,7 @@ def test_faults_that_overlap_disturb_together():
     ]
 
 
-def test_no_stretch_goes_past_the_end():
+def test_no_interval_goes_past_the_end():
     assert [each.end // SECOND for each in cut(killed("n1", ended=7, cleared=8))] == [1, 5]
 
 

@@ -103,7 +103,7 @@ def test_a_write_that_has_never_succeeded_gets_the_time_of_a_recovery():
     assert (reads_only(9.5), reads_only(10)) == (WAIT, GO_ON)
 
 
-def test_after_the_last_fault_servers_are_watched_for_a_while_and_until_their_last_word_is_no_refusal():
+def test_after_the_last_fault_servers_are_watched_for_a_while_and_until_their_last_answer_is_no_refusal():
     def at(end, *last, **more):
         return waiting.after_faults(facts(asked("n1 n2 n3", 0, end), *last, **more), ns(6), stay_up=ns(4))
 

@@ -21,9 +21,9 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 MANY_ERRORS = 20
-"""Fewer errors deserve no remark."""
+"""A run with fewer errors than this gets no remark on them."""
 MANY_SHARE = 0.05
-"""Nor does a smaller share of all operations."""
+"""A run gets no remark on its errors if they are a smaller share of all operations than this."""
 RARE_ERRORS = 2
 """How many of the rarest errors are quoted."""
 MAX_ERROR_CHARACTERS = 160

@@ -1,7 +1,7 @@
-"""Remarks on disk faults for a verdict: crash points hit, what was lost before a failure, and excused exits.
+"""Remarks on disk faults for a verdict: crash points hit, what was lost before a failure, and allowed exits.
 
-A *crash point* is a kind of disk call, such as "`fsync log` following `write`", at which a server can be
-crashed. A *strike* is one kill or power cut. `faults_before` finds the strikes that came before a violation,
+A crash point is a kind of disk call, such as "`fsync log` following `write`", at which a server can be
+crashed. A strike is one kill or power cut. `faults_before` finds the strikes that came before a violation,
 `suspects` ranks them, and `last_strike` says what data they lost.
 
 What is near a failure in time need not have caused it. So these remarks state facts and list candidates, and
@@ -9,7 +9,7 @@ What is near a failure in time need not have caused it. So these remarks state f
 
 The `evidence` of a fault lists its actions. That of a violation has some of these keys:
 
-    operations         the *witness*: a few operations that no order explains
+    operations         the witness: a few operations that no order explains
     cited_operations   operations that a property or a rule refers to
     refused            the kinds of operation that were not served. Only an outage has this key
     errors             the clients' errors, in an outage or on a broken key
@@ -121,11 +121,11 @@ class _ViolationTimes(NamedTuple):
     """When a violation came about, in nanoseconds."""
 
     invocations: Sequence[int]
-    """When the operations of its evidence were invoked."""
+    """When the operations in the violation's evidence were invoked."""
     cites_only_start: bool
-    """Whether it cites only where things began, such as the submission of a job that was lost later."""
+    """Whether the evidence cites only how things began, such as the submission of a job that was lost."""
     showed: float
-    """The last of the invocations, or else the evidence's `time`. It is infinite if it is not known."""
+    """When the violation showed: the last invocation, or else the evidence's `time`, or else infinity."""
 
 
 def _times_of_violation(evidence: Mapping[str, Any], history: History) -> _ViolationTimes:
@@ -198,7 +198,7 @@ def remarks_on_strikes(
     violations: Sequence[Violation],
     history: History,
 ) -> list[str]:
-    """Return sentences on the crash points of a run, and on the strikes before its first violation."""
+    """Return sentences on the crash points of a run, and on the disk faults before its first violation."""
     strikes = [fault for fault in records if fault.began is not None and _is_at_the_disk(fault, points)]
     if not strikes:
         return []
@@ -226,8 +226,8 @@ def _is_at_the_disk(record: FaultRecord, points: Sequence[DiskPoint]) -> bool:
     if point_of(record):
         return True
     # A plan's entry that strikes many times gives each strike its id as `series`. If it aims at crash points,
-    # some of its strikes still wait for none. But a *chase*, which follows the serving node, sets `series`
-    # too. So the run must also have crash points.
+    # some of its strikes still wait for none. But a fault that follows the serving node sets `series` too. So
+    # the run must also have crash points.
     is_repeated = bool(record.series)
     is_power_cut = any(action["action"] == "PowerCut" for action in record.evidence)
     run_has_crash_points = bool(points)
@@ -273,8 +273,8 @@ def last_strike(
 ) -> dict[str, Any] | None:
     """Describe the state in which kills and power cuts had left the disks when the first violation showed.
 
-    `id` is the last of them, `folders` has the data folders as that left them, and `lost` has sentences on
-    what all of them lost.
+    `id` is the last of these faults, `folders` has the data folders as that fault left them, and `lost` has
+    sentences on what all of them lost.
     """
     if not violations:
         return None
@@ -322,7 +322,7 @@ def _describe_strike(record: FaultRecord, time: int) -> str:
 
 
 def remarks_on_exits(excused: Sequence[NodeGaveUp]) -> list[str]:
-    """Return a sentence for each node and kind of bad disk on which it stopped, with the last reason."""
+    """Return a remark for each node that stopped on a full, failing or damaged disk, as it may."""
     counts = Counter((stop.node, stop.disk) for stop in excused)
     remarks = []
     last_exits = {(stop.node, stop.disk): stop for stop in excused}

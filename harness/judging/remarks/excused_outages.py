@@ -1,12 +1,12 @@
 """Names the longest outage of a run that passed, and why it did not count against the system.
 
-An outage is a lapse of the whole system (`rules/outages.py`) in which several attempts failed. If the longest
-one exceeded the system's `recovery`, a reader will wonder about the pass. So this module finds the faults
-that were on for most of it, and the part of the system's claim that they fell outside of. For example: "The
-longest outage lasted 5.2 s, from 10.0 s on. It was excused because too few nodes were up and connected under
-kill-1."
+Only outages of the whole system (`rules/outages.py`) in which several attempts failed are considered. If the
+longest one exceeded the system's `recovery`, a reader will wonder about the pass. So this module finds the
+faults that were on for most of it, and the part of the system's claim that they fell outside of. For example:
+"The longest outage lasted 5.2 s, from 10.0 s on. It does not count, because too few nodes were up and
+connected under kill-1."
 
-A *stretch* is a period in which the same faults are on. It is *claimed* if the system claims to serve
+An `Interval` is a period in which the same faults are on, and it `is_claimed` if the system claims to serve
 under those. A `Reach` says which nodes are silent and which links impaired. Its `strained` links are slow or
 lossy, but not cut.
 """
@@ -44,8 +44,12 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
         return None
     load = Interval(0, facts.ending.final or facts.now)
     attempts = facts.attempts.all.invoked_during(load.start, load.end)
-    lapses = outages_of_system(None, attempts, load, longer_than=facts.recovery, with_waits=True)
-    outages = [lapse for lapse in lapses if sum(not each.served for each in lapse.failures) >= MIN_REFUSALS]
+    long_outages = outages_of_system(None, attempts, load, longer_than=facts.recovery, with_waits=True)
+    outages = [
+        outage
+        for outage in long_outages
+        if sum(not attempt.served for attempt in outage.failures) >= MIN_REFUSALS
+    ]
     outage = max(outages, key=attrgetter("length"), default=None)
     if outage is None:
         return None
@@ -56,7 +60,8 @@ def excused_outage(facts: Facts) -> dict[str, Any] | None:
 def _describe_outage(outage: Outage, reason: str) -> tuple[float, str]:
     length = outage.length
     when = f"{seconds(length)}, from {seconds(outage.start)} on"
-    return round(length / SECOND, 3), f"The longest outage lasted {when}. It was excused because {reason}."
+    sentence = f"The longest outage lasted {when}. It does not count, because {reason}."
+    return round(length / SECOND, 3), sentence
 
 
 def _find_reason(facts: Facts, outage: Outage) -> str:
@@ -65,7 +70,11 @@ def _find_reason(facts: Facts, outage: Outage) -> str:
         return "the run tested only safety, under a load or settings that the system need not keep up with"
     system = facts.system
     faults = [*facts.disturbances, *absences(facts)]  # an absence is a node that is down without a fault
-    during = [each for each in timeline_of(facts) if each.end > outage.start and each.start < outage.end]
+    during = [
+        interval
+        for interval in timeline_of(facts)
+        if interval.end > outage.start and interval.start < outage.end
+    ]
     unclaimed = [interval for interval in during if not interval.is_claimed and interval.faults]
     if not unclaimed:
         if len(during) > 1:  # some fault began or ended during the outage
@@ -82,10 +91,10 @@ def _find_reason(facts: Facts, outage: Outage) -> str:
 
 
 def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach, when: str) -> str:
-    """Find the first condition without which the system would have had to serve.
+    """Return a clause on why a system does not claim to serve with these nodes and links disturbed.
 
     `Serving.sets` gives the groups of connected nodes that are enough to serve. So each test below drops one
-    condition, and if such a group appears, that condition was the excuse.
+    condition, and if such a group appears, that condition is the reason.
     """
     between_nodes = reach._replace(impaired={link for link in reach.impaired if CLIENTS not in link})
     if not claims_service_during_faults(system, members):

@@ -47,7 +47,10 @@ def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
 
 
 def _is_only_server(facts: Facts, node: str) -> bool:
-    """Return whether a system has leaders, this node took its last write, and others refuse to be read."""
+    """Return whether a node seems to be the only one that serves.
+
+    That is so if the system has leaders, the node took the last write, and others refuse to be read.
+    """
     adds = [attempt for attempt in facts.attempts.by_function["add"] if attempt.status == "ok"]
     elsewhere = [attempt for attempt in facts.attempts.by_function["final-read"] if attempt.node != node]
     is_refused = any(attempt.status == "fail" or attempt.is_prompt for attempt in elsewhere)

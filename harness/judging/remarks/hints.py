@@ -64,7 +64,7 @@ def remarks_on_bank_reads(resolved: Resolved, violations: Sequence[Violation]) -
 
 
 def _describe_restarts(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
-    """Count the exits that restart policies covered."""
+    """Return a hint for each node that exited by itself and was started again by its restart policy."""
     hints = []
     for node, node_notes in notes.items():
         exits = [note.fields for note in of_kind(node_notes, RESTARTED)]
@@ -93,14 +93,14 @@ def remarks_on_errors(
 
 
 def remarks_on_failures(history: History, resolved: Resolved) -> list[str]:
-    """Return what a pass would hide: that a kind of operation never succeeded, or none did at the end."""
+    """Return remarks for a passing run if a kind of operation never succeeded, or none did at the end."""
     is_told_with_its_error = can(resolved.system, OWN_CLIENT) and seldom_succeeded(history)
     never = "" if is_told_with_its_error else never_succeeded(history)
     return [remark for remark in (never, no_longer_succeeded(history)) if remark]
 
 
 def other_size(spec: RunSpec, system: type[System]) -> str:
-    """Say so if a search or the shrinker gave a simulated run another number of nodes than the system has."""
+    """Return a sentence if a search or the shrinker gave a simulated run an unusual number of nodes."""
     is_as_run_makes_it = spec.operations is None and spec.environment in (EVEN, USUAL)
     if is_as_run_makes_it or spec.scenario:
         return ""

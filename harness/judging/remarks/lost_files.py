@@ -22,9 +22,9 @@ if TYPE_CHECKING:
     from ...faults.occurrence import FaultRecord
 
 MAX_DESCRIBED = 3
-"""Further kinds of files are only named."""
+"""How many kinds of lost files are described. Further kinds are only named."""
 _UUID = re.compile(r"[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")
-"""A UUID, of which a part may have no digit."""
+"""Matches a UUID. It is replaced as a whole, since one of its parts may have no digit."""
 EXT4_KEEPS = {
     "auto_da_alloc": "it writes a file that replaces another first (auto_da_alloc)",
     "writeback": "it writes data back after about 30 s",
@@ -45,12 +45,12 @@ class LostFile(NamedTuple):
 
     @property
     def path(self) -> str:
-        """Its path in the node's data folder."""
+        """The file's path in the node's data folder."""
         return str(self.loss["file"])
 
     @property
     def pattern(self) -> str:
-        """Its path as a pattern that also matches in another run, where its numbers differ."""
+        """The file's path as a pattern that also matches in another run, where its numbers differ."""
         return "/".join(map(without_numbers, _UUID.sub("0", self.path).split("/"))).replace(",", "?")
 
     @property
@@ -66,7 +66,7 @@ class LostFile(NamedTuple):
         return bool(re.search(rf"{before}{re.escape(name)}(?![\w-]|\.\w)", text))
 
     def in_words(self) -> str:
-        """Say what happened to it."""
+        """Describe what the power cut did to the file."""
         age = f"{self.loss['age']:.3f} s"
         if "undone" in self.loss:
             return f"`{self.loss['undone']}` was undone, {age} after it was made without a sync of its folder"
@@ -78,7 +78,7 @@ class LostFile(NamedTuple):
         return f"`{self.path}` {lost}{left}; the data was {age} old and not synced"
 
     def on_ext4(self) -> str:
-        """Say whether a common file system can do the same."""
+        """Return a sentence on whether ext4, with its default options, could have lost the same data."""
         if why := EXT4_KEEPS.get(self.loss.get("ext4", "")):
             return f"With its default options, ext4 would have kept that: {why}"
         return "With its default options, ext4 can lose that too"
@@ -116,7 +116,10 @@ def by_pattern(losses: Iterable[LostFile], evidence: Mapping[str, Any]) -> dict[
 
 
 def losses_in_words(groups: Mapping[str, Sequence[LostFile]]) -> list[str]:
-    """Describe the last loss of the first few patterns, and name all other patterns."""
+    """Return sentences on the files that power cuts damaged, which are grouped by a pattern of their path.
+
+    The last loss in each of the first few groups is described, and the other groups are only named.
+    """
     sentences = []
     for pattern, losses in list(groups.items())[:MAX_DESCRIBED]:
         last = losses[-1]

@@ -1,7 +1,7 @@
 """Finds the lost messages that may have caused a violation, and plans faults that repeat them.
 
-The faults `lost-reply` and `connection-reset` break many connections in a run. Each break is a *strike*. A
-*witness* is the evidence of one violation, with the few operations that show it. `suspect_strikes` ranks the
+The faults `lost-reply` and `connection-reset` break many connections in a run. Each break is a strike. A
+witness is the evidence of one violation, with the few operations that show it. `suspect_strikes` ranks the
 strikes that came while those operations were open. The verdict names the first few, and `shrink` tries
 `aimed_strikes`, which repeat one kind of strike alone.
 """
@@ -28,15 +28,15 @@ if TYPE_CHECKING:
     from ...faults.plan import Plan, PlannedFault
 
 MOST_WITNESSES = 20
-"""Each costs a pass over the history, so only the first violations are looked at."""
+"""How many violations are compared with the lost messages. Each costs a pass over the history."""
 MOST_NAMED = 2
 MOST_AIMS = 8
-"""How many kinds of strike a shrinker tries alone."""
+"""How many kinds of lost message the shrinker tries to repeat, each by itself."""
 
 AIMED_STRIKES = (1, 3)
-"""A fault that is aimed at one kind of strike is tried with each of these numbers of strikes."""
+"""The shrinker repeats one kind of lost message this many times: first once, and then three times."""
 AIMED_SECONDS = 2.0
-"""How long it waits for them."""
+"""How long a fault that repeats one kind of lost message waits for such messages."""
 
 
 class Strike(NamedTuple):
@@ -54,7 +54,7 @@ class Strike(NamedTuple):
 
     @property
     def kind(self) -> object:
-        """The port and the size of the request, which stands for its type. Strikes of one kind are alike.
+        """The port and the size of the request, which together stand for the type of the lost message.
 
         Replicas get the same requests, so the link is used only if the size is unknown.
         """
@@ -69,7 +69,7 @@ class Strike(NamedTuple):
 
 
 def strikes_of(records: Sequence[FaultRecord]) -> list[Strike]:
-    """Return the strikes that the evidence of these faults lists."""
+    """Return the messages that these faults have lost, as their evidence lists them."""
     return [
         Strike(record.id, **strike)
         for record in records
@@ -81,11 +81,12 @@ def strikes_of(records: Sequence[FaultRecord]) -> list[Strike]:
 def suspect_strikes(
     records: Sequence[FaultRecord], witnesses: Sequence[Mapping[str, Any]], history: History
 ) -> list[Strike]:
-    """Return the strikes near the first of some violations, given their evidence; the likeliest first.
+    """Return the lost messages that may have caused the first of some violations, the likeliest first.
 
-    A lost reply does its harm through the operation that waited for it, so a strike is suspect if an
-    operation of the witness was open. Replies go before requests, and a kind of strike that several witnesses
-    have in common before others. Then comes the nearest to the end of the witness.
+    `witnesses` has the evidence of each violation. A lost reply does its harm through the operation that
+    waited for it, so a loss is suspect if an operation of the evidence was open. Replies go before requests,
+    and a kind of loss that several violations have in common before others. Then comes the nearest to the end
+    of the evidence.
     """
     strikes = strikes_of(records)
     if not strikes or not witnesses:
@@ -111,7 +112,7 @@ def suspect_strikes(
 def _span_of_possible_causes(
     witness: Mapping[str, Any], operation_spans: Sequence[tuple[int, int]], violation_time: int | None
 ) -> tuple[float, float]:
-    """Return where to look for strikes if none came while an operation of the witness was open."""
+    """Return the time span in which to look for lost messages, if no cited operation was open at any."""
     if violation_time is not None and "cited_operations" not in witness:
         return 0, float(violation_time)
     # A property may cite only the start of the story, such as the submission of a job that gets lost. So
@@ -140,7 +141,7 @@ def _operation_spans(witness: Mapping[str, Any], history: History) -> list[tuple
 def remarks_on_lost_replies(
     records: Sequence[FaultRecord], violations: Sequence[Violation], history: History
 ) -> list[str]:
-    """Return a sentence that counts the strikes, and names those that may have caused the first violation."""
+    """Return a remark that counts the broken connections, and names those nearest to the first violation."""
     count = sum(action["outcome"].get("strikes", 0) for record in records for action in record.evidence)
     if not count:
         return []
@@ -160,14 +161,17 @@ def remarks_on_lost_replies(
 
 
 def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
-    """Return faults that each repeat one kind of suspect: a reply on one link to a request of one size."""
+    """Return faults with which the shrinker repeats each kind of suspect lost message by itself.
+
+    Each fault loses the replies on one link to requests of one size.
+    """
     entries = {entry.id: entry for entry in plan.faults if entry.at is not None}  # those at a fixed time
     targets = _choose_targets([strike for strike in suspects if strike.fault in entries])
     return [_aim(entries[strike.fault], strike, count) for count in AIMED_STRIKES for strike in targets]
 
 
 def _choose_targets(suspects: Sequence[Strike]) -> list[Strike]:
-    """Return the first suspect of each kind, in the order in which they are worth repeating."""
+    """Return the first lost message of each kind, in the order in which they are worth repeating."""
     first_of_kind: dict[object, Strike] = {}
     for strike in suspects:
         first_of_kind.setdefault(strike.kind, strike)
@@ -179,7 +183,7 @@ def _choose_targets(suspects: Sequence[Strike]) -> list[Strike]:
 
 
 def _aim(entry: PlannedFault, strike: Strike, count: int) -> PlannedFault:
-    """Return a plan's entry, changed so that it makes `count` strikes like this one."""
+    """Return a planned fault, changed so that it loses `count` messages like `strike`."""
     parameters = {**entry.parameters, "links": [list(strike.link)], "strikes": count}
     if strike.request_bytes:  # a reset that hit a reply is a lost reply, and only that can be aimed
         entry = replace(entry, fault="lost-reply")

@@ -18,7 +18,7 @@ MOST_NAMED = 10
 
 
 def remarks_on_events(notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:
-    """Return a sentence for each node that wrote bad lines, and one on the assertions not covered."""
+    """Return remarks on the nodes that wrote unreadable events, and on assertions that were not reached."""
     remarks = []
     for node, own in notes.items():
         if bad := [note.fields for note in of_kind(own, BAD_EVENT)]:

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ..rules.facts import Facts
 
 SPECIAL_CASES = {Blackout.name: PowerCut.name, StrictPowerCut.name: PowerCut.name}
-"""The faults that are counted under the name of a more general one."""
+"""Maps a fault to the more general one under whose name it is counted."""
 MIN_SHARE_OF_RATE = 0.5
 
 
@@ -93,7 +93,7 @@ def unsent_values(spec: RunSpec) -> list[str]:
 
 
 def remarks_on_sampled_keys(facts: Facts) -> list[str]:
-    """Say so if a run had too many keys to write each at its end."""
+    """Return a remark if a run had so many keys that only a sample was written at its end."""
     ending = facts.ending
     if ending.read_back is None or ending.keys <= MAX_KEYS_CHANGED:
         return []
@@ -109,7 +109,7 @@ def remarks_on_sampled_keys(facts: Facts) -> list[str]:
 
 
 def remarks_on_rate(facts: Facts, spec: RunSpec) -> list[str]:
-    """Say so if not even the busiest second of a run came near the rate that was asked for."""
+    """Return a remark if not even the busiest second of a run came near the rate that was asked for."""
     is_paced = spec.operations is None and not (spec.scenario or spec.plan.trials or facts.has_load_command)
     end = facts.ending.final or facts.now
     if not is_paced or end < SECOND:
@@ -129,7 +129,7 @@ def _needs_peers(fault: str) -> bool:
 
 
 def exposure(facts: Facts) -> dict[str, int]:
-    """Count the operations that a fault met, and the acknowledged writes that one could still have lost."""
+    """Count the operations that overlapped a fault, and the acknowledged writes that a fault could lose."""
     windows = sorted(
         (facts.injection_of(fault) or 0, fault.cleared or facts.now) for fault in effective_faults(facts)
     )

@@ -23,7 +23,10 @@ DIGEST_CHARACTERS = 8
 
 
 def remarks_on_programs(programs: Sequence[ServerProgram], roles: Mapping[str, str]) -> Iterator[str]:
-    """Yield what a reader would not expect of the programs that ran. `roles` has each node's."""
+    """Yield a remark if nodes of one role ran different programs, or an upgrade reached only some nodes.
+
+    `roles` has the role of each node.
+    """
     peers = defaultdict(list)
     for program in sorted(programs, key=lambda program: program.node):
         peers[roles.get(program.node), program.stage].append(program)
@@ -66,7 +69,10 @@ def _describe_program(digest: str, programs: Sequence[ServerProgram]) -> str:
 
 
 def remarks_on_shared_hosts(hosts: Sequence[Sequence[str]]) -> list[str]:
-    """Say which links no fault could hit. `hosts` has the servers of each."""
+    """Return a remark that names the nodes which shared a host, so that no network fault parted them.
+
+    `hosts` has the nodes of each host.
+    """
     shared = "; ".join(" and ".join(nodes) for nodes in hosts if len(nodes) > 1)
     return [f"Some nodes shared a host, so no network fault came between them: {shared}."] if shared else []
 
@@ -82,7 +88,7 @@ def remarks_on_exceptions(notes: Mapping[str, Sequence[NodeNote]]) -> Iterator[s
 
 
 def remarks_on_ignored_options(notes: Mapping[str, Sequence[NodeNote]]) -> Iterator[str]:
-    """Name the socket options by which a simulated program would have noticed a dead peer."""
+    """Yield a remark for each socket option that would detect a dead peer, but is not simulated."""
     options = (note.fields.get("option") for note in all_of_kind(notes, "ignored_option"))
     for option in dict.fromkeys(map(str, filter(None, options))):
         yield f"{option} is not simulated, so a connection to a dead peer lasts longer."

@@ -63,7 +63,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         lambda: remarks_on_strikes(outcome.faults, outcome.crash_points, violations, history),
         lambda: hints_for_the_author(history, notes),
         lambda: remarks_on_errors(history, run.resolved, draft.gates, violations),
-        # What was left out, or excused.
+        # What was left out, or did not count.
         lambda: [excused["sentence"]] if excused else (),
         lambda: remarks_on_failures(history, run.resolved) if passes else (),
         lambda: remarks_on_rate(judgement.facts, run.spec) if passes else (),

@@ -4,8 +4,8 @@ Agents and the runner only record (`facts.py`): each attempt of a client, each s
 each fault's span. `judgement.judge_facts` applies these rules to them:
 
     timeline.py                       when service is claimed, and how certainly
-    lapses.py                         the table of the times for which clients asked in vain
-    missed_claims.py, availability.py no lapse of the whole system is longer than it claims
+    outages.py                        the table of the times for which clients asked in vain
+    missed_claims.py, availability.py no outage of the whole system is longer than it claims
     service.py, keys.py, workers.py   what worked before the faults works after them
     rates.py, counted_attempts.py     and it fails no more often than it did, also under a tolerated fault
     cut_off.py                        an outage is still told if the run was interrupted

@@ -5,9 +5,9 @@
     while_healthy    most operations were served while no fault was on
 
 The claim is that of the whole system, so nodes are pooled here; `service.py` and `rates.py` look at each
-node. A *stretch* is a period in which the same faults are on. It is *testable* if the system claims to serve
-in it, and it is long enough for a recovery. A kind of operation that had no success in a testable stretch,
-but no long lapse either, was hardly tested there. A pass names it (`gaps.py`).
+node. An interval is a period in which the same faults are on. It is testable if the system claims to serve in
+it, and it is long enough for a recovery. A kind of operation that had no success in a testable interval, but
+no long outage either, was hardly tested there. A pass names it (`gaps.py`).
 
 Each check returns a `SanityCheck`: whether it held, and what it observed. Times are nanoseconds.
 """
@@ -41,14 +41,18 @@ LATE = "late after"
 
 
 class Availability:
-    """The three checks of one run."""
+    """Computes a run's sanity checks that the system served during faults, after them, and without any."""
 
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
         self._testable = testable_intervals(facts)
 
     def during_faults(self) -> SanityCheck:
-        """A system that claims too little can't fail this check, so it also counts the claims."""
+        """Check that the system served in time during each fault under which it claims to serve.
+
+        A system that claims too little can't fail this check, so the result also counts the faults with such
+        a claim.
+        """
         facts = self._facts
         ends = {fault.id: fault.ended for fault in facts.faults if None not in (fault.began, fault.ended)}
 
@@ -66,7 +70,11 @@ class Availability:
         return self._check(DURING, counts, attrgetter("during"), tested)
 
     def after_faults(self) -> SanityCheck:
-        """A fault's recovery is tested in the first testable stretch after it."""
+        """Check that the system served again in time after each fault.
+
+        That is tested in the first interval after the fault in which the system claims to serve, and which is
+        long enough for a recovery.
+        """
         tested = {}
         for fault in self._facts.faults:
             cleared = FOREVER if fault.cleared is None else fault.cleared
@@ -82,7 +90,11 @@ class Availability:
         faults_of: Callable[[MissedClaim], Sequence[str]],
         tested: Mapping[str, Sequence[Interval]],
     ) -> SanityCheck:
-        """Return a check that lists by fault the kinds of operation that lapsed, and the longest lapse."""
+        """Return a sanity check that fails if an outage was longer than the system claims.
+
+        It lists by fault the kinds of operation that were not served, and gives the length of the longest
+        outage.
+        """
         observed: dict[str, Any] = dict(counts)
         missing = defaultdict[str, dict[str, None]](dict)
         late: dict[str, None] = {}
@@ -106,7 +118,7 @@ class Availability:
         )
 
     def _never_ok(self, intervals: Sequence[Interval]) -> set[str]:
-        """Return the functions that lack a success in one of some stretches."""
+        """Return the workload's functions that had no success in at least one of the given intervals."""
         tracks = self._facts.attempts.by_function
         return {
             f
@@ -116,10 +128,11 @@ class Availability:
         }
 
     def while_healthy(self) -> SanityCheck:
-        """Check that most operations were served without a fault: what hardly serves is hardly tested.
+        """Check that most operations were served while no fault was on. Otherwise little was tested.
 
-        An aborted operation counts as served if others were ok. A run too short for the claim to recover (a
-        cluster has to elect a leader first) is asked as a whole.
+        An aborted operation counts as served if others were ok. The time for a recovery is left out at the
+        start of each interval, since a cluster has to elect a leader first. A run without faults that is too
+        short for that is checked as a whole.
         """
         facts = self._facts
         spans = [
@@ -155,7 +168,7 @@ class Availability:
 
 
 def remarks_on_late_recoveries(facts: Facts, gates: Sequence[SanityCheck]) -> Iterator[str]:
-    """Name the recoveries that a long run has passed although they were late."""
+    """Yield a remark on the late recoveries that a run with many faults puts down to chance."""
     checks = (sanity_check for sanity_check in gates if sanity_check.gate in (DURING, AFTER))
     if late := [fault for sanity_check in checks for fault in sanity_check.observed.get(LATE, ())]:
         yield (
@@ -165,7 +178,7 @@ def remarks_on_late_recoveries(facts: Facts, gates: Sequence[SanityCheck]) -> It
 
 
 def remarks_on_slower_recoveries(facts: Facts, gates: Sequence[SanityCheck]) -> Iterator[str]:
-    """Give the usual cause if a long run began to miss its claim only after many faults."""
+    """Yield a hint on the usual cause if a system began to recover too slowly only after many faults."""
     if any(sanity_check.gate == AFTER and not sanity_check.held for sanity_check in gates):
         first = min(missed.interval.start for missed in missed_claims(facts) if missed.after)
         in_time = sum(fault.cleared is not None and fault.cleared < first for fault in facts.faults)

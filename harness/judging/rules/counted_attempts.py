@@ -1,8 +1,8 @@
 """Chooses the attempts whose shares of failures `rates.py` compares.
 
-An attempt is one operation of a client, sent through one node. A *track* holds the attempts of one node and
-kind of operation, in order. A *window* is a span of time in which the system must serve. Three kinds of
-failure are set aside, because a healthy system has them too:
+An attempt is one operation of a client, sent through one node. A track holds the attempts of one node and
+kind of operation, in order. A window is a span of time in which the system must serve. Three kinds of failure
+are set aside, because a healthy system has them too:
 
 - The node has never served that kind of operation, as a follower may not. That is no evidence either way.
 - The node has not served yet since a fault hit it (`back_at`). `service.py` is still waiting for it.
@@ -34,12 +34,15 @@ if TYPE_CHECKING:
 
 
 def has_failures(facts: Facts, window: Span, nodes: Collection[str]) -> bool:
-    """Return whether any attempt through `nodes` failed in a window. Most windows can be skipped this way."""
+    """Return whether any operation through `nodes` failed in a span. This is quick, and most have none."""
     return any(not attempt.served and attempt.node in nodes for attempt in facts.attempts.all.within(*window))
 
 
 def counted_in(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attempt]:
-    """Return the attempts through some nodes in a window, without the failures that are set aside."""
+    """Return the operations through some nodes in a span that count towards their rate of failures.
+
+    The failures that a healthy system has too are left out, such as those of a standby.
+    """
     counted: list[Attempt] = []
     for kind, tracks in facts.tracks.items():
         if not any(track.last_served(window.end) for track in tracks.values()):
@@ -96,10 +99,11 @@ def baseline_of(facts: Facts) -> list[Attempt]:
 
 
 def _without_standbys(facts: Facts, kind: str, by_node: dict[str, list[Attempt]]) -> Iterator[Attempt]:
-    """Leave out each series of failures during which as many other nodes served as ever do at once.
+    """Yield the attempts of each node, without the failures of a node that was only a standby at the time.
 
-    Say only a leader serves, so one node at a time. If n1 begins to refuse and n2 serves meanwhile, the role
-    has moved, and n1's failures are left out. If no other node serves meanwhile, they count.
+    A series of failures is left out if as many other nodes served meanwhile as ever do at once. Say only a
+    leader serves, so one node at a time. If n1 begins to refuse and n2 serves meanwhile, the role has moved,
+    and n1's failures are left out. If no other node serves meanwhile, they count.
     """
     all_attempts = [attempt for attempts in by_node.values() for attempt in attempts]
     if all(attempt.served for attempt in all_attempts):
@@ -143,7 +147,10 @@ def _span_between_successes(track: Track, failures: Sequence[Attempt]) -> Span:
 def _count_serving_peers(
     tracks: Mapping[str, Track], node: str, outage: Span, by_node: dict[str, list[Attempt]]
 ) -> int:
-    """Count the peers that served during a node's outage, and within the span of their attempts `by_node`."""
+    """Count the other nodes that served during a node's outage.
+
+    A peer's success counts only within the span of its attempts in `by_node`.
+    """
     count = 0
     for peer, attempts in by_node.items():
         if peer == node or not attempts:
@@ -157,7 +164,10 @@ def _count_serving_peers(
 
 
 def without_broken_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
-    """Leave out the keys that only fail while others work. The read-back says more of them (`keys.py`)."""
+    """Return the attempts without those on keys that always fail while other keys work.
+
+    `keys.py` judges such keys, by the reads and writes at the end of the run.
+    """
     by_key = defaultdict(list)
     for attempt in attempts:
         by_key[attempt.node, attempt.kind, repr(attempt.key)].append(attempt)

@@ -1,7 +1,7 @@
 """Tells of the outages of a run that was interrupted, so that a search can take them up.
 
 Nobody waited for their end, so none is proved. The usual rules are applied, and whatever they find becomes a
-*doubt*, which makes a run unknown (`conclusion/suspicions.py`).
+doubt, which makes a run unknown (`conclusion/suspicions.py`).
 """
 
 from __future__ import annotations
@@ -54,8 +54,8 @@ def _find_unfinished_outages(facts: Facts) -> Iterator[Doubt]:
     for view in facts.with_and_without_aborts:
         for outage in outages(view, whole_run, since=0):
             # The outage began when the last of its nodes stopped serving.
-            began = max(lapse.start for lapse in outage.by_node.values())
-            ended = max(lapse.end for lapse in outage.by_node.values())
+            began = max(of_node.start for of_node in outage.by_node.values())
+            ended = max(of_node.end for of_node in outage.by_node.values())
             time_without_faults = sum(_overlap(span, Span(began, ended)) for span in spans_without_faults)
             if time_without_faults > facts.recovery:
                 where = "" if outage.is_total else f" at {listed(sorted(outage.by_node))}"

@@ -10,16 +10,16 @@ blame. An `Excuse` turns a violation into a doubt, which makes the run unknown.
                             down, had a fault harmed one, or had the leader no client?
     excuse_for_crash_loop   a node keeps exiting: much the same questions as for silence
 
-A *harm* is what a fault did to a node's disk or membership. A node may stop, or refuse to serve, when its
-disk is full, failing or damaged, or when it was removed from its cluster. Once the node has served again, it
-has accepted what it found, and a later failure is its own. `hidden_damage` is the exception, for a process
-that may read a damaged file only later.
+A harm is what a fault did to a node's disk or membership. A node may stop, or refuse to serve, when its disk
+is full, failing or damaged, or when it was removed from its cluster. Once the node has served again, it has
+accepted what it found, and a later failure is its own. `hidden_damage` is the exception, for a process that
+may read a damaged file only later.
 
-A *starved* machine is a test machine that was overloaded. That explains only that something is slow. It does
+A starved machine is a test machine that was overloaded. That explains only that something is slow. It does
 not explain that nodes refuse at once, that one is silent while the others serve, or that a cluster is silent
 while another one beside it serves.
 
-A *life* is one process of a node. A *server* is an unmodified program, unlike a node that is written for
+An incarnation is one process of a node. A server is an unmodified program, unlike a node that is written for
 splitbrain. Times are nanoseconds since the run began.
 """
 
@@ -58,13 +58,13 @@ class Condition(Enum):
 
 
 LEFT_ON_DISK = (Condition.DAMAGED, Condition.WIPED)
-"""These outlast their fault. After any other, a new process finds a sound disk and has to start on it."""
+"""The conditions that outlast their fault. After any other, a new process has to start on a sound disk."""
 
 NOT_SKIPPED = Excuse(Cause.DID_NOT_SERVE, "less time has passed than --skip-idle allows")
 
 
 class Harm(NamedTuple):
-    """The condition into which one fault put one node, from `start` until the fault was `cleared`."""
+    """What one fault did to one node's disk or membership, from `start` until the fault was `cleared`."""
 
     fault: str
     node: str
@@ -91,7 +91,7 @@ def harms(facts: Facts) -> Sequence[Harm]:
 
 
 def _condition_after(action: Mapping[str, Any]) -> Condition | None:  # noqa: PLR0911  one for each condition
-    """Return the harm that one recorded action of a fault did, if any. The first case that fits decides."""
+    """Return what one recorded action of a fault did to a node's disk or membership, if anything."""
     match action:
         case {"action": "SetDisk", "full": True}:
             return Condition.FULL
@@ -113,11 +113,11 @@ def _condition_after(action: Mapping[str, Any]) -> Condition | None:  # noqa: PL
 
 
 def excuse_for_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Harm | None:
-    """Return the harm for which a process may have stopped deliberately, if there is one.
+    """Return the fault of its disk or membership for which a process may have stopped on purpose, if any.
 
-    The process must have met the harm, and must have ended no later than `SETTLE` after its node served
+    The process must have met that fault, and must have ended no later than `SETTLE` after its node served
     again. Say a disk is full from 10 s to 15 s, and the node serves again at 16 s. An exit at 12 s is
-    excused. An exit at 30 s is not. Only a removal that is `IN_DOUBT` covers any later exit.
+    allowed. An exit at 30 s is not. Only a removal that is `IN_DOUBT` covers any later exit.
     """
     for harm in harms(facts):
         if harm.node != node.name or incarnation.end < harm.start:
@@ -133,7 +133,10 @@ def excuse_for_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationReco
 
 
 def _has_met_harm(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord, harm: Harm) -> bool:
-    """Return whether a process that was still running when a harm began, or started later, suffered it."""
+    """Return whether a process was affected by a fault of its node's disk or membership.
+
+    The process must have been running when that fault began, or have started later.
+    """
     if harm.condition in LEFT_ON_DISK:
         # A node that is written for splitbrain is tested for coping with damage. Only a server may stop.
         return node.is_server and incarnation.started <= _time_of_serving_again(facts, node, harm.cleared)
@@ -169,7 +172,11 @@ def hidden_damage(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
 
 
 def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
-    """Return an excuse if most of some errors were the adapter's own, or if they may be rightful aborts."""
+    """Return why some failed operations may not be the system's fault, or None.
+
+    That is so if most errors came from the adapter's own code, if most requests were never sent, or if a
+    healthy system may have had reason to abort them.
+    """
     mistakes = [attempt for attempt in refusals if attempt.is_adapters_mistake]
     if 2 * len(mistakes) > len(refusals):
         return Excuse(Cause.SET_UP, str(mistakes[-1].error).removesuffix("."))
@@ -188,14 +195,14 @@ def excuse_for_errors(refusals: Sequence[Attempt]) -> Excuse | None:
 
 
 def starvation(facts: Facts) -> Excuse | None:
-    """Return the excuse that everything which is late has on a starved machine."""
+    """Return an excuse for anything that was late if the test machine was overloaded, and otherwise None."""
     if facts.ending.starved:
         return Excuse(Cause.BUSY_MACHINE, f"the test machine was overloaded ({facts.ending.starved})")
     return None
 
 
 def _may_be_slowness(facts: Facts, refusals: Sequence[Attempt]) -> bool:
-    """Return whether a starved machine can have caused some failures."""
+    """Return whether an overloaded test machine can have caused some failures."""
     is_a_node_starting = any(map(_has_not_come_up, facts.nodes.values()))
     if not refusals or is_a_node_starting:
         return True
@@ -239,7 +246,10 @@ def _others_keep_serving(facts: Facts, refusals: Sequence[Attempt], outage: Span
 
 
 def _are_steady(answers: Sequence[Attempt], among: Sequence[Attempt], outage: Span) -> bool:
-    """Return whether the answers are most of some attempts, and fall into each equal part of an outage."""
+    """Return whether `answers` are more than half of the attempts `among`, and are spread over an outage.
+
+    Each of `PARTS_OF_AN_OUTAGE` equal parts of the outage must have one.
+    """
     length = outage.end - outage.start + 1
     parts = {(answer.invoked - outage.start) * PARTS_OF_AN_OUTAGE // length for answer in answers}
     return len(parts) == PARTS_OF_AN_OUTAGE and 2 * len(answers) > len(among)
@@ -284,7 +294,7 @@ def unasked_leader(facts: Facts) -> Excuse | None:
 
 
 def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | None:
-    """Return why a node may keep exiting. A starved machine is no reason while the others serve."""
+    """Return why a node may keep exiting. An overloaded machine is no reason while the others serve."""
     attempts = [
         attempt for attempt in facts.attempts.all.within(facts.horizon, facts.now) if attempt.node != node
     ]
@@ -296,7 +306,7 @@ def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | Non
 
 
 def _excuse_other_than_starvation(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
-    """Return any excuse for silence other than a starved machine."""
+    """Return why nodes may fail to serve through no fault of their own, apart from an overloaded machine."""
     if error := next(chain(facts.errors, _unfinished_faults(facts)), None):
         return Excuse(Cause.HARNESS_ERROR, f"the run itself had an error ({str(error).removesuffix('.')})")
     if down := sorted(name for name, node in facts.nodes.items() if node.is_down and name not in nodes):
@@ -305,7 +315,10 @@ def _excuse_other_than_starvation(facts: Facts, last_worked: int, nodes: Collect
 
 
 def excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> Excuse | None:
-    """Return the excuse that a fault's lasting effect gives. Without `nodes`, the whole system is silent."""
+    """Return an excuse if a lasting effect of a fault, such as a damaged disk, may keep nodes from serving.
+
+    `nodes` are those that don't serve. If it is empty, the whole system doesn't.
+    """
     is_whole_system = not nodes
     if not is_whole_system:
         for fault in facts.faults:

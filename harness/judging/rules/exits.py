@@ -1,7 +1,7 @@
 """Judges each exit of a process. Whether a server that is restarted then stays up is for `staying_up.py`.
 
-A *life* is one process of a node, from its start to its exit. A *crash* and an *outage* are violations, a
-*doubt* makes the run unknown, and a *remark* changes no verdict. The first row that fits an exit decides:
+A crash and an outage are violations, a doubt makes the run unknown, and a remark changes no verdict. The
+first row that fits an exit decides:
 
     the process                                         ruling
     was killed by a fault, or stopped when asked        nothing to say
@@ -15,10 +15,10 @@ A *life* is one process of a node, from its start to its exit. A *crash* and an 
     ended in any other way                              a crash
 
 Three tests of `agent/exits.py` tell how badly a process ended. Each includes the one before it, and the
-better the excuse, the worse an exit may be:
+better the reason to stop, the worse an exit may be:
 
 - `is_fatal_signal`: SIGSEGV, SIGBUS, SIGILL or SIGFPE. Not even a restart policy covers these.
-- `is_crash`: also what the log shows to be a programming error. No damaged disk excuses these.
+- `is_crash`: also what the log shows to be a programming error. Not even a damaged disk allows these.
 - `is_unclean_stop`: also an abort, a panic or an exception. A program may give up in these ways on a damaged
   disk, but not when it is only asked to stop.
 
@@ -60,26 +60,25 @@ REASON_CHARACTERS = 200
 
 @dataclass
 class Rulings:
-    """What the exits of a run come to."""
+    """The result of judging a run's exits: the violations and doubts, and the exits that were allowed."""
 
     objections: list[Objection] = field(default_factory=list)
     allowed: dict[str, list[IncarnationRecord]] = field(default_factory=lambda: defaultdict(list))
-    """The exits that are no violations and deserve a remark, by what it says."""
+    """The exits that are no violations but deserve a remark, by the text of that remark."""
 
     @property
     def remarks(self) -> list[str]:
         """A sentence for each node and reason, with the last such exit."""
         remarks = []
-        for what, lives in self.allowed.items():
-            times = f"{len(lives):,} times, last " if len(lives) > 1 else ""
-            remarks.append(
-                f"{what}, which is not a violation ({times}{lives[-1].status}){_last_words(lives[-1])}."
-            )
+        for what, incarnations in self.allowed.items():
+            times = f"{len(incarnations):,} times, last " if len(incarnations) > 1 else ""
+            last = incarnations[-1]
+            remarks.append(f"{what}, which is not a violation ({times}{last.status}){_last_words(last)}.")
         return remarks
 
 
 def judge_exits(facts: Facts, since: int = -FOREVER) -> Rulings:
-    """Rule on each process of a node that has ended since some time, in order, and on all their children."""
+    """Judge the exit of each process that has ended since some time, and the crashes of child processes."""
     rulings = Rulings()
     ended = [
         (incarnation, node)
@@ -107,7 +106,10 @@ def _judge_children(facts: Facts, rulings: Rulings) -> None:
 
 
 def _judge_children_of(node: NodeRecord, rulings: Rulings) -> None:
-    """Object to the first crash among a node's children. Stop after the life in which it happened."""
+    """Add to `rulings` a violation for the first crash among a node's child processes.
+
+    The node's later processes are then not looked at.
+    """
     # Some programs try at each start, in a child, which instructions the processor has.
     probes = {
         child.status
@@ -133,7 +135,7 @@ def _judge_children_of(node: NodeRecord, rulings: Rulings) -> None:
 
 
 def crashes(facts: Facts) -> list[NodeExited]:
-    """Return the exits that are crashes, for the properties that ask."""
+    """Return the exits that count as crashes, which properties see as `Run.exits`."""
     return [
         NodeExited(objection.evidence["node"], objection.evidence["status"], objection.evidence["log"])
         for objection in judge_exits(facts).objections
@@ -142,7 +144,7 @@ def crashes(facts: Facts) -> list[NodeExited]:
 
 
 def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str | None:  # noqa: PLR0911  a case for each exception
-    """Return an objection to an exit, or what to remark on it, or None if there is nothing to say."""
+    """Judge one exit: return a violation or a doubt, or the text of a remark, or None if it is fine."""
     has_stopped_when_asked = incarnation.asked == STOP and incarnation.obeyed
     if incarnation.asked == KILL or has_stopped_when_asked:
         return None
@@ -160,7 +162,8 @@ def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
         return None  # `staying_up.py` sees whether that goes on
     if incarnation.overdue:
         return _rule_on_overdue_start(facts, node, incarnation)
-    # `error` names a failed call or a signal that we did not send. Without a harm, this machine did it.
+    # `error` names a failed call or a signal that we did not send. Unless a fault explains it, this machine
+    # did it.
     if incarnation.error and not harm:
         return Doubt(Cause.HARNESS_ERROR, incarnation.error)
     if never_worked(facts, node, incarnation):
@@ -180,7 +183,10 @@ def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> 
 
 
 def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str:
-    """Rule on a deliberate stop. Only what has certainly happened to the node can make that a pass."""
+    """Judge a process that stopped on purpose after a fault of its disk or its membership.
+
+    That is allowed only if the fault has certainly happened, unlike a request for removal that got no answer.
+    """
     if harm.condition is not Condition.IN_DOUBT:
         return f"stopped {harm.condition.value}"
     violation = crash(node.name, incarnation.status, incarnation.log, incarnation.end)

@@ -1,16 +1,16 @@
 """`Facts`: all that the rules know of a run, at its end or while it goes on.
 
 The fields are what was recorded: the clients' attempts, the faults, and the processes of each node. The
-properties derive what several rules need, above all the spans without a fault, and the *patience*: how long
-the system may fail to serve before that is a violation. Times are nanoseconds since the run began.
+properties derive what several rules need, above all the spans without a fault, and the liveness timeout: how
+long the system may fail to serve before that is a violation. Times are nanoseconds since the run began.
 
-For example, a run of 40 s has one fault. Its injection starts at 10 s, and it is *cleared* (fully undone) at
+For example, a run of 40 s has one fault. Its injection starts at 10 s, and it is cleared (fully undone) at
 15 s. The system claims to recover in 2 s.
 
-    quiet           0 to 10 s (`before_faults`), and 15 to 40 s (`after_faults`)
-    recovery        2 s
-    patience        6 s in simulation, and 12 s on real processes (`thresholds.py`)
-    horizon         15 s: patience counts from here. With `--skip-idle` it is later by the time granted
+    quiet              0 to 10 s (`before_faults`), and 15 to 40 s (`after_faults`)
+    recovery           2 s
+    liveness_timeout   6 s in simulation, and 12 s on real processes (`thresholds.py`)
+    horizon            15 s: that timeout counts from here. With `--skip-idle` it is later by the time granted
 
 `ending` says when the run's phases began. For example, `ending.final` is the start of the final operations.
 """
@@ -42,7 +42,7 @@ Arguments = TypeVarTuple("Arguments")
 Result = TypeVar("Result")
 
 HEALTH = "health"
-"""The function of a container's health check."""
+"""The name (`f`) of the operation that runs a container's health check."""
 LOAD = "load"
 """The workload and the function of `--load`. One operation is a whole run of the user's command."""
 
@@ -55,12 +55,12 @@ class Span(NamedTuple):
 
 
 class Timing(NamedTuple):
-    """How far a run's clock can be trusted. It is all that the rules know of the backend."""
+    """How far a run's clock can be trusted. The rules know nothing else about the backend."""
 
     is_exact: bool
     """Whether nothing but the run itself can have delayed a node, a message or a client."""
     liveness_timeout: Callable[[float], int]
-    """From the seconds in which a system claims to recover, the nanoseconds for which it may not serve."""
+    """Takes a system's `recovery` in seconds, and returns after how many nanoseconds an outage is proved."""
 
 
 EXACT = Timing(is_exact=True, liveness_timeout=simulated_liveness_timeout)
@@ -69,7 +69,7 @@ MEASURED = Timing(is_exact=False, liveness_timeout=real_liveness_timeout)
 
 @dataclass(frozen=True, kw_only=True)
 class Facts:
-    """A run up to `now`, with what its system claims."""
+    """What has happened in a run up to `now`, and what its system claims. The rules judge only this."""
 
     system: type[System]
     members: Sequence[Member]
@@ -123,7 +123,7 @@ class Facts:
 
     @property
     def claims_to_serve(self) -> bool:
-        """Whether silence says anything about the system."""
+        """Whether the system has to answer in this run, so that an outage can count against it."""
         return claims_to_serve(self.system) and not self.is_safety_only
 
     @property
@@ -143,7 +143,7 @@ class Facts:
 
     @property
     def time_to_recover(self) -> int:
-        """The time that it has for that in this run: `recovery`, and what `--skip-idle` grants."""
+        """The time that the system has to recover in this run: `recovery`, plus what `--skip-idle` grants."""
         return self.recovery + self.skip_idle
 
     @property
@@ -162,7 +162,7 @@ class Facts:
 
     @property
     def longest_liveness_timeout(self) -> int:
-        """The patience with the node that is slowest to start."""
+        """The longest time for which any one node may fail to serve: that of the slowest to start."""
         return max(map(self.liveness_timeout_of, self.nodes), default=self.liveness_timeout)
 
     # Faults.
@@ -173,7 +173,7 @@ class Facts:
 
     @cached_property
     def disturbances(self) -> Sequence[FaultRecord]:
-        """The faults, whether they were planned or not. Service depends on these."""
+        """All faults, including a simulation's crash points and slow network, which are not in the plan."""
         return [*self.faults, *self.unplanned] if self.unplanned else self.faults
 
     @cached_property
@@ -204,7 +204,7 @@ class Facts:
 
     @cached_property
     def ended_faults(self) -> list[FaultRecord]:
-        """The faults that have ended, in that order."""
+        """The faults that have ended, in the order of their ends."""
         ended = (fault for fault in self.disturbances if fault.ended is not None)
         return sorted(ended, key=attrgetter("ended"))
 
@@ -220,7 +220,7 @@ class Facts:
 
     @property
     def before_faults(self) -> Span:
-        """The span that shows how the system behaves when it is left alone."""
+        """The span before the first fault, which shows how the system behaves when it is left alone."""
         if self.ending.final is not None:
             return Span(0, min(self.quiet[0].end, self.ending.final))
         return self.quiet[0]
@@ -232,7 +232,10 @@ class Facts:
 
     @property
     def horizon(self) -> int:
-        """The time from which patience counts. No idle time is skipped after it, so waits are real."""
+        """The time from which the liveness timeout counts: the end of the last fault, plus `skip_idle`.
+
+        No idle time is skipped after that, so waits are real.
+        """
         return self.quiet[-1].start + self.skip_idle
 
     # Work.
@@ -245,7 +248,10 @@ class Facts:
 
     @property
     def with_and_without_aborts(self) -> list[Facts]:
-        """These facts, and then the same with aborts as refusals: a node has to answer, and also commit."""
+        """These facts, and then a copy in which aborted writes count as refused, if there were any.
+
+        Rules are applied to both, because a node has to answer, and also to commit.
+        """
         if self.attempts.needing_commits is None:
             return [self]
         return [self, replace(self, attempts=self.attempts.needing_commits)]
@@ -262,7 +268,10 @@ class Facts:
 
 
 def once_for_facts(function: Callable[[Facts, *Arguments], Result]) -> Callable[[Facts, *Arguments], Result]:
-    """Keep the results of a function that goes through a whole run, and that rules call for each fault."""
+    """Cache a function's results in the `Facts` that are its first argument.
+
+    This is for functions that go through a whole run, and that rules call for each fault.
+    """
 
     @wraps(function)
     def memoized(facts: Facts, /, *arguments: *Arguments) -> Result:
@@ -275,5 +284,5 @@ def once_for_facts(function: Callable[[Facts, *Arguments], Result]) -> Callable[
 
 
 def claims_to_serve(system: type[System]) -> bool:
-    """Return whether silence says anything about a system. A test command, say, may run for minutes."""
+    """Return whether a system is expected to answer in time. A test command, say, may run for minutes."""
     return "served-after-faults" not in system.skipped_gates or system.workloads == (LOAD,)

@@ -1,13 +1,13 @@
-"""Accounts for the kinds of operation that a sanity check did not see, and excused.
+"""Accounts for the kinds of operation that a sanity check did not see, although it holds.
 
-A sanity check is a `SanityCheck`: a condition without which a pass would mean nothing.
+A sanity check is a condition without which a pass would mean nothing.
 
-A *gap* is a span, such as one fault, that lacks a kind of operation. The runner asks the workload to send
+A gap is a span, such as one fault, that lacks a kind of operation. The runner asks the workload to send
 every kind under each fault (`runner/every_kind.py`). That can fail: all clients may be waiting for answers,
 the rate may be low, or the workload may ignore the request. The run has then not tested that kind there. So a
 sanity check that holds stores its gaps (`with_gaps`), and a pass names them (`remarks_on_gaps`).
 
-A gap, say of deletes, is excused as follows:
+A gap, say of deletes, is allowed as follows:
 
 - If no client sent a delete there. But a run in which no kill at all met a delete has tested too little,
   unless it had so few operations that chance does that once in 100 times.
@@ -34,11 +34,11 @@ WHOLE_RUN = "the whole run"
 GAPS_SHOWN = 3
 CLAUSES = {
     "operations-completed": "no {kinds} succeeded in {span}",
-    "served-after-faults": "no {kinds} succeeded in the stretch after {span}",
+    "served-after-faults": "no {kinds} succeeded in the interval after {span}",
     "served-during-faults": "no {kinds} succeeded during {span}",
     "attempted-during-faults": "no {kinds} was tried during {span}",
 }
-"""How to word a gap, by the name of its sanity check. The gaps that leave most untested come first."""
+"""The wording for kinds of operation that were not seen, by sanity check, the most serious first."""
 
 
 def without_any(counts: Mapping[str, int]) -> set[str]:
@@ -54,7 +54,7 @@ def sanity_check_with(name: str, counts: Mapping[str, Any], missing: Mapping[str
 
 
 def with_gaps(sanity_check: SanityCheck, absent: Mapping[str, set[str]]) -> SanityCheck:
-    """Add the kinds that each span lacked to the observations of a check that holds all the same."""
+    """Record in a sanity check that holds which kinds of operation were `absent` under which fault."""
     gaps = {span: sorted(kinds) for span, kinds in absent.items() if kinds}
     if not (gaps and sanity_check.held):
         return sanity_check
@@ -71,15 +71,15 @@ class _Gap(NamedTuple):
 
     @property
     def is_minor(self) -> bool:
-        """Whether it only says that some kinds were not tried during a single fault."""
+        """Whether this gap only says that some kinds of operation were not tried during a single fault."""
         return self.check == "attempted-during-faults" and not self.span.startswith("any ")
 
 
 def remarks_on_gaps(gates: Sequence[SanityCheck], faults: Sequence[FaultRecord] = ()) -> list[str]:
-    """Name the first gaps of a run, and count the others.
+    """Return a remark on the kinds of operation that were not tested under some fault, if there are any.
 
-    If the only gaps are kinds that were not tried during single faults, the remark is an `Aside`, which a
-    pass shows only with `--verbose`.
+    It names the first few such gaps, and counts the others. If all are kinds that were not tried during
+    single faults, the remark is an `Aside`, which a pass shows only with `--verbose`.
     """
     gaps = list(_read_gaps(gates))
     if not gaps:
@@ -99,10 +99,10 @@ def remarks_on_gaps(gates: Sequence[SanityCheck], faults: Sequence[FaultRecord] 
     return [Aside(remark) if all(gap.is_minor for gap in gaps) else remark]
 
 
-def _read_gaps(gates: Sequence[SanityCheck]) -> Iterator[_Gap]:
-    """Yield the gaps that `with_gaps` has stored, in the order of `CLAUSES`."""
+def _read_gaps(sanity_checks: Sequence[SanityCheck]) -> Iterator[_Gap]:
+    """Yield the kinds of operation that each sanity check did not see, as stored by `with_gaps`."""
     for check in CLAUSES:
-        for sanity_check in gates:
+        for sanity_check in sanity_checks:
             if sanity_check.gate == check:
                 for span, kinds in sanity_check.observed.get(BY_CHANCE, {}).items():
                     yield _Gap(check, span, kinds)

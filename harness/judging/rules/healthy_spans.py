@@ -16,14 +16,14 @@ members with the same neighbours. Say three nodes need a majority, and only the 
     outsiders are tolerated   {n1, n2} and {n2, n3} are healthy, so the system must serve
     they are not              no two nodes have the same neighbours, so the system need not serve
 
-An outsider whose messages arrive late or in part (over *strained* links) rules out a liveness violation. A
-leader in that position is not deposed, since it is still heard, and serves as slowly as its links allow. For
-example, with a sixth of a second each way and one entry at a time, it stays leader while all requests time
-out.
+An outsider whose messages arrive late or in part (over links that are `strained`) rules out a liveness
+violation. A leader in that position is not deposed, since it is still heard, and serves as slowly as its
+links allow. For example, with a sixth of a second each way and one entry at a time, it stays leader while all
+requests time out.
 
-A `Reach` is the reachability from one time on: the nodes that are *silent* (down or paused), and the directed
-links that are *impaired* (cut or strained). All clients together are one end of a link, `CLIENTS`. A
-simulation knows reachability for certain. On real nodes it is derived from the faults.
+A `Reach` is the reachability from one time on: the nodes that are silent (down or paused), and the directed
+links that are impaired (cut or strained). All clients together are one end of a link, `CLIENTS`. A simulation
+knows reachability for certain. On real nodes it is derived from the faults.
 """
 
 from __future__ import annotations
@@ -169,9 +169,9 @@ def healthy_spans(
 def _intervals(
     reaches: Sequence[Reach], serving: Serving, ended: int
 ) -> Iterator[tuple[int, int, frozenset[str]]]:
-    """Yield the maximal stretches in which some set of members serves, each with that set.
+    """Yield the longest intervals in which some set of members serves, each with that set.
 
-    When a member drops out, the stretch continues if the remaining members still serve. Say three nodes need
+    When a member drops out, the interval continues if the remaining members still serve. Say three nodes need
     a majority, n3 is down from 5 s to 6 s, and n1 goes down at 8 s. Then {n1, n2} serves from 0 s to 8 s, and
     {n2, n3} from 6 s on.
     """
@@ -191,7 +191,7 @@ def _intervals(
 
 
 def _largest(sets: dict[frozenset[str], int]) -> dict[frozenset[str], int]:
-    """Leave out each set that lies within another one which began no later."""
+    """Given sets of members with their start times, drop each that is part of one which began no later."""
     return {
         names: start
         for names, start in sets.items()

@@ -1,8 +1,8 @@
 """Decides which faults tested something, and names what a run has left untested.
 
 A kill of a server that had not begun to work shows nothing about the system. So `misses` asks of each fault
-whether one of the servers that it hit was at work by then. A *server* is an unmodified program; nodes that
-are written for splitbrain say when they are ready, and are not asked. A server is at work if:
+whether one of the servers that it hit was at work by then. A server is an unmodified program; nodes that are
+written for splitbrain say when they are ready, and are not asked. A server is at work if:
 
     it is a worker of a job queue         its current process has ended a job
     it has no port and no health check    it has stayed up for `SETTLE` (two seconds)
@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 @once_for_facts
 def misses(facts: Facts) -> dict[str, str]:
-    """Return why each fault that found none of its servers at work tested nothing, by its id."""
+    """Return, by id, the faults that hit only servers which were not yet working, each with a sentence."""
     if facts.strikes_messages:  # each fault waited for a message of its node, so that node was at work
         return {}
     reasons = {}
@@ -50,19 +50,19 @@ def misses(facts: Facts) -> dict[str, str]:
 
 
 def _was_working(facts: Facts, node: NodeRecord, fault: FaultRecord, time: int) -> bool:
-    """Return whether a server was at work when a fault hit it at `time`. A life is one of its processes."""
-    lives = node.lives[: bisect_right(node.lives, time, key=lambda incarnation: incarnation.started)]
-    if not lives or (lives[-1].finished and lives[-1].end <= time):
+    """Return whether a server had begun to do its work when a fault hit it at `time`."""
+    incarnations = node.lives[: bisect_right(node.lives, time, key=lambda incarnation: incarnation.started)]
+    if not incarnations or (incarnations[-1].finished and incarnations[-1].end <= time):
         return False
     if node.name in facts.jobs:
         # A fault that leaves the worker running can meet its work at any time until it ends.
         until = time if node.name in fault.silent else fault.ended or time
-        worked = facts.first_work(node.name, lives[-1].started)
+        worked = facts.first_work(node.name, incarnations[-1].started)
         return worked is not None and worked <= until
     if node.up_when == "running":  # only its running process shows that it is up
         return any(
             incarnation.up is not None and min(incarnation.end, time) - incarnation.up >= SETTLE
-            for incarnation in lives
+            for incarnation in incarnations
         )
     # A standby or a database behind a gateway works when the system does.
     served = facts.attempts.all.first_served()
@@ -104,7 +104,7 @@ def only_killed(faults: Iterable[FaultRecord]) -> str:
 
 
 def members_at_work(facts: Facts) -> list[Member]:
-    """Return the members but for those that have finished their job, and the node of a load command."""
+    """Return the members, without one-off jobs that have finished, and without the node of `--load`."""
     not_at_work = {name for name, node in facts.nodes.items() if node.has_finished}
     not_at_work.update(facts.tracks.get(LOAD, ()) if facts.has_load_command else ())
     return [member for member in facts.members if member.name not in not_at_work]

@@ -5,8 +5,8 @@ silent. Then come whole nodes, single keys, rates of failure and short stalls, e
 found a violation. The objections of a rule become one `CheckResult`: false if there is a violation among
 them, and unknown if there are only doubts.
 
-A `SanityCheck` is a sanity check: a condition without which a pass would mean nothing. A *running system* is
-one that somebody else has started, so that only its clients see what happens. It has some rules of its own
+A sanity check is a condition without which a pass would mean nothing. A running system is one that somebody
+else has started, so that only its clients see what happens. It has some rules of its own
 (`parts.running_rules`).
 """
 
@@ -54,7 +54,7 @@ VIOLATIONS_SHOWN = 10
 
 @dataclass(frozen=True)
 class Judgement:
-    """The parts of a run's verdict. `verdict.conclude` makes one of them."""
+    """The checks, sanity checks and remarks of a run, from which `verdict.conclude` makes its verdict."""
 
     checks: list[CheckResult]
     gates: list[SanityCheck]
@@ -78,47 +78,58 @@ def judge_facts(
     exits = judge_exits(facts)
     checks = _with_crashes(facts, checks, exits.objections, interrupted=interrupted)
 
-    gates = sanity_checks(facts, notes or {})
+    all_sanity_checks = sanity_checks(facts, notes or {})
     if interrupted:
         checks += _check_interrupted_run(facts, checks)
     else:
         cut = facts.ending.cut
-        gates.append(SanityCheck("final-phase-completed", held=not cut, observed=cut or "to its end"))
+        all_sanity_checks.append(
+            SanityCheck("final-phase-completed", held=not cut, observed=cut or "to its end")
+        )
         is_silence_explained = any(
             check.checker in EXPLAINING_SILENCE and check.valid is False for check in checks
         )
         if not is_silence_explained:
             checks += _check_recovery(facts, checks)
-    gates += final_reads_answered(facts)
-    gates = [sanity_check for sanity_check in gates if sanity_check.gate not in facts.system.skipped_gates]
+    all_sanity_checks += final_reads_answered(facts)
+    all_sanity_checks = [
+        sanity_check
+        for sanity_check in all_sanity_checks
+        if sanity_check.gate not in facts.system.skipped_gates
+    ]
 
-    remarks = [*exits.remarks, *_collect_remarks(facts, checks, gates, interrupted=interrupted)]
-    return Judgement(checks, gates, remarks, facts)
+    remarks = [*exits.remarks, *_collect_remarks(facts, checks, all_sanity_checks, interrupted=interrupted)]
+    return Judgement(checks, all_sanity_checks, remarks, facts)
 
 
 def _collect_remarks(
-    facts: Facts, checks: list[CheckResult], gates: list[SanityCheck], *, interrupted: bool
+    facts: Facts, checks: list[CheckResult], all_sanity_checks: list[SanityCheck], *, interrupted: bool
 ) -> list[str]:
-    """Return the remarks that suit the verdict. The nearer a run is to a pass, the more it has to explain."""
-    remarks = remarks_on_faults(gates)
+    """Return the rules' remarks on a run. Those on what was not tested are left out if it has failed."""
+    remarks = remarks_on_faults(all_sanity_checks)
     if facts.is_running_system:
-        remarks += parts.running_rules.remarks_on_limits(facts, checks, gates)
+        remarks += parts.running_rules.remarks_on_limits(facts, checks, all_sanity_checks)
     if not any(check.valid is False for check in checks):
-        remarks += remarks_on_default_claims(facts, checks, gates)
-        remarks += remarks_on_slower_recoveries(facts, gates)
-        remarks += [*remarks_on_what_was_not_tested(facts), *_remarks_on_the_machine(facts, gates)]
-    passes = all(check.valid is True for check in checks) and all(sanity_check.held for sanity_check in gates)
+        remarks += remarks_on_default_claims(facts, checks, all_sanity_checks)
+        remarks += remarks_on_slower_recoveries(facts, all_sanity_checks)
+        remarks += [
+            *remarks_on_what_was_not_tested(facts),
+            *_remarks_on_the_machine(facts, all_sanity_checks),
+        ]
+    passes = all(check.valid is True for check in checks) and all(
+        sanity_check.held for sanity_check in all_sanity_checks
+    )
     if passes and not interrupted:  # in an interrupted run, failures may just not have been judged yet
         remarks += remarks_on_excused_failures(facts)
-        remarks += remarks_on_late_recoveries(facts, gates)
-        remarks += remarks_on_gaps(gates, facts.faults)
+        remarks += remarks_on_late_recoveries(facts, all_sanity_checks)
+        remarks += remarks_on_gaps(all_sanity_checks, facts.faults)
     return remarks
 
 
 def _with_crashes(
     facts: Facts, checks: Sequence[CheckResult], exits: Sequence[Objection], *, interrupted: bool
 ) -> list[CheckResult]:
-    """Add the check of the exits. Liveness comes after it, since a crash explains a stall."""
+    """Add the check `crash` to the checks. That of liveness goes last, since a crash explains a stall."""
     objections = list(exits)
     if not interrupted and not any(isinstance(objection, Violation) for objection in exits):
         objections += judge_staying_up(facts, stay_up_time(facts))
@@ -132,14 +143,14 @@ def _with_crashes(
     ]
 
 
-def _remarks_on_the_machine(facts: Facts, gates: Sequence[SanityCheck]) -> list[str]:
-    if not facts.ending.busy or all(sanity_check.held for sanity_check in gates):
+def _remarks_on_the_machine(facts: Facts, all_sanity_checks: Sequence[SanityCheck]) -> list[str]:
+    if not facts.ending.busy or all(sanity_check.held for sanity_check in all_sanity_checks):
         return []
     return [f"This may be due to the machine, and not to the system: {facts.ending.busy}."]
 
 
 def _check_recovery(facts: Facts, checked: Sequence[CheckResult]) -> list[CheckResult]:
-    """Return the checks of what has to work after the faults, if they did not pass."""
+    """Judge whether nodes, workers and keys work again after the faults. Return only what did not pass."""
     service = judge_service(facts)
     if not service and facts.is_running_system:
         service = [*parts.running_rules.judge_endpoints(facts)]
@@ -176,7 +187,10 @@ def _result_of(name: str, method: str, objections: Iterable[Objection], otherwis
 
 
 def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
-    """Make a late job or health check unknown, if a silent node would be excused, as on a starved machine."""
+    """Turn the violation of a late job or health check into a doubt, if there is an excuse for lateness.
+
+    The excuses are those of a node that doesn't serve, such as an overloaded machine.
+    """
     if check.checker not in RESTING_ON_SILENCE or not check.violations:
         return check
     last_job = max((ends[-1] for ends in facts.jobs.values()), default=0)

@@ -8,15 +8,17 @@ A node that serves other keys must serve this one, unless the cluster divides it
 one node will do.
 
 A refused key is a violation (UNREADABLE or UNWRITABLE) if a node refused it at least `MIN_REFUSALS` times,
-over the whole *patience* (the time for which a system may fail to serve), and still served other keys after
-that. With less evidence, or with an excuse, it is a doubt, which makes the run unknown.
+over the whole liveness timeout (the time for which a system may fail to serve), and still served other keys
+after that. With less evidence, or with an excuse, it is a doubt, which makes the run unknown.
 
-A shrunk run only replays a list of operations, and has no such *read-back*. There the last failures of each
-key are judged instead. No client has insisted on the key, so those count only if they prove a violation.
+A shrunk run only replays a list of operations, and has no such final reads and writes. There the last
+failures of each key are judged instead. No client has insisted on the key, so those count only if they prove
+a violation.
 
 `facts.ending` has the times of these phases: from `healed` on all faults were over, and at `read_back` the
-read-back began. Patience counts from `facts.horizon`: the end of the last fault, plus any time that
-`--skip-idle` grants. `final_reads_answered` is the sanity check that the final reads took place.
+final reads and writes began. The liveness timeout counts from `facts.horizon`: the end of the last fault,
+plus any time that `--skip-idle` grants. `final_reads_answered` is the sanity check that the final reads took
+place.
 """
 
 from __future__ import annotations
@@ -88,7 +90,10 @@ def _last_attempts_on_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
 
 
 def _judge_last_attempts(facts: Facts, final: Sequence[Attempt]) -> Iterator[Objection]:
-    """Yield an objection for each key and kind of operation that some node refused among the `final` ones."""
+    """Yield a violation or a doubt for each key and kind of operation that a node refused at the end.
+
+    `final` has the last attempts of the run.
+    """
     final = [attempt for attempt in final if attempt.served or attempt.node not in facts.dead]
     if all(attempt.served for attempt in final):
         return
@@ -132,7 +137,7 @@ def _count_redirections(facts: Facts, kind: str) -> int:
 
 
 def _refusals_of_only_this_key(facts: Facts, attempts: Sequence[Attempt]) -> dict[str, list[Attempt]]:
-    """Return the attempts on a key of each node that refused them all, while it served other keys."""
+    """Return, by node, the failed attempts on one key at nodes that served other keys but never this one."""
     refusing = {}
     for node in sorted({attempt.node for attempt in attempts}):
         at_node = [attempt for attempt in attempts if attempt.node == node]
@@ -142,7 +147,7 @@ def _refusals_of_only_this_key(facts: Facts, attempts: Sequence[Attempt]) -> dic
 
 
 def _refusals_while_serving(facts: Facts, attempts: Sequence[Attempt]) -> list[Attempt]:
-    """Return those of one node's attempts on a key that count against the key, and not the whole node."""
+    """Return a node's failed attempts on one key, if it served other keys meanwhile and never this one."""
     first = attempts[0]
     on_other_key = facts.attempts.by_kind[first.kind][first.node].first_served(first.invoked)
     if on_other_key is None or any(attempt.served for attempt in attempts):
@@ -158,7 +163,7 @@ def _refusals_while_serving(facts: Facts, attempts: Sequence[Attempt]) -> list[A
 def _judge_key(
     facts: Facts, refusing: Mapping[str, Sequence[Attempt]], history: Sequence[Attempt], *, is_served: bool
 ) -> Iterator[Objection]:
-    """Yield the objection to one key, if there is one.
+    """Yield a violation or a doubt for a key that nodes refuse, unless the key may simply not exist.
 
     `refusing` has the failed attempts of each node that refused the key, and `history` all attempts on the
     key in the whole run. `is_served` says whether another node served it at the end.
@@ -203,7 +208,7 @@ def _may_not_exist(
     `earlier` are the attempts on the key before `refusal`, and `written` is their last acknowledged write.
     """
     if written is None:
-        # That doesn't excuse a refused write, since a store that took other new keys has to take this one.
+        # That doesn't explain a refused write, since a store that took other new keys has to take this one.
         return refusal.kind not in WRITES
     needs_the_key = refusal.kind == "delete" or refusal.kind not in CHANGES
     return needs_the_key and not is_served and _may_be_deleted(earlier, written)
@@ -234,13 +239,13 @@ def _describe_refusals(refusals: Sequence[Attempt], through: str, error: str, *,
     first, last = refusals[0], refusals[-1]
     verb = VERBS.get(first.f, "written") if first.kind in CHANGES else "read"
     if is_new_key:
-        claim = f"The new key {name_of_key(first.key)} can't be {verb}{through}"
+        headline = f"The new key {name_of_key(first.key)} can't be {verb}{through}"
     else:
-        claim = f"The key {name_of_key(first.key)} can't be {verb}{through} any more"
+        headline = f"The key {name_of_key(first.key)} can't be {verb}{through} any more"
     attempts = f"{len(refusals):,} attempts" if len(refusals) > 1 else "1 attempt"
     return (
-        f"{claim}: {attempts} in {seconds(last.ended - first.invoked)} failed while other keys were served, "
-        f"with {error}."
+        f"{headline}: {attempts} in {seconds(last.ended - first.invoked)} failed while other keys were "
+        f"served, with {error}."
     )
 
 
@@ -264,7 +269,7 @@ def _may_be_deleted(attempts: Sequence[Attempt], written: Attempt) -> bool:
 def final_reads_answered(facts: Facts) -> list[SanityCheck]:
     """Check that every key was read at the end, and that every node which serves answered a final read.
 
-    A run that owes neither keys nor answers has no such gate.
+    The list is empty if no key had to be read, and no node had to answer.
     """
     ending = facts.ending
     finals = [attempt for f in FINAL_READS for attempt in facts.attempts.by_function[f]]
@@ -284,7 +289,7 @@ def final_reads_answered(facts: Facts) -> list[SanityCheck]:
 
 
 def _count_keys_read_back(facts: Facts) -> int | None:
-    """Count the keys that the read-back has read. Return None if the run had no read-back."""
+    """Count the keys that were read successfully in the run's last phase, or return None if it had none."""
     if facts.ending.read_back is None:
         return None
     attempts = facts.attempts.all.invoked_during(facts.ending.read_back, FOREVER)
@@ -295,7 +300,7 @@ def _count_keys_read_back(facts: Facts) -> int | None:
 def _describe_final_reads(
     facts: Facts, keys_read: int | None, must_answer: set[str], missing_nodes: list[str]
 ) -> dict[str, Any]:
-    """Return what the gate shows: the count of keys if there was a read-back, and else that of nodes."""
+    """Return what `final-reads-answered` saw: the number of keys read, or else of nodes that answered."""
     observed: dict[str, Any]
     if keys_read is not None:
         observed = {"keys": keys_read, "of": facts.ending.keys}

@@ -37,5 +37,5 @@ def unless(excuse: Excuse | None, violation: Violation) -> Objection:
 
 
 def seconds(nanoseconds: int) -> str:
-    """Write a time for a sentence."""
+    """Format nanoseconds as seconds for a message, such as "2.5 s"."""
     return f"{nanoseconds / SECOND:,.1f} s"

@@ -1,6 +1,6 @@
-"""The table of lapses: each time for which clients asked in vain.
+"""Finds the outages of a run: the times in which clients asked in vain.
 
-A *lapse* lies between two successes, or between a success and an end of its stretch (`timeline.py`). It runs
+An outage lies between two successes, or between a success and an end of its interval (`timeline.py`). It runs
 from the first request that was not served to the end of the last, so time in which nobody asked doesn't
 count. It is of one kind of operation or of all, and of one node or of the whole system.
 
@@ -14,7 +14,7 @@ For example, a kill is over at 10 s, and the next fault comes at 20 s. Reads wor
     read     n3       10 s     20 s
     write    n3       10 s     20 s
 
-A run asks for rows many times a second while it waits, so they are computed when they are needed.
+A run asks for outages many times a second while it waits, so they are computed when they are needed.
 `outages_of_system` returns those of all nodes together, which `missed_claims.py` holds to the system's claim.
 `last_outages_of_nodes` returns those of single nodes that have not ended, which `service.py` may prove to be
 a violation. Times are nanoseconds.
@@ -43,7 +43,7 @@ _ENDED = attrgetter("ended")
 
 @dataclass(frozen=True)
 class Outage:
-    """Clients asked for a `kind` of operation in vain, or for every kind if that is None."""
+    """A time in which clients asked in vain for a `kind` of operation, or for every kind if that is None."""
 
     kind: str | None
     start: int
@@ -51,9 +51,9 @@ class Outage:
     failures: Sequence[Attempt]
     """The attempts that were not served, in the order of their invocations."""
     before: Attempt | None = None
-    """The last success before it, if its stretch has one."""
+    """The last success before the outage, if there was one since the faults last changed."""
     after: Attempt | None = None
-    """The success that ended it, if its stretch has one."""
+    """The success that ended the outage, if one came before the faults next changed."""
     is_recovery: bool = False
     """Whether nothing had been served since a fault began or ended."""
 
@@ -75,19 +75,24 @@ def outages_of_system(
     longer_than: int,
     with_waits: bool = False,
 ) -> Iterator[Outage]:
-    """Yield the long lapses among the attempts of a kind that were under way in a stretch, in order.
+    """Yield the outages of all nodes together in an interval that were `longer_than` a bound, in order.
 
-    An abort is an answer, as long as some attempt of the stretch commits. A slow answer is an answer too,
-    except in a recovery: a client that is kept waiting then shows that the system is not back yet.
-    `with_waits` counts such a wait everywhere.
+    `attempts` are the operations of one `kind`, or of all, that were under way in the interval. An abort is
+    an answer, as long as some attempt of the interval commits. A slow answer is an answer too, except in a
+    recovery: a client that is kept waiting then shows that the system is not back yet. `with_waits` counts
+    such a wait everywhere.
     """
-    # What was sent just before the stretch ended has had no time, and may be lost to the next fault.
+    # What was sent just before the interval ended has had no time, and may be lost to the next fault.
     last_chance = interval.end - IN_FLIGHT
-    attempts = [each for each in attempts if each.invoked <= last_chance or each.ended <= interval.end]
+    attempts = [
+        attempt for attempt in attempts if attempt.invoked <= last_chance or attempt.ended <= interval.end
+    ]
     answered = [attempt for attempt in attempts if attempt.served and attempt.ended <= interval.end]
     has_commit = any(attempt.status == "ok" for attempt in answered)
     successes = sorted(answered, key=_ENDED) if has_commit else []
-    longest_wait = max((min(each.ended, interval.end) - each.invoked for each in attempts), default=0)
+    longest_wait = max(
+        (min(attempt.ended, interval.end) - attempt.invoked for attempt in attempts), default=0
+    )
     for before, after in pairwise([None, *successes, None]):
         since = interval.start if before is None else before.ended
         until = interval.end if after is None else after.ended
@@ -110,18 +115,18 @@ def outages_of_system(
 
 
 def last_outages_of_nodes(kind: str, tracks: Mapping[str, Track], span: Span) -> dict[str, Outage]:
-    """Return the lapse of each node that has not served a kind of operation again by the end of a span.
+    """Return the outage of each node that has not served a kind of operation again by the end of a span.
 
     Only attempts that began and ended in the span count, so that no fault can have hit them.
     """
-    lapses = {}
+    outages = {}
     for node, track in sorted(tracks.items()):
         if failures := track.last_refusals(*span):
-            lapses[node] = Outage(kind, failures[0].invoked, failures[-1].ended, failures)
-    return lapses
+            outages[node] = Outage(kind, failures[0].invoked, failures[-1].ended, failures)
+    return outages
 
 
 def has_lasted(failures: Sequence[Attempt], duration: int, since: int = 0) -> bool:
-    """Return whether clients kept asking in vain for that long, from some time on."""
+    """Return whether at least `MIN_REFUSALS` failures, from `since` on, span at least `duration`."""
     failures = [attempt for attempt in failures if attempt.invoked >= since]
     return len(failures) >= MIN_REFUSALS and failures[-1].ended - failures[0].invoked >= duration

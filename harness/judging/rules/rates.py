@@ -11,17 +11,17 @@ that does not serve under a fault which it claims to tolerate.
     objection  a doubt or a violation, as below
 
 `counted_attempts.py` sets some failures aside. For each window, `_find_rises` compares the groups of the
-remaining attempts with the baseline. A rise is *clear* if it lasts, and chance does not explain it
-(Fisher's exact test). That is a *doubt*, which makes the run unknown. A rise is *proved*, and so a violation
-unless it has an excuse, if it also outlasts the *patience*: the time for which a system may fail to serve.
+remaining attempts with the baseline. A rise is clear if it lasts, and chance does not explain it (Fisher's
+exact test). That is a doubt, which makes the run unknown. A rise is proved, and so a violation unless it has
+an excuse, if it also outlasts the liveness timeout: the time for which a system may fail to serve.
 
                  size                            shows in            chance
     clear        5 percentage points, and        both halves         below 1 in 1,000; or else nothing failed
                  3 failures                      of the window       in the baseline, and a tenth fails now
-    proved       the same, over the patience     all four quarters   below 1 in 1,000,000
+    proved       the same, over that timeout     all four quarters   below 1 in 1,000,000
 
 For example, 2 of 200 operations failed in the baseline, and 60 of 200 fail all through a window. That is a
-clear rise, and it is proved once the window is as long as the patience.
+clear rise, and it is proved once the window is as long as the liveness timeout.
 
 Slowness alone is for `--require` to judge: timeouts are no violation while many answers take nearly as long.
 
@@ -70,25 +70,28 @@ if TYPE_CHECKING:
 
 
 PARTS_OF_A_DOUBT = 2
-"""A rise lasts if it shows in each of so many equal parts of its window. One burst of errors does not."""
+"""A rise of failures must show in each of this many equal parts of its span. One burst does not."""
 PARTS_OF_A_PROOF = 4
-"""For a violation it has to show in each of so many."""
+"""To be a violation, a rise of failures must show in each of this many equal parts of its span."""
 
 
 @dataclass(frozen=True)
 class Rise:
-    """The `attempts` of one group in a `window`, and the shares that they are compared with."""
+    """Some operations that may fail more often than before the faults, with the shares to compare with.
+
+    The `attempts` are those of one kind or of all, through one node or through all, in the span `window`.
+    """
 
     attempts: Sequence[Attempt]
     window: Span
     node: str | None
-    """None if the group is of all nodes."""
+    """The node through which the operations went, or None for all nodes."""
     before: Share
-    """The share of failures in the group's own baseline."""
+    """The share of such operations that failed before the faults."""
     reference: Share
-    """What `chance` compares with: the baseline of all nodes, plus for one node its peers that do well."""
+    """The share that `chance` compares with: that of all nodes before the faults, plus any healthy peers'."""
     least: float
-    """The lowest share of failures that is a rise."""
+    """The lowest share of failures that counts as a rise."""
     is_unheard_of: bool
     """Whether no operation at all failed before the faults."""
 
@@ -113,7 +116,10 @@ class Rise:
         return set() if is_general else failing
 
     def lasts(self, parts: int) -> bool:
-        """Return whether the rise shows in each of so many parts of its window, apart from empty parts."""
+        """Return whether the share of failures is high in each of `parts` equal parts of the window.
+
+        A part without any operation is ignored.
+        """
         length = self.window.end - self.window.start + 1
         by_part = defaultdict(list)
         for attempt in self.attempts:
@@ -122,17 +128,17 @@ class Rise:
 
     @property
     def is_clear(self) -> bool:
-        """Whether the rise stands in the way of a pass."""
+        """Whether the rise of failures lasts and is no chance, so that the run can't pass."""
         if self.share.failed < MIN_REFUSALS or not self.lasts(PARTS_OF_A_DOUBT):
             return False
         # A baseline may be too small to show anything, but then it doesn't show a habit of failing either.
         return self.chance < CLEAR_RISE or (self.is_unheard_of and self.share.rate >= UNEXPLAINED_SHARE)
 
     def is_proved(self, liveness_timeout: int) -> bool:
-        """Return whether the rise is a violation, unless it has an excuse.
+        """Return whether the rise of failures is long and certain enough to be a violation.
 
-        A node may always have failed more often than its peers, so the rise must also stand out against the
-        group's own baseline.
+        It may still have an excuse. A node may always have failed more often than its peers, so the rise must
+        also stand out against the same operations before the faults.
         """
         return (
             self.window.end - self.window.start >= liveness_timeout
@@ -143,18 +149,21 @@ class Rise:
 
 
 def judge_rates(facts: Facts) -> list[Objection]:
-    """Return an objection to the worst rise of each span in which the system had to serve."""
+    """Return a violation or a doubt for each span in which operations failed more than before the faults.
+
+    Only spans in which the system had to serve are judged.
+    """
     objections = (_judge_span(facts, span) for span in spans_to_serve(facts))
     return [objection for objection in objections if objection is not None]
 
 
 def spans_with_a_rise(facts: Facts) -> list[SpanToServe]:
-    """Return the spans to which `judge_rates` objects."""
+    """Return the spans in which the system had to serve, but failed more often than before the faults."""
     return [span for span in spans_to_serve(facts) if _judge_span(facts, span) is not None]
 
 
 def remarks_on_excused_failures(facts: Facts) -> list[str]:
-    """Account for the failures in the spans to serve, in a run that passes all the same."""
+    """Return a remark on why a run passes although operations failed while the system had to serve."""
     if not must_serve(facts):
         return []
     reasons = Counter(reason for span in spans_to_serve(facts) for reason in _explain_failures(facts, span))
@@ -170,7 +179,7 @@ def remarks_on_excused_failures(facts: Facts) -> list[str]:
 
 
 def _explain_failures(facts: Facts, span: SpanToServe) -> Iterator[str]:
-    """Yield for each failure in a span why it was no objection."""
+    """Yield for each operation that failed in a span a clause on why that does not count."""
     window = Span(span.start, span.end)
     if not has_failures(facts, window, span.nodes):
         return
@@ -189,11 +198,12 @@ def _explain_failures(facts: Facts, span: SpanToServe) -> Iterator[str]:
 
 
 def rise_since_last_fault(facts: Facts) -> Objection | None:
-    """Return the objection to a rise that is going on, or an open doubt if one may be beginning.
+    """Return a violation or a doubt if operations are now failing more often than before the faults.
 
-    The runner asks this after a fault, and keeps waiting while the answer is an *open* doubt: one that more
-    time can settle. Unlike `judge_rates`, this also looks at the time in which the system may still be
-    recovering. If nothing fails there, the run can go on without waiting for that time to pass.
+    The runner asks this after a fault, and keeps waiting while the answer is an open doubt: one that more
+    time can settle. That is also the answer if such a rise may only be beginning. Unlike `judge_rates`, this
+    also looks at the time in which the system may still be recovering. If nothing fails there, the run can go
+    on without waiting for that time to pass.
     """
     span = span_to_serve_now(facts)
     if span is None:
@@ -214,7 +224,10 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
 
 
 def _has_just_come_back(facts: Facts, span: SpanToServe) -> bool:
-    """Return whether a node refused often or late, and has been asked too seldom since then to tell."""
+    """Return whether a node has only just begun to serve again, so that its successes may be luck.
+
+    Before that it must have refused several requests, or one after its time to recover.
+    """
     for node in span.nodes & facts.attempts.by_node.keys():
         track = facts.attempts.by_node[node]
         first = track.first_served(span.changed)
@@ -258,7 +271,7 @@ def _recent_attempts(attempts: Sequence[Attempt], span: SpanToServe) -> list[Att
 
 
 def _judge_span(facts: Facts, span: SpanToServe) -> Objection | None:
-    """Return the objection to the worst clear rise in a span, if it has one."""
+    """Return a violation or a doubt if operations clearly failed more in a span than before the faults."""
     clear_rises = list(_find_clear_rises(facts, span))
     if not clear_rises:
         return None
@@ -275,7 +288,7 @@ def _judge_span(facts: Facts, span: SpanToServe) -> Objection | None:
 
 
 def _find_clear_rises(facts: Facts, span: SpanToServe) -> Iterator[Rise]:
-    """Yield the clear rises in all windows of a span, except for unproved ones that are only bad luck."""
+    """Yield the clear rises of failures in a span and in its later parts, unless they are only bad luck."""
     for window in _windows(span):
         if not has_failures(facts, window, span.nodes):
             continue
@@ -286,7 +299,7 @@ def _find_clear_rises(facts: Facts, span: SpanToServe) -> Iterator[Rise]:
 
 
 def _liveness_timeout_of(facts: Facts, rise: Rise) -> int:
-    """Return how long a rise may last. If only some nodes fail, they may be granted their time to start."""
+    """Return how long a rise of failures may last. Single failing nodes may get their time to start."""
     return max(map(facts.liveness_timeout_of, rise.nodes_to_blame), default=facts.liveness_timeout)
 
 
@@ -295,7 +308,7 @@ def _is_proved(facts: Facts, rise: Rise) -> bool:
 
 
 def _may_settle_later(facts: Facts, span: SpanToServe, rises: Sequence[Rise]) -> bool:
-    """Return whether waiting could still prove or dismiss the unproved rises of a span."""
+    """Return whether waiting could still prove or dismiss that operations fail more often in a span."""
     longest_window = max(rise.window.end - rise.window.start for rise in rises)
     longest_liveness_timeout = max(_liveness_timeout_of(facts, rise) for rise in rises)
     has_time_left = longest_window < longest_liveness_timeout + facts.recovery
@@ -317,7 +330,7 @@ def _collect_evidence(span: SpanToServe, rise: Rise) -> dict[str, Any]:
 
 
 def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
-    """Return whether a rise is only the worst of the many windows of a long run.
+    """Return whether a rise of failures is only the worst of the many spans of a long run.
 
     A run's other spans show the system's habits far better than the second or two before the faults do. So a
     rise is bad luck if its group shows none over all spans together, and chance explains how the window
@@ -356,7 +369,10 @@ def _shares_in_spans_to_serve(facts: Facts) -> dict[tuple[str, str], Share]:
 
 
 def _windows(span: SpanToServe) -> Iterator[Span]:
-    """Yield a span, then its last half and so on, since a rise may begin late: 10 s, 5 s and 2.5 s, say."""
+    """Yield a span, then its last half and so on, such as its last 10 s, 5 s and 2.5 s.
+
+    Each is tested by itself, since operations may begin to fail late in the span.
+    """
     length = span.end - span.start
     if length >= MIN_WINDOW:
         yield Span(span.start, span.end)
@@ -370,7 +386,10 @@ def _windows(span: SpanToServe) -> Iterator[Span]:
 def _find_rises(
     facts: Facts, attempts: Sequence[Attempt], window: Span, nodes: Collection[str]
 ) -> Iterator[Rise]:
-    """Yield each group of some attempts that fails notably more often than before the faults."""
+    """Yield a `Rise` for each group of operations that fails notably more often than before the faults.
+
+    A group has the operations of one kind or of all, through one node or through all.
+    """
     failing = {(attempt.node, attempt.kind) for attempt in attempts if not attempt.served}
     if not failing or not must_serve(facts):
         return
@@ -406,7 +425,7 @@ def _find_rises(
 
 
 def _narrow_to_node(all_nodes: Rise, node: str, baseline: Sequence[Attempt]) -> Rise:
-    """Return one node's part of a group of all nodes, whose attempts before the faults are `baseline`."""
+    """Restrict a `Rise` of all nodes to one node's operations. `baseline` has those before the faults."""
     own_baseline = Share.among(attempt for attempt in baseline if attempt.node == node)
     peers = Share.among(attempt for attempt in all_nodes.attempts if attempt.node != node)
     # If its peers do well, they add to the evidence of what is usual.
@@ -450,7 +469,7 @@ def _describe_rise(facts: Facts, span: SpanToServe, rise: Rise) -> str:
 
 
 def _find_excuse(facts: Facts, rise: Rise) -> Excuse | None:
-    """Return why a proved rise is only a doubt, or None if the system is to blame."""
+    """Return why a proved rise of failures may not be the system's fault, or None if it is."""
     failures = rise.failures
     if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, rise.nodes_to_blame, failures):
         return excuse

@@ -15,13 +15,13 @@ and never hides invalid. `availability.py` has those on service, and this module
 
 "During a fault" needs a definition for faults as short as a message, and for outages in which every client
 waits. The faults of one kind together must overlap some operation, and every kind of operation if they total
-a second. A kind is excused only if so few operations were counted that it may be missing by chance. What a
-single fault has not met is only a *gap*, which a pass names. Otherwise each further fault would make a run
-less likely to pass.
+a second. A kind may be absent only if so few operations were counted that it may be missing by chance. What a
+single fault has not met is only a gap, which a pass names. Otherwise each further fault would make a run less
+likely to pass.
 
-A *dense* plan has many faults that overlap. They hide each other, and wait for triggers that may not come. So
-they count as one: some must have taken effect, and the run claims only those. A *series* is one entry of a
-plan that strikes many times, such as a crash at one disk call after another.
+A dense plan has many faults that overlap. They hide each other, and wait for triggers that may not come. So
+they count as one: some must have taken effect, and the run claims only those. A series is one entry of a plan
+that strikes many times, such as a crash at one disk call after another.
 """
 
 from __future__ import annotations
@@ -94,19 +94,19 @@ def _check_completions(facts: Facts, functions: Mapping[str, Track]) -> SanityCh
     # Without faults, no other check would notice that, for example, no write ever succeeded.
     without_success = [f for f, track in functions.items() if track and not succeeded[f]]
     beyond_chance = unseen(functions, succeeded)
-    unexcused = [
+    unexplained = [
         f for f in without_success if f in beyond_chance or _failed_without_a_fault(functions[f], facts)
     ]
     has_any_write = any(map(_has_written, facts.attempts.all))
-    # Reads of an empty store are always right, so no chance excuses a run without any write. Only a sweep,
+    # Reads of an empty store are always right, so a run without any write can't pass by chance. Only a sweep,
     # which aims each fault at one message of an application, may have none.
     is_sweep = facts.strikes_messages
     if not (has_any_write or is_sweep):
-        unexcused += [f for f in functions if f in WRITES and f not in unexcused]
+        unexplained += [f for f in functions if f in WRITES and f not in unexplained]
     observed: dict[str, Any] = {name: counts[name] for name in ("ok", "fail", "info")}
-    if unexcused:
-        observed["never"] = unexcused
-    sanity_check = SanityCheck("operations-completed", counts["ok"] > 0 and not unexcused, observed)
+    if unexplained:
+        observed["never"] = unexplained
+    sanity_check = SanityCheck("operations-completed", counts["ok"] > 0 and not unexplained, observed)
     return with_gaps(sanity_check, {WHOLE_RUN: set(without_success)})
 
 
@@ -155,7 +155,7 @@ def _check_progress(notes: Mapping[str, Sequence[NodeNote]], system: type[System
 def _check_all_took_effect(facts: Facts) -> SanityCheck:
     """Check that each fault took effect, or at least another one of its kind.
 
-    For example, kill-1 took effect, while kill-2 and pause-1 did not. Then kill-2 is excused, and pause-1
+    For example, kill-1 took effect, while kill-2 and pause-1 did not. Then kill-2 is tolerated, and pause-1
     fails the check.
     """
     expected = _faults_expected_to_act(facts)
@@ -163,24 +163,24 @@ def _check_all_took_effect(facts: Facts) -> SanityCheck:
     weak_clock_faults = _why_clocks_moved_too_little(facts)
     tested_kinds = _tested_kinds(facts, expected, without={*why_ineffective, *weak_clock_faults})
 
-    excused: dict[str, str] = {}
-    unexcused: dict[str, str] = {}
+    tolerated: dict[str, str] = {}
+    failing: dict[str, str] = {}
     for fault in expected:
         if fault.id not in why_ineffective:
             continue
-        # A fault has lapsed if it ended by itself before its time. Nobody knows then when it was on.
+        # If a fault ended by itself before its time, nobody knows when it was on.
         if fault.fault in tested_kinds and not fault.ended_early:
-            excused[fault.id] = why_ineffective[fault.id]
+            tolerated[fault.id] = why_ineffective[fault.id]
         else:
-            unexcused[fault.id] = why_ineffective[fault.id]
+            failing[fault.id] = why_ineffective[fault.id]
 
-    not_counted = weak_clock_faults | unexcused | excused
+    not_counted = weak_clock_faults | failing | tolerated
     counts: dict[str, Any] = {"took effect": len(expected) - len(not_counted), "of": len(expected)}
-    if excused:
-        counts["without effect"] = excused
+    if tolerated:
+        counts["without effect"] = tolerated
     kinds_left_out = dict.fromkeys(facts.ending.left_out, "the run ended before its turn")
     return sanity_check_with(
-        "faults-took-effect", counts, missing=weak_clock_faults | unexcused | kinds_left_out
+        "faults-took-effect", counts, missing=weak_clock_faults | failing | kinds_left_out
     )
 
 
@@ -198,7 +198,7 @@ def _why_clocks_moved_too_little(facts: Facts) -> dict[str, str]:
 
 
 def _tested_kinds(facts: Facts, faults: Sequence[FaultRecord], *, without: Collection[str]) -> set[str]:
-    """Return the kinds that some faults have tested. Those whose ids are in `without` don't count."""
+    """Return the names of the faults that took effect. Those whose ids are in `without` don't count."""
     kinds = {fault.fault for fault in faults if fault.id not in without}
     if facts.is_running_system:  # there, one occurrence with an effect is not always enough
         kinds -= parts.running_rules.untested_commands(facts)
@@ -231,20 +231,23 @@ def _waited_in_vain(fault: FaultRecord) -> bool:
 
 
 def _is_spare_strike(fault: FaultRecord, effective_series: Collection[str]) -> bool:
-    """Return whether a strike had neither an effect nor an error, while its series had an effect."""
+    """Return whether one repetition of a fault had no effect and no error, while another had an effect."""
     return fault.series in effective_series and not fault.took_effect and not fault.error
 
 
 def _could_not_reach(facts: Facts, fault: FaultRecord) -> bool:
-    """Return whether a fault that nobody asked for found nothing to act on, as a slow disk without a sync."""
+    """Return whether a fault that splitbrain added by itself found nothing to act on.
+
+    An example is a slow disk on a node that never syncs.
+    """
     went_as_planned = fault.began is not None and fault.error is None
     return fault.fault in facts.unclaimed_faults and went_as_planned and not fault.took_effect
 
 
 def _check_some_took_effect(facts: Facts) -> SanityCheck:
-    """Check that at least one fault of a dense plan took effect, and that none has lapsed."""
+    """Check that at least one of many overlapping faults took effect, and that none ended early."""
     effective = effective_faults(facts)
-    # A fault has lapsed if it ended by itself before its time. Nobody knows then when it was on.
+    # If a fault ended by itself before its time, nobody knows when it was on.
     missing = {
         fault.id: _why_no_effect(facts, fault) for fault in facts.faults if fault.ended_early or not effective
     }
@@ -254,7 +257,7 @@ def _check_some_took_effect(facts: Facts) -> SanityCheck:
 
 
 def remarks_on_faults(gates: Sequence[SanityCheck]) -> list[str]:
-    """Name the occurrences that had no effect, while others of their kind had one."""
+    """Return a remark for each of the first few faults that had no effect, while others of its kind had."""
     observed: dict[str, Any] = next(
         (sanity_check.observed for sanity_check in gates if sanity_check.gate == "faults-took-effect"), {}
     )
@@ -314,22 +317,23 @@ def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str
 
 
 def _struck_only_blindly(series: str, records: Sequence[FaultRecord]) -> bool:
-    """Return whether a series has strikes on record, and all of them are *blind*: without a trigger.
+    """Return whether a repeated fault has crashed its node, but never at the crash point that it aims at.
 
-    A series that aims at a crash point in recovery strikes in pairs (`faults/crash_points.py`):
+    Such a series, if it aims at a crash point in recovery, crashes the node in pairs
+    (`faults/crash_points.py`):
 
-        cut.1   is blind, and crashes the node so that it has to recover
+        cut.1   has no trigger, and crashes the node so that it has to recover
         cut.2   has a trigger, and waits for the crash point during that recovery
 
     If the node recovers without reaching the point, the nemesis withdraws cut.2 and deletes its record. So
-    only the blind strikes are left to show that the series never reached its point.
+    only the crashes without a trigger are left to show that the series never reached its point.
     """
     strikes = [record for record in records if record.series == series]
     return bool(strikes) and not any(_has_trigger(strike) for strike in strikes)
 
 
-def _sanity_check_of_total(name: str, word: str, total: int, missing: Mapping[str, Any]) -> SanityCheck:
-    return sanity_check_with(name, {word: total - len(missing), "of": total}, missing)
+def _sanity_check_of_total(name: str, label: str, total: int, missing: Mapping[str, Any]) -> SanityCheck:
+    return sanity_check_with(name, {label: total - len(missing), "of": total}, missing)
 
 
 class _Window(NamedTuple):
@@ -380,9 +384,10 @@ def _are_long(windows: Sequence[_Window]) -> bool:
 
 
 def _fault_windows(records: Sequence[FaultRecord], *, as_one: bool) -> list[_Window]:
-    """Return when each fault was on. A series is one window: its strikes are too short.
+    """Return the span in which each fault was on.
 
-    With `as_one`, all faults are one window.
+    The repetitions of one entry of the plan share one span, since each is too short by itself. With `as_one`,
+    all faults share one.
     """
     spans: dict[tuple[str, str], Span] = {}
     for record in records:

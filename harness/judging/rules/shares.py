@@ -33,9 +33,10 @@ class Share:
 
 
 def chance_of_rise(before: Share, after: Share) -> float:
-    """Return how probable at least so many failures are `after`, if both shares have one cause.
+    """Return the probability of at least as many failures as in `after`, if the rate has not changed.
 
-    This is Fisher's exact test, one-sided: the failures of both are dealt out to all attempts at random.
+    This is Fisher's exact test, one-sided: the failures of both shares are dealt out to all attempts at
+    random.
     """
     both = before + after
     log_all_deals = _log_choices(both.total, both.failed)

@@ -1,12 +1,12 @@
 """Judges whether each server that its restart policy starts again stays up after the last fault.
 
-A *life* is one process of a node. A life is *short* if it lasted less than the node's *patience*, the time
-for which a node may fail to serve. With a patience of 12 s:
+An incarnation is one process of a node. It is short if it lasted less than the node's liveness timeout, the
+time for which a node may fail to serve. With a timeout of 12 s:
 
-- If lives of 1 s and 3 s came before it, the current life must last twice the longest, 6 s, or it may be one
-  more of them. Until then there is an *open doubt*: the run is unknown, but more time could settle it.
-- If at least three short lives have followed each other for 12 s, and the current one has not lasted either,
-  the server is in a crash loop. That is a violation.
+- If incarnations of 1 s and 3 s came before it, the current one must last twice the longest, 6 s, or it may
+  be one more of them. Until then there is an open doubt: the run is unknown, but more time could settle it.
+- If at least three short incarnations have followed each other for 12 s, and the current one has not lasted
+  either, the server is in a crash loop. That is a violation.
 
 Some servers are recycled: they exit with status 0 after a number of requests or seconds. That is no crash
 loop for a worker of jobs, or for a server that already exited before the faults. Any other server must last
@@ -43,7 +43,10 @@ def stay_up_time(facts: Facts) -> int:
 
 
 def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
-    """Return an objection to each server that has not been up for long enough, and for `at_least`."""
+    """Return a violation for each server in a crash loop, and a doubt for each that may still be in one.
+
+    A server must have been up for `at_least` nanoseconds, and for longer if it has recently exited.
+    """
     if facts.after_faults is None:
         return []
     found = (
@@ -95,17 +98,19 @@ def _time_lived(incarnation: IncarnationRecord, quiet: Span) -> int:
 
 
 def _last_short_incarnations(
-    lives: Sequence[IncarnationRecord], quiet: Span, liveness_timeout: int
+    incarnations: Sequence[IncarnationRecord], quiet: Span, liveness_timeout: int
 ) -> list[IncarnationRecord]:
-    """Return the lives after the last one that lasted for the whole patience, the oldest first."""
+    """Return a node's latest processes that each ran for less than `liveness_timeout`, the oldest first."""
     latest_first = list(
-        takewhile(lambda incarnation: _time_lived(incarnation, quiet) < liveness_timeout, reversed(lives))
+        takewhile(
+            lambda incarnation: _time_lived(incarnation, quiet) < liveness_timeout, reversed(incarnations)
+        )
     )
     return latest_first[::-1]
 
 
 def _has_had_its_time(facts: Facts, latest: IncarnationRecord, liveness_timeout: int) -> bool:
-    """Return whether a server was still exiting when the time of `--skip-idle` and its patience were over.
+    """Return whether a server was still exiting a liveness timeout after the time of `--skip-idle`.
 
     With that option the user grants a long time, in which a stale lock may expire. It is not granted before
     the nodes have first got to work.

@@ -1,7 +1,8 @@
 """Every threshold by which a run is judged, each with its reason. Times are nanoseconds.
 
-The *claim* is the time in which a system says that it recovers from a fault. The *patience* is the longer
-time after which a system that still doesn't serve has a violation. The functions at the end compute it.
+A system's claim is its `recovery`: the time in which it says that it recovers from a fault. The liveness
+timeout is the longer time after which a system that still doesn't serve has a violation. The functions at the
+end compute it.
 """
 
 from splitbrain.checkers.protocols import background_jobs
@@ -10,42 +11,50 @@ from splitbrain.systems.contract import SECOND
 # Service.
 
 LIVENESS_TIMEOUT_FACTOR = 3
-"""A system gets this many times its claim to recover: a correct Raft misses that once in 10,000 runs."""
+"""The liveness timeout as a multiple of `recovery`. A correct Raft exceeds it once in 10,000 runs."""
 MIN_EXTRA_WAIT = 10 * SECOND
-"""Real processes get at least this on top of the claim, because TCP and client libraries back off."""
+"""Real processes get at least this on top of `recovery`, because TCP and client libraries back off."""
 MIN_REFUSALS = 3
-"""Fewer failures in a row may be one broken connection for each of a node's clients."""
+"""The failures in a row that an outage needs. Fewer may be one broken connection for each client."""
 MIN_ABORTS = 30
-"""Even if four transactions in five conflict, only one series in 800 is as long as this."""
+"""The aborts in a row that an outage needs. Even if four transactions in five conflict, only one series in
+800 is as long as this."""
 MIN_JOBS_OF_OTHERS = background_jobs.MIN_JOBS_OF_OTHERS
-"""The same as for `workers-recover`. A worker that got none of fewer jobs may just have had no turn."""
+"""The jobs that other workers must have ended before an idle one is blamed, as in `workers-recover`. With
+fewer, it may just have had no turn."""
 MAX_KEYS_CHANGED = 2_000
-"""Of more keys, a run reads all at its end but changes only a sample. Those of an hour take minutes."""
+"""The most keys that a run changes at its end, although it reads all. Those of an hour would take minutes."""
 
 # Rates of failure.
 
 MIN_RISE = 0.05
-"""A smaller rise may be a habit that the baseline was too short for, such as closing old connections."""
+"""The least rise in the share of failures that counts. A smaller one may be a habit that the time before the
+faults was too short to show, such as closing old connections."""
 SUSPECTED_RISE = 0.1
 """If a rise of failures is less probable than this by chance, the run waits to see more."""
 CLEAR_RISE = 0.001
-"""Below this the run can't pass. It makes dozens of comparisons, so the usual levels would be too high."""
+"""If a rise of failures is less probable than this by chance, the run can't pass. A run makes dozens of
+comparisons, so the usual levels would be too high."""
 PROVED_RISE = 0.000_001
-"""Below this the rise is a violation. Failures come in bursts, which makes them look less probable."""
+"""If a rise of failures is less probable than this by chance, it is a violation. Failures come in bursts,
+which makes them look less probable than they are."""
 FEW_SPANS = 10
-"""A run with more spans divides `CLEAR_RISE` by their number, or each would add to its chance of failing."""
+"""A run with more spans than this divides `CLEAR_RISE` by their number. Otherwise each span would add to its
+chance of failing."""
 UNEXPLAINED_SHARE = 0.1
-"""Where nothing failed before the faults, this share is no pass, however few operations there were then."""
+"""If nothing failed before the faults, this share of failures keeps a run from passing, however few
+operations there were then."""
 USUAL_REFUSALS = 0.2
-"""Nodes that refuse more than this before the faults may each own only some keys."""
+"""Nodes that refuse more than this share of requests before the faults may each own only some keys."""
 RECENT_ATTEMPTS = 30
 """A failure is forgotten after so many successes in a row. If one in six fails, that happens once in 200."""
 ATTEMPTS_AFTER_A_RETURN = 10
-"""A node's first successes may be luck. One that refuses half of all has so many in a row once in 1,000."""
+"""How often a node is asked after it serves again, since its first successes may be luck. A node that refuses
+half of all requests has so many successes in a row once in 1,000 times."""
 SUSPICION_FACTOR = 2
-"""Failures that recur, but are too few to judge, are watched for this many times the patience."""
+"""Failures that recur, but are too few to judge, are watched for this many times the liveness timeout."""
 MIN_WINDOW = SECOND // 4
-"""In less time, one burst of errors can't be told from a lasting rise."""
+"""The shortest span whose rate of failures is judged. In less, a burst can't be told from a lasting rise."""
 
 # Processes.
 
@@ -54,13 +63,15 @@ SETTLE = 2 * SECOND
 ATTEMPTS_FOR_A_TURN = 6
 """With so many attempts for each node, clients that choose at random miss a node once in 400 times."""
 MAX_STAY_UP = 10 * SECOND
-"""A node has to stay up for the system's `recovery`, but for no longer than Docker asks of a container."""
+"""The longest that a node has to stay up at the end, even if `recovery` is longer. Docker asks no more."""
 OUTLIVE_FACTOR = 2
 """A node that has exited by itself must then last this many times as long, to show that it is in no loop."""
 MIN_EXITS_OF_A_LOOP = 3
-"""A restart policy is there to cover an exit, and another while what the node depends on comes back."""
+"""The exits that make a crash loop. A restart policy is there to cover one exit, and another while what the
+node depends on comes back."""
 MIN_SHARE_OF_FIRST_INCARNATION = 0.5
-"""A server that is recycled gets about as far each time, but may draw its limit at random."""
+"""A server that restarts by design must last this share of its first process's time, or get this share of its
+requests. It gets about as far each time, but may draw its limit at random."""
 
 # Sanity checks.
 
@@ -69,7 +80,7 @@ SIGNIFICANCE_LEVEL = 0.01
 FAULTS_FOR_A_LATE_RECOVERY = 100
 """Among so many faults one recovery may be late, as after a few split votes."""
 LATE_FACTOR = 2
-"""That one may take this many times as long as the system claims."""
+"""A recovery that is allowed to be late may take this many times as long as the system claims."""
 LONG_FAULT = SECOND
 """A fault that lasts this long has to meet every kind of operation. A shorter one may be one message wide."""
 IN_FLIGHT = SECOND // 2
@@ -77,33 +88,34 @@ IN_FLIGHT = SECOND // 2
 MIN_HANG = SECOND // 2
 """An operation on a running system that takes less time has not been held up by a fault."""
 HANG_FACTOR = 10
-"""It must also take this many times as long as any operation without a fault."""
+"""To count as held up by a fault, an operation must also take this many times as long as any without one."""
 STALL_FACTOR = 3
-"""While no other operation is served, it is enough to take so many times the typical time, and `MIN_HANG`
-more than it."""
+"""While no other operation is served, one counts as held up if it takes this many times the typical time, and
+`MIN_HANG` more than that time."""
 ANSWERS_BESIDE_A_HANG = 10
-"""On a starved machine a hang counts only if other endpoints gave so many answers meanwhile."""
+"""On an overloaded machine, a slow operation counts only if other endpoints gave so many answers then."""
 
-# A starved machine.
+# An overloaded machine.
 
 PROMPT = SECOND // 5
 """A refusal that comes sooner is the node's own answer, and no timeout of ours or of a client library."""
 PARTS_OF_AN_OUTAGE = 8
 """Answers in each of so many equal parts of an outage show that the machine worked throughout."""
 MIN_SHARE_OF_A_CORE = 0.1
-"""With a tenth of a core, the wait for a recovery still has a second of work in it."""
+"""A machine that gives less than this share of a core is overloaded. With a tenth of a core, the wait for a
+recovery still has a second of work in it."""
 MAX_STALL = 3 * SECOND
 """A controller that did not run for this long has let operations time out by itself."""
 BUSY_SHARE_WAITING, STARVED_SHARE_WAITING = 0.6, 0.8
-"""A controller that waits for a core for more of its working time than the first keeps neither its rate nor
-its plan. Beyond the second, nodes that are always at work may miss their deadlines too."""
+"""Shares of its working time for which splitbrain's own process waits for a core. Beyond the first it keeps
+neither its rate nor its plan. Beyond the second, nodes that are always at work may miss deadlines too."""
 MAX_PRESSURE_PERCENT = 40.0
-"""If all processes wait for memory or a disk for more of the time, a single sync can take seconds."""
+"""If all processes wait for memory or a disk for more of the time than this, one sync can take seconds."""
 
 # Bounds on waiting.
 
 WAIT_FACTOR = 3
-"""No wait lasts longer than this many times the longest patience, even if service comes and goes."""
+"""No wait lasts longer than this many times the longest liveness timeout, even if service comes and goes."""
 
 
 def simulated_liveness_timeout(recovery: float) -> int:
@@ -112,5 +124,5 @@ def simulated_liveness_timeout(recovery: float) -> int:
 
 
 def real_liveness_timeout(recovery: float) -> int:
-    """Return the same for real processes."""
+    """Return how long real processes that claim to recover in so many seconds may fail to serve."""
     return max(simulated_liveness_timeout(recovery), round(recovery * SECOND) + MIN_EXTRA_WAIT)

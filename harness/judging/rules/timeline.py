@@ -1,11 +1,11 @@
 """The timeline of a run: when the system claims to serve, and how certainly.
 
 A fault changes the cluster when its injection starts, when it is fully on (`began`), when its undoing starts
-(`ended`) and when that is complete (`cleared`). A *stretch* is the time between two changes, so the same
+(`ended`) and when that is complete (`cleared`). An interval is the time between two changes, so the same
 nodes and links are disturbed throughout. A system claims to recover within some seconds of each change.
 
-Service is *claimed* in a stretch if the nodes that are up and connected are enough (`healthy_spans.Serving`).
-A run can't pass if the system doesn't serve then. But a violation needs more: the claim must be *certain*.
+Service is claimed in an interval if the nodes that are up and connected are enough (`healthy_spans.Serving`).
+A run can't pass if the system doesn't serve then. But a violation needs more: the claim must be certain.
 For that the system has to tolerate all the faults, none of them may be ending, and the nodes must still be
 enough without those whose links are slow or lossy.
 
@@ -14,7 +14,7 @@ system's recovery, so the claim goes on meanwhile, and its time doesn't count an
 
 For example, three nodes claim to recover in 2 s. n1 is killed at 10 s, started at 20 s and back at 21 s:
 
-    stretch       service            a violation may rest on
+    interval      service            a violation may rest on
     0 to 10 s     claimed            nothing: this is the baseline, with which the rest is compared
     10 to 20 s    certain            12 to 20 s, through n2 and n3
     20 to 21 s    claimed            nothing: the fault is ending
@@ -52,7 +52,7 @@ class Interval(NamedTuple):
     faults: tuple[str, ...] = ()
     is_claimed: bool = False
     certain_nodes: frozenset[str] | None = None
-    """The nodes that must serve, or None if the claim is not certain. Rules use `spans_to_serve` instead."""
+    """The nodes whose failure to serve would be a violation, or None if the faults rule that out."""
 
 
 class SpanToServe(NamedTuple):
@@ -74,15 +74,15 @@ def must_serve(facts: Facts) -> bool:
 
 @once_for_facts
 def timeline_of(facts: Facts) -> list[Interval]:
-    """Cut a run into stretches, up to its final operations."""
+    """Cut a run into intervals in which the same faults are on, up to its final operations."""
     return list(_intervals(facts, facts.disturbances, since=0))
 
 
 @once_for_facts
 def spans_to_serve(facts: Facts) -> list[SpanToServe]:
-    """Return the certain stretches after the first fault, each without the time for a recovery.
+    """Return the spans after the first fault in which a failure to serve can be a violation.
 
-    So a span's `start` may lie beyond its `end`.
+    Each begins when the system has had its time to recover, so its `start` may lie beyond its `end`.
     """
     if not facts.had_faults:
         return []
@@ -92,7 +92,10 @@ def spans_to_serve(facts: Facts) -> list[SpanToServe]:
 
 
 def span_to_serve_now(facts: Facts) -> SpanToServe | None:
-    """Return the last of the `spans_to_serve` if it has no fault and still lasts, without cutting all."""
+    """Return the span without faults in which the system has to serve right now, if there is one.
+
+    That is the last of `spans_to_serve`, but is found without going through the whole run.
+    """
     if facts.after_faults is None or not facts.had_faults:
         return None
     intervals = list(_intervals(facts, (), since=facts.after_faults.start, with_restarts=True))
@@ -111,7 +114,10 @@ def _span_to_serve(facts: Facts, interval: Interval) -> SpanToServe | None:
 def _intervals(
     facts: Facts, faults: Sequence[FaultRecord], *, since: int, with_restarts: bool = False
 ) -> Iterator[Interval]:
-    """Yield the stretches from one change on. `faults` has at least those that were on since then."""
+    """Yield the intervals in which the same faults are on, from the time `since` on.
+
+    `faults` must have at least those that were on since then.
+    """
     end = facts.now if facts.ending.final is None else facts.ending.final
     records = [replace(fault, began=facts.injection_of(fault)) for fault in faults]
     records += absences(facts, with_restarts=with_restarts)
@@ -199,7 +205,7 @@ def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:
 
 
 def _claims_service_under(facts: Facts, fault: FaultRecord) -> bool:
-    """Return whether a fault certainly leaves the claim to serve in force."""
+    """Return whether the system certainly has to serve under a fault, as long as enough nodes are left."""
     if fault.fault not in facts.system.tolerated() or "served-during-faults" in facts.system.skipped_gates:
         return False
     if not claims_service_during_faults(facts.system, facts.members):
@@ -209,9 +215,9 @@ def _claims_service_under(facts: Facts, fault: FaultRecord) -> bool:
 
 
 def claimed_reach(facts: Facts) -> list[Reach]:
-    """Return the reachability over time by which a claim is certain.
+    """Return which nodes and links were disturbed over time, for deciding when the system had to serve.
 
-    Under a fault that takes the claim to serve away, all nodes count as silent.
+    Under a fault during which the system does not claim to serve, all nodes count as silent.
     """
     everyone = tuple(member.name for member in facts.members)
     records = []
@@ -254,7 +260,7 @@ def _waits_at_triggers(facts: Facts) -> Iterator[FaultRecord]:
 
 
 def disturbed_by(records: Sequence[FaultRecord], time: int) -> Reach:
-    """Return the reachability under these faults, as derived from their actions."""
+    """Return the nodes that these faults silence and the links that they impair, as a `Reach`."""
     silent = {node for record in records for node in record.silent}
     impaired = {link for record in records for link in record.impaired}
     return Reach(time, silent, impaired, {link for record in records for link in record.strained})
@@ -278,7 +284,7 @@ def _times_of_death(records: Sequence[FaultRecord]) -> dict[str, int]:
 
 
 def _silence_dead_nodes(reach: Reach, dead: Mapping[str, int]) -> Reach:
-    """Count the nodes as silent that had died by then: that outlasts the fault which killed them."""
+    """Add to the silent nodes those that were killed for good by then, even if their fault has ended."""
     died = [node for node, time in dead.items() if time <= reach.time]
     return reach._replace(silent={*reach.silent, *died}) if died else reach
 

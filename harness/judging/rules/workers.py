@@ -37,7 +37,7 @@ def idle_workers(facts: Facts, since: int) -> list[str]:
 
 
 def judge_workers(facts: Facts) -> list[Objection]:
-    """Return an objection to the workers that ended no job in the drain, the last wait for all jobs."""
+    """Return a violation or a doubt if some workers finished no job during the run's last wait for jobs."""
     if facts.ending.healed is None or facts.ending.final is None:
         return []
     since = facts.ending.final
