@@ -1,4 +1,4 @@
-"""An administrator's request as an entry of a plan, so that a driven run that has one can be repeated."""
+"""An administrator's request as an entry of a fault plan, so that a test which sends one can be replayed."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ class Administration(Fault):
     within: float = 1.0
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Refuse, since only a test knows what to ask."""
+        """Raise `UsageError`: this fault can't be chosen at random, since only a test knows what to ask."""
         del random, room
         raise UsageError("An administrator's request can't be drawn; use `Cluster.administer`.")
 

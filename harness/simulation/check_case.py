@@ -1,8 +1,8 @@
-"""Hands a simulated run to the judge while it is in memory, as searches and the shrinker need it.
+"""Judges a simulated run while it is in memory, for searches and for the shrinker.
 
-A *case* is the `RunSpec` of one simulated run. `assess` judges its outcome, and returns an `Assessment`: the
+A case is the `RunSpec` of one simulated run. `assess` judges its outcome, and returns an `Assessment`: the
 violations, and any outage that the run was too short to prove. `follow_up.py` repeats such a run for longer,
-which is its *follow-up*. A *gate* is a sanity check, and a *doubt* is a reason why a run is unknown.
+which is called its follow-up.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from .simulate import SimulatedOutcome
 
 POOLED_SANITY_CHECKS = ("operations-completed", "requests-answered")
-"""A tiny case may have no write that succeeds, so these are asked of all runs together."""
+"""The sanity checks that apply to all runs of a search together, since a tiny run may have no good write."""
 
 
 @dataclass(frozen=True)
@@ -43,17 +43,17 @@ class Assessment:
     checks: Sequence[CheckResult]
     judgement: Judgement | None = field(default=None, compare=False, repr=False)
     failed_sanity_checks: Sequence[SanityCheck] = ()
-    """The failed sanity checks on service. Empty for a case that lists its operations: those are too few."""
+    """The failed sanity checks on service. Empty if the case lists its operations, which are then too few."""
     cleared: str = ""
-    """The `outage` that the run had before a follow-up passed."""
+    """A sentence on the outage that the run had, if a longer repeat has passed and so cleared it."""
     is_explained: bool = False
-    """Whether that outage came from the case itself, such as its short timeouts."""
+    """Whether the `cleared` outage came from the case itself, such as from its short timeouts."""
     failing_repeat: RunSpec | None = None
-    """The case of a repeat with patient clients, if that had a wrong answer or a crash."""
+    """The case of the repeat with longer timeouts, if that had a wrong answer or a crash."""
 
     @property
     def valid(self) -> Valid:
-        """The worst of the verdicts."""
+        """The worst result among the checks."""
         return worst([check.valid for check in self.checks])
 
     @cached_property
@@ -73,7 +73,7 @@ class Assessment:
 
     @property
     def doubts(self) -> dict[str, str]:
-        """By cause, a sentence on why the run can't pass, apart from its violations."""
+        """The reasons why the run is unknown, apart from its violations: a sentence for each `Cause`."""
         doubts = {str(Cause.DID_NOT_SERVE): self.outage} if self.outage else {}
         for check in self.checks:
             if check.valid == "unknown":
@@ -81,7 +81,7 @@ class Assessment:
         return doubts
 
     def without_outage(self, *, is_explained: bool) -> Assessment:
-        """Return what is left when a follow-up has cleared the outage."""
+        """Return this assessment without its outage, after a longer repeat of the run has passed."""
         checks = [check for check in self.checks if not is_about_service(check)]
         return replace(
             self, checks=checks, failed_sanity_checks=(), cleared=self.outage, is_explained=is_explained
@@ -89,12 +89,12 @@ class Assessment:
 
     @property
     def violations(self) -> list[Violation]:
-        """Every violation, the leading one first."""
+        """Every violation, beginning with the one that a verdict reports."""
         return ordered_violations(self.checks)
 
     @property
     def kinds(self) -> tuple[str, ...]:
-        """The kinds of the violations, each once, the leading one first."""
+        """The codes of the violations, each once, in the order of `violations`."""
         return tuple(dict.fromkeys(violation.kind for violation in self.violations))
 
     def finding(self, system: str) -> str:

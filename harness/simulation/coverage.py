@@ -5,8 +5,8 @@ simulated with a generated subclass whose rules count their calls. Each call is 
 are active according to the nemesis's journal, or under `NO_FAULT`. A search without findings says nothing
 about rules that it never reached, so the report lists those first.
 
-A *note* is an event that a node records for the checkers. A *milestone* is a pattern of notes that a system
-wants its tests to reach, such as a leader's election. The *nemesis* is what injects the faults.
+A note is an event that a node records for the checkers. A milestone is a pattern of notes that a system wants
+its tests to reach, such as a leader's election.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ class Coverage:
 
     @property
     def unreached(self) -> tuple[str, ...]:
-        """The milestones and the rules that no run reached, each sorted."""
+        """The names of the milestones, and then of the nodes' methods, that no run reached, each sorted."""
         return tuple(
             name
             for table in (self.milestones, self.rules)
@@ -101,7 +101,7 @@ def _by_workload(table: Table) -> dict[str, dict[str, dict[str, int]]]:
 
 
 def merge(parts: Iterable[Coverage]) -> Coverage:
-    """Add coverages up."""
+    """Return the sum of the coverage counts of several runs."""
     runs = 0
     rules: Counts = {}
     notes: Counts = {}
@@ -115,7 +115,7 @@ def merge(parts: Iterable[Coverage]) -> Coverage:
 
 
 def milestones_of(system: type[System]) -> Mapping[str, NotePattern]:
-    """Return the milestones that a search should reach. The default is the system's progress notes."""
+    """Return the patterns of notes that a search should reach: `milestones`, or else those of `progress`."""
     return system.milestones or {pattern.kind: pattern for pattern in system.progress}
 
 
@@ -132,7 +132,7 @@ def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
 
 
 def rules_of(node: type[BaseNode]) -> dict[str, str]:
-    """Return the rules of a node class: the name of the method, and "module.method" to show.
+    """Return the protocol's public methods in a node class (its rules), as name to "module.method".
 
     The methods of the node API, which `Node` and the other framework classes define, are no rules. Bases are
     visited first, so a subclass that overrides a rule, as a seeded bug does, keeps the rule's name.
@@ -152,7 +152,7 @@ def rules_of(node: type[BaseNode]) -> dict[str, str]:
 
 
 def measure(case: RunSpec, resolved: Resolved) -> tuple[SimulatedOutcome, Coverage]:
-    """Simulate a case and count what it reaches."""
+    """Simulate a case, and count the methods that its nodes call and the notes that they record."""
     meter = Meter(resolved.classes, resolved.workload.name)
     outcome = simulate(case, replace(resolved, classes=meter.classes), said=meter.said)
     return outcome, meter.coverage(outcome)
@@ -181,12 +181,12 @@ class Meter:
         self._calls_by_faults: dict[tuple[str, ...], Counter[str]] = {}
         """How often each rule was called, by the names of the faults that were on."""
         self._current_calls = self._counter_for_active_faults()
-        """The one of those counters to which calls are added now."""
+        """The counter in `_calls_by_faults` for the faults that are on now."""
         self._periods = [_Period(start=0, faults=())]
         self.classes = {role: self._add_meters(node) for role, node in classes.items()}
 
     def _add_meters(self, node: type[BaseNode]) -> type[BaseNode]:
-        """Return a subclass of a node class whose rules count their calls."""
+        """Return a subclass of a node class whose public methods count their calls."""
         rules = rules_of(node)
         self._rules |= dict.fromkeys(rules.values())
         counted = {name: self._count_calls(shown, getattr(node, name)) for name, shown in rules.items()}
@@ -208,7 +208,7 @@ class Meter:
         self._periods.append(_Period(line["time"], self._active_names()))
 
     def coverage(self, outcome: SimulatedOutcome) -> Coverage:
-        """Return what was counted, and the notes of the run under the faults of their time."""
+        """Return the counts of calls, notes and milestones, each by the faults that were on at the time."""
         rules = self._rule_counts()
         patterns = milestones_of(outcome.system)
         notes: Counts = {}

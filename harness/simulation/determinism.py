@@ -1,7 +1,7 @@
 """The determinism check: runs a case here and in fresh processes, and compares the traces.
 
-A *case* is the specification of one simulated run, and its *trace* has a line for each event of the run:
-"time kind node peer message fields". `compare_traces` is the entry point.
+A case is the specification of one simulated run, and its trace has a line for each event of the run: "time
+kind node peer message fields". `compare_traces` is the entry point.
 
 A node runs differently in another process if it reads the clock, global randomness or an address, iterates
 over a set to make a decision, or keeps state in a module or class. Its failures then can't be replayed or
@@ -89,7 +89,7 @@ class Divergence:
     hint: str
 
     def sentence(self) -> str:
-        """Return it as text of a few lines."""
+        """Describe the difference and its likely cause in a few lines."""
         if self.here == self.there:
             return self.hint
         pairs = enumerate(zip_longest(self.here, self.there))
@@ -270,7 +270,7 @@ def outside(case: RunSpec, hash_seed: str = HASH_SEEDS[0]) -> list[str]:
 
 
 def explain_outside(kept: Sequence[str]) -> str:
-    """Return the explanation of why global state is a problem."""
+    """Return a message that lists some changed globals, and says why nodes must not keep state there."""
     return (
         f"State is kept outside the node: {'; '.join(kept)}. Unlike real nodes, simulated nodes share such "
         "state and keep it through crashes; keep it in `self`."
@@ -289,7 +289,7 @@ _started_early: list[_IdleProcess] = []
 
 @contextmanager
 def other_process_started() -> Iterator[None]:
-    """Start the process of the next check now, so that it does its imports while the caller works."""
+    """Start the process for the next determinism check now, so that it imports while the caller works."""
     environment = _environment(HASH_SEEDS[0])
     _started_early.append(_IdleProcess(environment, _start_process(environment)))
     try:
@@ -302,7 +302,10 @@ def other_process_started() -> Iterator[None]:
 
 
 def _take_fresh_process(hash_seed: str) -> subprocess.Popen[str]:
-    """Return a fresh process. An early one won't do if the environment has changed since, as by a build."""
+    """Return a fresh process for the determinism check: one that was started early, or else a new one.
+
+    An early one won't do if the environment variables have changed since, as a build may change them.
+    """
     environment = _environment(hash_seed)
     if _started_early and _started_early[-1].environment == environment:
         return _started_early.pop().process
@@ -336,17 +339,17 @@ class _OtherProcess:
 
     @cached_property
     def first(self) -> Any:
-        """The answer to the request that it was started with."""
+        """The answer to the request with which the process was started."""
         return self.hear()
 
     @property
     def digests(self) -> list[str]:
-        """The digest of each of its runs, if it was started with the request `digests`."""
+        """The digest of each trace that the process made. It must have been started with `digests`."""
         return list(self.first["digests"])
 
     @property
     def has_changed_globals(self) -> bool:
-        """Whether its first run changed a global, if it was started with the request `digests`."""
+        """Whether the process's first run changed a global. It must have been started with `digests`."""
         return bool(self.first["places"])
 
     def ask(self, *request: Any) -> list[str]:
@@ -357,7 +360,7 @@ class _OtherProcess:
         """Return the next answer.
 
         Raises:
-            HarnessError: it died, or could not run the case.
+            HarnessError: the process died, or could not run the case.
         """
         assert self._process.stdout is not None
         line = self._process.stdout.readline()
@@ -388,7 +391,7 @@ class _OtherProcess:
 
 @collection_rare()
 def serve(requests: TextIO, answers: TextIO) -> None:
-    """Take the case of the first line, and answer what each further line asks about it."""
+    """Read a case from the first line of `requests`, and answer each further line as a request about it."""
     for answer in _answer_requests(requests):
         answers.write(json.dumps(answer) + "\n")
         answers.flush()

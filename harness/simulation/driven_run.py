@@ -4,9 +4,9 @@ A test calls `invoke`, `begin_fault`, `end_faults` and `deliver`, and lets time 
 uses the cluster, the clients, the nemesis and the loop of any other simulated run. Each call is planned for
 the next `TICK`, just as a case (the `RunSpec` of a simulated run) would have planned it. A call at time t:
 
-    t             the order is added to the case, and handed to the clients, the nemesis or the network
+    t             the call is added to the case, and handed to the clients, the nemesis or the network
     t + TICK      it takes effect, with all that follows from it in that instant
-    t + 2 TICK    the call returns at the latest, so that the next order gets a later time
+    t + 2 TICK    the call returns at the latest, so that the next call gets a later time
 
 So the calls add up to a case (`DrivenRun.case`) that gives the same run again, and which all commands can
 read. For that, whatever changes the run must be written into the case, with the time of its effect.
@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     from .simulate import SimulatedOutcome
 
 TICK = 1_000
-"""Nanoseconds from an order to its effect. Orders at one instant would not keep their sequence in a case."""
+"""Nanoseconds from a test's call to its effect. Calls at one instant would lose their order in a replay."""
 SAMPLES = 64
 """The most operations that `sample_operations` returns."""
 MAX_SAMPLE_CHARACTERS = 200
@@ -61,7 +61,7 @@ MAX_SAMPLE_CHARACTERS = 200
 def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int, *, recovers: bool = True) -> RunSpec:
     """Return a case without operations or faults, with which a driven run can begin.
 
-    Each node has `clients_per_node` clients that are *tied* to it, and as many that may try other nodes
+    Each node has `clients_per_node` clients that ask only that node, and as many that may try other nodes
     (`runner/scenario_clients.py`).
 
     The system need not serve during the steps, since a test may ask only nodes that have to refuse. If it
@@ -83,7 +83,7 @@ def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int, *, reco
 def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]:
     """Return what the workload of a case sends on its most frequent key, in a short run without faults.
 
-    On one key, a handful of operations meet each other.
+    One key is used so that even a handful of operations affect each other.
     """
     plan = Plan(case.seed, resolved.system.recovery, 0.0, safety_only=True)
     calm = replace(
@@ -98,9 +98,9 @@ def sample_operations(case: RunSpec, resolved: Resolved) -> list[dict[str, Any]]
 
 
 class DrivenRun:
-    """A run that began with an `empty_case`. It is a `ScenarioRun` of `splitbrain.testing`.
+    """A simulated run that a test drives step by step, as a `ScenarioRun` of `splitbrain.testing`.
 
-    Times are nanoseconds since then.
+    It begins with an `empty_case`. Times are nanoseconds since the run began.
 
     `world` is the simulated cluster with its clock. `nemesis` injects the faults. `_phases` is the event
     loop, and its `interpreter` runs the clients.
@@ -112,7 +112,7 @@ class DrivenRun:
 
     def __init__(self, case: RunSpec, resolved: Resolved) -> None:
         self._known_nodes: dict[str, tuple[str, ...]] = {}
-        """Filled as the test goes on. The clients look into it when they are first used."""
+        """The nodes that each client may ask. The test fills it in before a client's first use."""
         self._case = case
         self._fault_kinds: dict[str, Fault] = {}
         self.resolved = resolved = dataclasses.replace(resolved, faults=self._fault_kinds)
@@ -125,7 +125,7 @@ class DrivenRun:
         self._duration: float | None = None
         self._own_lines: list[Mapping[str, Any]] | None = None
         self._snapshot: Snapshot | None = None
-        """What the steps have left, once the closing has begun."""
+        """The cluster as the test's steps left it. It is set when splitbrain begins its own final reads."""
         with_known_nodes = replace(case, known_nodes=self._known_nodes)
         prepare_nodes(classes.values())
         try:
@@ -150,26 +150,26 @@ class DrivenRun:
         return tuple(name for name, host in self.world.processes.hosts.items() if host.node is not None)
 
     def leading(self) -> Mapping[str, tuple[str, ...]]:
-        """Return the nodes that claim to lead, by kind."""
+        """Return the nodes that say that they lead, by kind of leader."""
         return self._snapshot.leading if self._snapshot else self.nemesis.leading()
 
     def found_leader(self, kind: str, among: Sequence[str], found: str) -> None:
         """Do nothing: a simulation repeats exactly, so its replay finds the same leader."""
 
     def look_at(self, node: str) -> NodeView:
-        """Return a node as it is, or after the steps as they have left it."""
+        """Return the state of a node. Once the test's steps are over, return it as they left it."""
         if self._snapshot:
             return self._snapshot.nodes[node]
         host = self.world.processes.hosts[node]
         return NodeView(host.node, self.world.notes[node], host.timers, host.disk.records)
 
     def entries(self) -> Sequence[TraceEntry]:
-        """Return the entries of the trace, up to the closing."""
+        """Return the entries of the trace, without those that came after the test's steps."""
         assert self.world.trace is not None
         return self.world.trace.entries[: self._snapshot.entries if self._snapshot else None]
 
     def sent(self) -> list[Message]:
-        """Return the messages that nodes have sent, up to the closing."""
+        """Return the messages that nodes have sent, without those that came after the test's steps."""
         return self.messages.sent()[: self._snapshot.sent if self._snapshot else None]
 
     def abandon(self) -> None:
@@ -182,7 +182,7 @@ class DrivenRun:
         return self._session.lines
 
     def history(self) -> Sequence[Mapping[str, Any]]:
-        """Return the same, as a real run does that has to ask for it."""
+        """Return the history so far. This is a method because a real run has to fetch its history."""
         return self.lines
 
     @property
@@ -262,7 +262,7 @@ class DrivenRun:
         return self.nemesis.status.occurrences[entry.id]
 
     def end_faults(self, faults: Iterable[Occurrence]) -> None:
-        """Begin to end those of some faults that are on."""
+        """Begin to end the given faults. Any that is not on is left alone."""
         now = self.world.now()
         end = now + TICK
         for fault in faults:
@@ -280,7 +280,10 @@ class DrivenRun:
         self._tick()
 
     def finish(self) -> SimulatedOutcome:
-        """Let the open operations end under the faults that are on. Then end them, without a closing."""
+        """Wait for the open operations to end, then end all faults, and return the outcome so far.
+
+        No final operations are sent here. `close` does that.
+        """
         interpreter = self._phases.interpreter
         self.run_until(lambda: interpreter.is_idle, self.world.now() + interpreter.timeout + TICK)
         self._tick()
@@ -293,7 +296,7 @@ class DrivenRun:
         return self._outcome(case)
 
     def close(self) -> SimulatedOutcome | None:
-        """After `finish`, read back what was written. Return None if the case has no closing."""
+        """After `finish`, read back what was written. Return None if the case doesn't ask for that."""
         if not self._case.closing:
             return None
         self._own_lines = list(self.lines)
@@ -311,7 +314,7 @@ class DrivenRun:
         return dataclasses.replace(outcome, case=case, ending=replace(outcome.ending, warm=0))
 
     def case(self) -> RunSpec:
-        """Return the case of the run so far."""
+        """Return a `RunSpec` with all that the test has done so far, from which the run can be repeated."""
         duration = self._duration or (self.world.now() + TICK) / SECOND
         # A fault that is still on ends with all others. Its own end must come after that, so add 1 ms.
         faults = [
@@ -327,7 +330,7 @@ class DrivenRun:
         )
 
     def _tick(self) -> None:
-        """Go on until what is planned for the next tick has begun."""
+        """Run the simulation just far enough for the test's last call to take effect, one `TICK` later."""
         tick = self.world.now() + TICK
         self._advance(lambda now: now > tick, [tick + TICK])
 
@@ -337,5 +340,5 @@ class DrivenRun:
             self._phases.phase("main", is_over, by=by)
 
     def free_threads(self, node: str | None) -> list[int]:
-        """Return the idle threads that are tied to a node, or with None the idle ones that are not tied."""
+        """Return the idle client threads that ask only `node`, or for None those that may ask any node."""
         return self._clients.free_threads(node)

@@ -1,8 +1,8 @@
 """Pure functions that edit a case, the `RunSpec` of a simulated run. The shrinker tries such edits in turn.
 
 Each returns a new case whose parts still fit together. For example, removing a node also removes it from the
-targets of faults, from partitions, from crash points, and from the *overrides*, which fix the fate of single
-messages. A *crash point* crashes a node right after one of its actions, such as its fourth vote.
+targets of faults, from partitions, from crash points, and from the overrides, which fix the fate of single
+messages. A crash point crashes a node right after one of its actions, such as its fourth vote.
 
 The times in a case's `plan` are seconds, and those of its operations are nanoseconds. A fault's `instant` is
 when it begins, or when its trigger (`when`) is armed.
@@ -36,10 +36,10 @@ def spelled_out(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
 
 
 def without_chases(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
-    """Return the case with fixed faults in place of its chases.
+    """Return the case with faults at fixed times in place of those that follow a node's role.
 
     A chase is a fault that follows whichever node has a role (`faults/chase.py`). A run records each time
-    that it struck, and those become faults at fixed times, which can be removed one by one.
+    that it acted, and those become faults at fixed times, which can be removed one by one.
     """
     others = [fault for fault in case.plan.faults if fault.when is None or not fault.when.is_of_chase]
     if len(others) == len(case.plan.faults):
@@ -48,7 +48,7 @@ def without_chases(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
 
 
 def operations_of(invocations: Iterable[Mapping[str, Any]], threads: int) -> tuple[ScriptedOperation, ...]:
-    """Return lines of a history as the operations of a script."""
+    """Convert invocations from a history to the operations that a case lists explicitly."""
     return tuple(
         ScriptedOperation(line["time"], line["process"] % threads, line["f"], line.get("key"), line["value"])
         for line in invocations
@@ -97,7 +97,7 @@ def without_faults(case: RunSpec, groups: Collection[str]) -> RunSpec:
     if keeps_kills:
         points = [replace(point, power=point.power and keeps_power_cuts) for point in case.crash_points]
     case = replace(with_faults(case, faults), crash_points=tuple(points))
-    if not stays("partition"):  # that group stands for all faults of the network
+    if not stays("partition"):  # the group "partition" stands for all faults of the network
         case = _with_reliable_network(case)
     return case.with_all_steps()
 
@@ -128,7 +128,8 @@ def with_item(case: RunSpec, part: str, number: int, *items: object) -> RunSpec:
 def cut_off(case: RunSpec, end: int, *, patient: bool) -> RunSpec:
     """Return the case without the faults that begin at `end` nanoseconds or later.
 
-    Unless `patient`, its later operations go too, and the run does not wait for the system to recover.
+    Unless `patient` is true, its later operations are removed too, and the run does not wait for the system
+    to recover.
     """
     seconds = -(-end // 1_000_000) / 1_000  # rounded up to a millisecond
     plan = replace(

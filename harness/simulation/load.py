@@ -1,8 +1,8 @@
 """What the clients of a simulated run send: the operations that its case lists, or else its workload's.
 
 The workload's operations are paced at the case's rate. A workload may wait for nodes' notes, such as the end
-of a job, and `Load.pass_on` hands those over. A *case* is the `RunSpec` of one simulated run, and a *note* is
-an event that a node records.
+of a job, and `Load.pass_on` hands those over. A case is the `RunSpec` of one simulated run, and a note is an
+event that a node records.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class Load:
         return with_pairs(PAIR_PERIOD, paced) if case.mix and case.mix.sparse else paced
 
     def pass_on(self, notes: Mapping[str, Sequence[NodeNote]]) -> None:
-        """Tell the workload and the recorder the notes that they await, as far as those are new."""
+        """Pass the nodes' new notes to the workload and the recorder, if the workload awaits their kind."""
         has_final_operations = self._case.operations is None or self._case.closing
         if not (self.workload.awaited_notes and has_final_operations):
             return

@@ -2,10 +2,10 @@
 
 An operation that timed out may have been about to succeed. A longer timeout from the start would give another
 run, which may never get to the outage. So the case is repeated exactly until the outage is under way, and
-only then do the clients become *patient*: they wait until the outage has lasted three times as long as the
+only then do the clients get longer timeouts: they wait until the outage has lasted three times as long as the
 system may take to recover. If they are served, the system was slow and not stuck.
 
-For example, a system claims to recover in 2 s, so its *patience* is 6 s. An outage begins at 10 s:
+For example, a system claims to recover in 2 s, so its liveness timeout is 6 s. An outage begins at 10 s:
 
     until 12 s   the run is the same as before
     from 12 s    new operations get a timeout of 6 s
@@ -13,9 +13,10 @@ For example, a system claims to recover in 2 s, so its *patience* is 6 s. An out
 
 If nothing at all was served in the outage, one success is enough. If only some nodes, kinds of operation or
 keys failed, all such operations that begin from 12.2 s to 14.2 s must succeed. If the repeat sends none then,
-it shows nothing, and the outage is only a doubt, unless patient clients fail too, later or earlier.
+it shows nothing, and the outage is only a doubt, unless clients with longer timeouts fail too, later or
+earlier.
 
-Before a run is cleared, it is repeated once more, with clients that are patient from its first timeouts on.
+Before a run is cleared, it is repeated once more, with longer timeouts from its first timed-out operation on.
 All repeats are judged in full. If one has a wrong answer or a crash, it takes the place of the run. If one
 has another outage, or the last has any doubt, the run can't pass (`judging/second_runs.py`).
 """
@@ -65,7 +66,7 @@ CHECK_TIMEOUT = 5.0
 
 
 class Finding(Enum):
-    """What patient clients show about an outage."""
+    """What a repeat with longer timeouts shows of an outage: it was slowness, is untested, or is real."""
 
     ONLY_SLOW = auto()
     NOT_ASKED = auto()
@@ -73,7 +74,7 @@ class Finding(Enum):
 
 
 class Repeat(NamedTuple):
-    """What is to be stored with a run that was repeated."""
+    """The result of repeating a run with longer timeouts. `second_run` is stored with the first run."""
 
     second_run: SecondRun
     failing_case: RunSpec | None = None
@@ -83,17 +84,20 @@ class Repeat(NamedTuple):
 def repeat_with_longer_timeouts(
     outcome: SimulatedOutcome, resolved: Resolved, checks: Sequence[CheckResult]
 ) -> Repeat | None:
-    """Return what patient clients show about a run's outages, or None if all of those stand."""
+    """Repeat a run with longer timeouts to see whether its outages were only slowness.
+
+    Return None if there is nothing to repeat, or if the outages remain violations.
+    """
     failed = [check for check in checks if check.checker in CHECKS_OF_OUTAGES and check.violations]
-    patience = simulated_liveness_timeout(resolved.system.recovery)
-    # A longer timeout can't help clients that were patient already.
-    if not (failed and outcome.is_repeatable) or outcome.case.operation_timeout * SECOND >= patience:
+    liveness_timeout = simulated_liveness_timeout(resolved.system.recovery)
+    # A longer timeout can't help clients that already waited that long.
+    if not (failed and outcome.is_repeatable) or outcome.case.operation_timeout * SECOND >= liveness_timeout:
         return None
     facts = facts_of(outcome.as_finished(resolved))
 
     @cache
     def repeat_since(since: int) -> FinishedRun:
-        case = with_longer_timeouts(outcome.case, timeout=patience, since=since)
+        case = with_longer_timeouts(outcome.case, timeout=liveness_timeout, since=since)
         return simulate(case, resolved).as_finished(resolved)
 
     def before_first_timeout(stall: Violation) -> int:
@@ -114,7 +118,8 @@ def repeat_with_longer_timeouts(
     earlier_repeats = map(
         repeat_since, sorted({_start_of(facts, stall) + facts.recovery for stall in stalls})
     )
-    # Those still have the timeouts with which each outage began, so a further repeat has none of them.
+    # The earlier repeats still have the timeouts with which each outage began, so a further repeat has none
+    # of them.
     since = min(map(before_first_timeout, stalls))
     if (trouble := first_trouble(facts)) is not None:
         since = min(since, max(0, trouble - PROGRESS_INTERVAL))
@@ -123,14 +128,17 @@ def repeat_with_longer_timeouts(
 
 
 def _judge_repeats(earlier: Sequence[FinishedRun], last: FinishedRun, second_run: SecondRun) -> Repeat:
-    """Add to `second_run` what is wrong with the repeats. Only the `last` is patient throughout."""
+    """Judge the repeats of a run, and add any wrong answer, crash or other outage to `second_run`.
+
+    Only the `last` repeat has longer timeouts from before the first failure on.
+    """
     for repeat in (*earlier, last):
         judgement = judge_run(repeat, timeout=CHECK_TIMEOUT)
         others = (check for check in judgement.checks if check.checker not in CHECKS_OF_OUTAGES)
         if wrong := next((check for check in others if check.violations), None):
             return Repeat(replace(second_run, other_failure=wrong.reason), repeat.spec)
         if not second_run.other_outage:
-            objection = _first_objection(judgement, is_patient_throughout=repeat is last)
+            objection = _first_objection(judgement, has_longer_timeouts_throughout=repeat is last)
             second_run = replace(second_run, other_outage=objection)
     return Repeat(second_run)
 
@@ -143,7 +151,7 @@ def with_longer_timeouts(case: RunSpec, *, timeout: int, since: int) -> RunSpec:
 
 
 def _start_of(facts: Facts, stall: Violation) -> int:
-    """Return since when an outage counts. One that began under a fault may count only from its end."""
+    """Return the time from which an outage counts, which may be the end of the fault that began it."""
     if "from" in stall.evidence:  # a certificate begins where the nodes were healthy
         return int(stall.evidence["from"])
     began = int(stall.evidence["time"])
@@ -152,22 +160,23 @@ def _start_of(facts: Facts, stall: Violation) -> int:
     return began if span is None else max(began, span.start)
 
 
-def _first_objection(judgement: Judgement, *, is_patient_throughout: bool) -> str:
+def _first_objection(judgement: Judgement, *, has_longer_timeouts_throughout: bool) -> str:
     """Return a sentence on why a repeat doesn't pass, or "" if it does.
 
-    Lapses and rates would doubt the time before its clients became patient, so they count only if there is
-    none.
+    The rules on outages and on rates of failure would object to the time before the timeouts became longer.
+    So their doubts count only if the repeat had longer timeouts throughout.
     """
-    checks = [check for check in judgement.checks if check.violations or is_patient_throughout]
-    gates = [
+    checks = [check for check in judgement.checks if check.violations or has_longer_timeouts_throughout]
+    sanity_checks = [
         sanity_check
         for sanity_check in judgement.gates
-        if sanity_check.gate in SANITY_CHECKS_OF_SERVICE and is_patient_throughout
+        if sanity_check.gate in SANITY_CHECKS_OF_SERVICE and has_longer_timeouts_throughout
     ]
     if not (
-        all(check.valid is True for check in checks) and all(sanity_check.held for sanity_check in gates)
+        all(check.valid is True for check in checks)
+        and all(sanity_check.held for sanity_check in sanity_checks)
     ):
-        return conclude(checks, gates=gates).reason
+        return conclude(checks, gates=sanity_checks).reason
     objections = chain(judge_service(judgement.facts), judge_keys(judgement.facts))
     return next((objection.sentence for objection in objections if isinstance(objection, Doubt)), "")
 
@@ -175,11 +184,15 @@ def _first_objection(judgement: Judgement, *, is_patient_throughout: bool) -> st
 def _examine(
     repeat_since: Callable[[int], FinishedRun], stall: Violation, since: int, *, earlier: int
 ) -> Finding:
-    """Return what clients show that are patient from `since` on, or else from the time `earlier`."""
+    """Return whether an outage was only slowness, by a repeat with longer timeouts from `since` on.
+
+    If that repeat doesn't send the operations that had failed, one with longer timeouts from `earlier` on is
+    tried.
+    """
     if stall.kind == "IDLE":  # no client waits for a worker
         return Finding.STANDS
     finding = _finding_of(repeat_since(since), stall.evidence, since)
-    # Clients that are patient earlier may avoid the outage altogether, so they can only confirm it.
+    # Clients that get longer timeouts earlier may avoid the outage altogether, so they can only confirm it.
     if (
         finding is Finding.NOT_ASKED
         and _finding_of(repeat_since(earlier), stall.evidence, earlier) is Finding.STANDS
@@ -188,28 +201,28 @@ def _examine(
     return finding
 
 
-def _finding_of(repeat: FinishedRun, evidence: Mapping[str, Any], patient_from: int) -> Finding:
-    """Return whether the patient clients of a repeat got the answers whose lack is a violation."""
+def _finding_of(repeat: FinishedRun, evidence: Mapping[str, Any], longer_from: int) -> Finding:
+    """Return whether the operations that failed in an outage succeeded in a repeat with longer timeouts."""
     facts = facts_of(repeat)
-    deadline = patient_from + facts.liveness_timeout - facts.recovery
+    deadline = longer_from + facts.liveness_timeout - facts.recovery
 
     def is_answered(attempt: Attempt) -> bool:
         return attempt.status == "ok" and attempt.ended <= deadline
 
     if "from" in evidence:  # nothing at all was served, so one answer refutes that
-        is_served = any(map(is_answered, facts.attempts.all.invoked_during(patient_from, FOREVER)))
+        is_served = any(map(is_answered, facts.attempts.all.invoked_during(longer_from, FOREVER)))
         return Finding.ONLY_SLOW if is_served else Finding.STANDS
-    # The timeout is set a few times a second, so the first of these clients may not be patient yet.
-    all_patient_from = patient_from + PROGRESS_INTERVAL
-    tried = facts.attempts.all.invoked_during(all_patient_from, FOREVER)
+    # The timeout is set a few times a second, so the first of these clients may still have the short one.
+    all_longer_from = longer_from + PROGRESS_INTERVAL
+    tried = facts.attempts.all.invoked_during(all_longer_from, FOREVER)
     concerned = [attempt for attempt in tried if _is_concerned(attempt, evidence)]
-    if in_time := [attempt for attempt in concerned if attempt.invoked <= all_patient_from + facts.recovery]:
+    if in_time := [attempt for attempt in concerned if attempt.invoked <= all_longer_from + facts.recovery]:
         return Finding.ONLY_SLOW if all(map(is_answered, in_time)) else Finding.STANDS
     return Finding.STANDS if concerned and concerned[0].status != "ok" else Finding.NOT_ASKED
 
 
 def _is_concerned(attempt: Attempt, evidence: Mapping[str, Any]) -> bool:
-    """Return whether an attempt is like those that failed in an outage."""
+    """Return whether an operation has the key, or the node and kind, of those that failed in an outage."""
     if "key" in evidence:
         return bool(attempt.key == evidence["key"])
     if attempt.node not in evidence["nodes"]:

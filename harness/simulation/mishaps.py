@@ -24,7 +24,7 @@ MOMENT_NS = 100_000_000
 
 
 def longest_usual_delay(delays: Sequence[int]) -> int:
-    """Return the longest delay that is not late, among these of one run."""
+    """Return the longest delay at which a message doesn't count as late, given all delays of a run."""
     return max(LATE_NS, LATE_FACTOR * median_high(delays or [0]))
 
 

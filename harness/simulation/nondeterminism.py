@@ -45,7 +45,10 @@ class Suspect(NamedTuple):
 
 
 def watched(run: Callable[[], object]) -> list[Suspect]:
-    """Call `run`, and return the suspect call sites in the order of their first calls."""
+    """Call `run`, and return where the user's code called a clock, global randomness or the like.
+
+    The places are in the order of their first calls.
+    """
     suspects: dict[Suspect, None] = {}
     stdlib_folders = tuple(
         {sysconfig.get_path("stdlib"), sysconfig.get_path("platstdlib"), str(Path(random.__file__).parent)}

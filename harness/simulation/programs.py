@@ -5,7 +5,7 @@ simulator can load the script into this process. `simulated_classes` then replac
 subclass of `MaelstromNode` that names the script. The hash seed is pinned, so that the program iterates over
 its sets in the same order in each run.
 
-A *service* (`WHOLE_PROGRAM`) is a Python program too, but its node class can be simulated as it is. A
+A service (`WHOLE_PROGRAM`) is a Python program too, but its node class can be simulated as it is. A
 `SUPERVISED` system has settings such as `args` and `latency`, which are meant for whatever runs its program.
 """
 
@@ -85,7 +85,7 @@ def _read_shebang(program: str) -> list[str]:
 
 
 def programs_of(nodes: Iterable[type[BaseNode]]) -> list[type[Program]]:
-    """Return those of some node classes that run a command, which speaks Maelstrom's protocol."""
+    """Return the node classes that run a command which speaks Maelstrom's protocol."""
     return [node for node in nodes if issubclass(node, Program)]
 
 
@@ -112,7 +112,7 @@ def check_simulable_programs(system: type[System], settings: Mapping[str, Any]) 
     """Check that a system's programs can be simulated, and pin the hash seed for them.
 
     Raises:
-        UsageError: one is not in Python, or was never allowed.
+        UsageError: a program is not in Python, or was never allowed.
     """
     if can(system, SUPERVISED) and (executable := parts.executable_of(system)):
         admit_program(executable, settings.get("args", ()))  # raises unless the user has allowed it

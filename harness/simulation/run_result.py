@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessment, seed: int) -> RunResult:
-    """Return the verdict of a run, and how its operations ended. `seed` tells the run from others."""
+    """Return a run's verdict and the counts of its operations' outcomes. `seed` identifies the run."""
     broken: dict[str, str] = {}
     for violation in assessment.violations:
         broken.setdefault(violation.kind, violation.summary)

@@ -4,8 +4,8 @@
 clients and the nemesis to it, lets the runner's `Driver` take the run through its phases, and collects the
 `SimulatedOutcome`. Nothing is written to disk, and nothing is judged here (`check_case.py`).
 
-The *nemesis* injects the faults, the *interpreter* runs the clients, and `Phases` is the event loop around
-both. `Resolved` holds the classes that the names in a case stand for.
+The nemesis injects the faults, the interpreter runs the clients, and `Phases` is the event loop around both.
+`Resolved` holds the classes that the names in a case stand for.
 """
 
 from __future__ import annotations
@@ -103,9 +103,9 @@ class SimulatedOutcome:
     """Why the simulator stopped the run, if it did: a message storm, say."""
     trace: Trace | None = None
     recorded: Sequence[Override] | None = None
-    """The schedule, if it was recorded, as overrides that fix the fate of single messages."""
+    """What happened to each message, if that was recorded, as overrides that make it happen again."""
     census: Mapping[tuple[str, str], int] | None = None
-    """By node and label, how often each action such as `send vote` occurred. Crash points address these."""
+    """By node and label, how often each action such as `send vote` occurred. Crash points name these."""
     struck: Mapping[CrashPoint, int] = field(default_factory=dict)
     """When each crash point was hit, for those that were."""
     waits: Sequence[str] = ()
@@ -120,12 +120,12 @@ class SimulatedOutcome:
 
     @property
     def settled(self) -> int | None:
-        """From when on the network and the disks were quick, if they were slow at first."""
+        """The time from which the network and the disks were fast, if they were slow at first."""
         return settled_at(self.case)
 
     @property
     def mishaps(self) -> Mishaps | None:
-        """What the network did by itself. Only a whole trace tells."""
+        """The messages that the network lost, copied or delayed by itself. None without a whole trace."""
         return mishaps_of(self.trace.entries) if self.trace and self.trace.is_whole else None
 
     def as_recorded(self) -> RunOutcome:
@@ -145,7 +145,7 @@ class SimulatedOutcome:
         )
 
     def as_finished(self, resolved: Resolved) -> FinishedRun:
-        """Return the run as the judge takes it."""
+        """Return the run as a `FinishedRun`, which is what the judge takes."""
         return FinishedRun(
             spec=self.case,
             resolved=resolved,
@@ -240,9 +240,9 @@ def cluster_of(
 
 
 def _is_checked(case: RunSpec, resolved: Resolved, invariant: type[Invariant]) -> bool:
-    """Return whether a system is held to a rule of its nodes.
+    """Return whether the simulator is to check an invariant of a system's nodes in this case.
 
-    The built-in rules compare messages with what is synced, which matters only if the power can fail.
+    The built-in invariants compare messages with what is synced, which matters only if the power can fail.
     """
     system = resolved.system
     if name_of(invariant) in system.skipped_invariants or _shows_only_harm(case, resolved):
@@ -256,7 +256,8 @@ def _is_checked(case: RunSpec, resolved: Resolved, invariant: type[Invariant]) -
 def _shows_only_harm(case: RunSpec, resolved: Resolved) -> bool:
     """Return whether a case has built-in seeded bugs, none of which lists WORD among its `verdicts`.
 
-    Such a bug is there to show a lost write or the like. A broken word would end each search before that.
+    Such a bug is there to show a lost write or the like. A broken invariant would end each search before
+    that.
     """
     bugs = [find_bug(resolved.system, name) for name in case.bugs]
     is_built_in = is_ours(resolved.system)
@@ -328,7 +329,7 @@ class Session:
         self._course = phases.course()
 
     def close_scenario(self) -> None:
-        """Go on after `drive` as if the case had had a `closing`."""
+        """After `drive`, send the final reads and writes that follow a scenario's steps."""
         self._ending = self._scenario_driver().close()
         self._course = self._phases.course()
 
@@ -372,7 +373,7 @@ class Session:
         self._said(line)
 
     def outcome(self, *, is_untouched: bool) -> SimulatedOutcome:
-        """Return the record of the run. It `is_untouched` if its case says all that was done to it."""
+        """Return the record of the run. `is_untouched` says that nothing outside its case acted on it."""
         world = self._world
         processes = world.processes
         course = self._course
@@ -409,7 +410,7 @@ class Session:
 
 @contextmanager
 def _supervised(world: SimulatedCluster, classes: Collection[type[BaseNode]]) -> Iterator[None]:
-    """Stop a step that does not end, and clean up after the nodes however the run ends."""
+    """Watch for a node's step that never ends, and clean up after the nodes however the run ends."""
     prepare_nodes(classes)
     external = any(issubclass(node, External) for node in classes)
     unwinding = unwinding_on_termination() if external else nullcontext()

@@ -1,4 +1,4 @@
-"""What a test can see of a simulated scenario, kept from before the closing adds operations of its own."""
+"""Copies of a simulated cluster's state, so that a test sees it as its own steps left it."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ if TYPE_CHECKING:
 
 
 class NodeView(NamedTuple):
-    """One node: its own object or None while it is down, its notes, its timers and its synced records."""
+    """The state of one node: its object (None while it is down), notes, timers and synced records."""
 
     node: Any
     notes: Sequence[NodeNote]
@@ -27,7 +27,7 @@ class NodeView(NamedTuple):
 
 
 class Snapshot(NamedTuple):
-    """The whole cluster. `entries` and `sent` count the entries of the trace, and the messages in it."""
+    """The state of a whole cluster. `entries` and `sent` are the numbers of trace entries and messages."""
 
     now: int
     up: tuple[str, ...]

@@ -1,7 +1,7 @@
 """Keeps a simulated run going, under its load, while a member is behind its peers and may be stuck.
 
-The check `members-catch-up` needs a whole patience without faults, and most cases end as soon as a majority
-serves. A correct member catches up within a heartbeat or two, so this wait seldom takes long.
+The check `members-catch-up` needs a whole liveness timeout without faults, and most cases end as soon as a
+majority serves. A correct member catches up within a heartbeat or two, so this wait seldom takes long.
 
 An idle cluster proves nothing, since a follower may learn of a commit only with the next entry. So the
 clients go on, and the wait ends when no member's position moves any more.
@@ -27,7 +27,10 @@ if TYPE_CHECKING:
 
 
 class WaitsForStragglers(Waits):
-    """The waits of a simulated run, whose `notes` the simulator keeps up to date."""
+    """Adds to the waits of a simulated run one for members that are behind their peers.
+
+    `notes` are the nodes' notes, which the simulator keeps up to date.
+    """
 
     def __init__(self, run: OngoingRun, notes: Mapping[str, Sequence[NodeNote]]) -> None:
         super().__init__(run)
@@ -36,7 +39,11 @@ class WaitsForStragglers(Waits):
         self._positions: dict[str, int] = defaultdict(int)
 
     def for_stragglers(self) -> None:
-        """Go on until each member is as far as its peers are now, or for as long as the check needs."""
+        """Keep running until each member is as far as its peers are now, or until it has stayed behind.
+
+        The wait ends after the liveness timeout and a second, or once no position has moved for the system's
+        `recovery`.
+        """
         run = self._run
         facts = run.facts()
         fields = facts.system.catches_up
@@ -57,7 +64,7 @@ class WaitsForStragglers(Waits):
             self.until("recovery", have_caught_up, at_most=min(end, run.now() + facts.recovery))
 
     def _goals(self, facts: Facts) -> dict[str, int]:
-        """Return for each member that has to catch up the highest position in its role and group."""
+        """Return for each member the position to catch up with: the highest in its role and group."""
         self._read_notes(facts.system.catches_up)
         absent = absent_members(facts.faults)
         groups = defaultdict(list)

@@ -87,7 +87,7 @@ def test_a_run_that_is_cut_off_loses_what_would_begin_later():
     assert [each.value for each in shorter.operations] == [0, 1]
 
 
-def test_a_patient_run_that_is_cut_off_keeps_its_recovery():
+def test_a_run_that_is_cut_off_can_keep_its_recovery():
     shorter = cut_off(CASE, SECOND, patient=True)
     assert (shorter.plan.recovery, shorter.patience) == (CASE.plan.recovery, CASE.patience)
     assert shorter.operations == CASE.operations

@@ -76,7 +76,7 @@ def test_a_correct_system_has_no_follow_up():
     assert (first.kinds, first.doubts, settled.number) == ((), {}, 0)
 
 
-def test_a_run_whose_own_patient_clients_are_answered_needs_no_follow_up():
+def test_a_run_whose_own_clients_are_answered_with_longer_timeouts_needs_no_follow_up():
     case = short_case(f"{STALLING}:Lagging", "lag=0.4", duration=4.0, operation_timeout=0.25)
     first, settled = judged(case)
     assert any(attempt.status == "info" for attempt in first.judgement.facts.attempts.all)

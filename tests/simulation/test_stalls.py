@@ -32,7 +32,7 @@ def prepared(system, time_limit=6, seed=1, **options):
 
 @pytest.mark.costly
 @pytest.mark.parametrize(("lag", "kinds"), [(0.4, ()), (60.0, ("LIVE",))])
-def test_a_stall_counts_only_if_patient_clients_have_it_too(lag, kinds, tmp_path):
+def test_a_stall_counts_only_if_clients_with_longer_timeouts_have_it_too(lag, kinds, tmp_path):
     run = prepared("Lagging", settings=(f"lag={lag}",), operation_timeout=0.25)
     assert assess(run.resolved, simulate(run.spec, run.resolved)).kinds == kinds
     _, directory = keep_case(run.spec, tmp_path, datetime.now(UTC))
@@ -75,7 +75,7 @@ def with_impatient_clients(system, *settings):
     [("SlowAndUpset", "CRASH"), ("SlowAndWrong", "LIN")],
     ids=["a crash", "a wrong answer"],
 )
-def test_what_only_patient_clients_meet_fails_a_run_and_a_search(system, kind, tmp_path):
+def test_what_only_clients_with_longer_timeouts_meet_fails_a_run_and_a_search(system, kind, tmp_path):
     run = with_impatient_clients(system, "slow_until=7")
     outcome = simulate(run.spec, run.resolved)
     assert assess(run.resolved, outcome).valid == "unknown"
@@ -97,7 +97,7 @@ def test_slow_replicas_do_not_hide_a_broken_one(when, how, tmp_path):
 
 @pytest.mark.costly
 @pytest.mark.parametrize(("broken_from", "seed"), [(12, 1), (13, 4)])
-def test_a_slow_period_does_not_pass_if_patient_clients_meet_an_outage_that_they_cannot_prove(
+def test_a_slow_period_does_not_pass_if_longer_timeouts_show_an_outage_that_is_not_proved(
     broken_from, seed, tmp_path
 ):
     in_search, verdict = judged_with(f"slow_until=7 broken_from={broken_from} refuses=true", tmp_path, seed)
