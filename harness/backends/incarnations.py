@@ -1,6 +1,6 @@
 """The processes that each node has had, as its agent reported them. `judging/rules/exits.py` judges them.
 
-A *life* is one process of a node, from its start to its end. It ends in one of four ways:
+An incarnation is one process of a node, from its start to its end. It ends in one of four ways:
 
 - A fault kills or stops it (`asked`).
 - It exits, and the node's restart policy starts another (`restarts`).
@@ -39,34 +39,34 @@ class ChildCrash(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
 
 class IncarnationRecord(Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True):
-    """One process of a node."""
+    """One process of a node, from its start to its end. A restart begins a new one."""
 
     started: int
     up: int | None = None
-    """When it was ready to serve, if it ever was."""
+    """When the process was ready to serve, if it ever was."""
     ended: int | None = None
     status: str = ""
-    """How it ended, in words such as "exit status 1"."""
+    """How the process ended, in words such as "exit status 1"."""
     log: str = ""
-    """The lines of its log that say why it ended."""
+    """The lines of the process's log that say why it ended."""
 
     # What we did to end it.
     asked: str = ""
-    """`KILL` or `STOP` if a fault ended it. Otherwise it ended by itself."""
+    """`KILL` or `STOP` if a fault ended the process. Otherwise it ended by itself."""
     obeyed: bool = False
-    """Whether it ended with status 0, or by the signal with which it was asked to stop."""
+    """Whether the process ended with status 0, or by the signal with which it was asked to stop."""
     overdue: bool = False
-    """Whether it was killed because it took too long to come up, or to stop."""
+    """Whether the process was killed because it took too long to come up, or to stop."""
 
     # What follows if it ended by itself.
     restarts: bool = False
-    """Whether its restart policy starts another."""
+    """Whether the node's restart policy starts another process."""
     finished: bool = False
-    """Whether it may be a job, and ended with status 0. It is then never run again."""
+    """Whether the process may be a one-off job, and ended with status 0. It is then never run again."""
 
-    # What may excuse its end.
+    # Why its end may not be the system's fault.
     had_bad_disk: bool = False
-    """Whether a fault made its disk full or failing while it ran."""
+    """Whether a fault made the node's disk full or failing while this process ran."""
     error: str = ""
     """A cause outside the node's code: a failed call of our runtime, or a signal that we did not send."""
 
@@ -74,17 +74,20 @@ class IncarnationRecord(Struct, frozen=True, kw_only=True, omit_defaults=True, f
 
     @property
     def end(self) -> int:
-        """`ended`, or later than any time."""
+        """When the process ended, or a time later than any other if it is still running."""
         return _FOREVER if self.ended is None else self.ended
 
     @property
     def left_node_down(self) -> bool:
-        """Whether it ended by itself, and nothing but the end of a fault would start another."""
+        """Whether the process ended by itself, and only the end of a fault would start another."""
         return self.ended is not None and not (self.asked or self.restarts or self.finished)
 
 
 class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
-    """The lives of a node, oldest first. The fields before them are those of its `agent.launch.Launch`."""
+    """A node, and in `lives` the processes that it has had, oldest first.
+
+    The fields before `lives` are copied from the node's `agent.launch.Launch`.
+    """
 
     name: str
     protocol: str
@@ -92,60 +95,60 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
     up_when: str = "ready"
     lives: list[IncarnationRecord] = []
     has_hidden_children: bool = False
-    """Whether it has started processes whose exits this machine does not report."""
+    """Whether the node has started processes whose exits this machine does not report."""
 
     @property
     def is_server(self) -> bool:
-        """Whether it is an unmodified program, which doesn't tell us when it is ready."""
+        """Whether the node is an unmodified program, which doesn't tell us when it is ready."""
         return self.protocol == OWN_PROTOCOL
 
     @property
     def is_running_system(self) -> bool:
-        """Whether it is only the endpoint of a running system, whose processes we don't see."""
+        """Whether the node is only the endpoint of a running system, whose processes we don't see."""
         return self.up_when == "attached"
 
     @property
     def shows_readiness(self) -> bool:
-        """Whether more than its running process tells that it is up, such as a port or a health check."""
+        """Whether a port, a health check or the like shows that the node is up, and not just its process."""
         return self.up_when != "running"
 
     @property
     def is_one_off_job(self) -> bool:
-        """Whether other nodes wait for it to finish."""
+        """Whether the node is a job that runs once, and for whose end other nodes wait."""
         return self.up_when == "finished"
 
     @property
     def writes_own_files(self) -> bool:
-        """Whether it uses its disk without our runtime, so that only its exit tells of a failed call."""
+        """Whether the node uses its disk without our runtime, so that only its exit shows a disk error."""
         return self.protocol != STEPS_PROTOCOL
 
     @property
     def is_down(self) -> bool:
-        """Whether it has exited by itself, and was not started again."""
+        """Whether the node has exited by itself, and was not started again."""
         return bool(self.lives) and self.lives[-1].left_node_down
 
     @property
     def has_finished(self) -> bool:
-        """Whether it has ended as a job does."""
+        """Whether the node has ended as a one-off job does, with status 0 and for good."""
         return bool(self.lives) and self.lives[-1].finished
 
     def start(self, now: int) -> None:
         """Record a new process.
 
-        A job that has finished gets no further life. What is started for it then only answers our probes.
+        Nothing is recorded for a job that has finished. What is started for it then only answers our probes.
         """
         if not self.has_finished:
             self.lives.append(IncarnationRecord(started=now))
 
     def update(self, fields: Mapping[str, Any]) -> IncarnationRecord | None:
-        """Set some fields of the current life, and return it. Return None if no process is running."""
+        """Set some fields in the record of the running process, and return it, or None if none runs."""
         if not self.lives or self.lives[-1].ended is not None:
             return None
         self.lives[-1] = replace(self.lives[-1], **fields)
         return self.lives[-1]
 
     def add_crash(self, crash: ChildCrash) -> None:
-        """Record that a child of the current process crashed. That may be heard of after its parent's end."""
+        """Record that a child of the current process crashed. The report may come after the parent's end."""
         self.lives[-1] = replace(self.lives[-1], child_crashes=(*self.lives[-1].child_crashes, crash))
 
     def count_from(self, origin: int) -> None:

@@ -4,11 +4,11 @@ Our own clients go on to the next node when theirs is silent, or says to try aga
 succeeds, and counts for the client's own node. So a node that never comes back would pass. But the history
 can't tell such a node from one that is only slow, or that redirects its clients.
 
-A node is *bypassed* for a kind of operation if a peer has answered the last one. Say that n2 is from 6 s on,
-and that the judge's patience with it is 6 s:
+A node is bypassed for a kind of operation if a peer has answered the last one. Say that n2 is from 6 s on,
+and that its liveness timeout is 6 s:
 
     until 12 s   nothing changes, but the run doesn't end or begin its next paced fault
-    from 12 s    the clients of n2 *insist*: they still follow a redirection, but don't move on by themselves
+    from 12 s    the clients of n2 insist: they still follow a redirection, but don't move on by themselves
     by 18 s      n2 has served or redirected them, or the judge has the failures that prove its outage
 
 This applies only to the kinds that each node answered itself before the faults. For any other, a node may be

@@ -1,6 +1,6 @@
 """Turns the system of a real run into launches, and those into a cluster.
 
-The *source of launches* checks a run, and says what to start where. This module has that of nodes which our
+The source of launches checks a run, and says what to start where. This module has that of nodes which our
 runtime steps. Servers, running systems and Maelstrom programs have subclasses of it, in their own folders.
 """
 

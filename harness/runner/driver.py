@@ -1,7 +1,7 @@
 """Takes a run through its five phases, whether it is real or simulated.
 
     warm-up    operations, until the nodes are at work
-    faults     the plan. A *paced* one waits for a recovery between its faults (`pacing.py`)
+    faults     the plan. A paced plan waits for a recovery between its faults (`pacing.py`)
     recovery   operations, until each node has served again and stayed up (`recovery.py`)
     final      the workload's final operations (`final_operations.py`)
     read-back  the keys are read and written through each node (`key_rounds.py`)
@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 
 class Driver:
-    """Drives one run."""
+    """Takes one run through its phases: warm-up, faults, recovery, final operations and last reads."""
 
     def __init__(self, run: OngoingRun, waits: Waits) -> None:
         self.run = run
@@ -59,9 +59,10 @@ class Driver:
         return step
 
     def inject_faults(self, step: Next) -> None:
-        """Run the plan slot by slot, with a wait for recovery between two slots. `step` ended the warm-up.
+        """Inject the plan's faults group by group, and wait for the system to recover between two groups.
 
-        A *slot* is a group of overlapping faults. A plan that is not paced is a single slot.
+        A group, or slot, consists of faults that overlap. A plan that is not paced is a single group. `step`
+        is the result of the warm-up, and says whether the faults may begin.
         """
         run = self.run
         pacer = Pacer(run.spec.plan, run.phases.nemesis, {name: role for name, role, _ in run.spec.members})
@@ -80,7 +81,7 @@ class Driver:
         run.record(left_out=pacer.kinds_left_out)
 
     def finish(self, final: FinalOperations) -> Ending:
-        """End all faults, run the last three phases, and return how the run went."""
+        """End all faults, wait for recovery, send the final operations, and return how the run went."""
         run = self.run
         self.waits.for_healing()
         Recovery(run, self.waits).wait(has_final_read=final.has_read)
@@ -96,7 +97,7 @@ class Driver:
         return run.ending_so_far()
 
     def wait_for_nodes_to_stay_up(self) -> None:
-        """Wait after the last operations, under which a node may have exited."""
+        """After the last operations, wait until each node has been up for long enough to count as stable."""
         stay_up = stay_up_time(self.run.facts())
         question = partial(waiting.after_faults, since=self.run.now(), stay_up=stay_up, is_asking=False)
         self.waits.for_judge("final", question)

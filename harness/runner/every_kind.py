@@ -1,6 +1,6 @@
 """Sees to it that each kind of operation is sent during and after each fault.
 
-A workload draws its operations at random, and has stretches with hardly any write. Among hundreds of faults,
+A workload draws its operations at random, and has periods with hardly any write. Among hundreds of faults,
 some would therefore meet no delete, and the judge could not tell whether deletes still work. So after each
 change of the faults the run keeps track of the kinds that have not succeeded, and asks the generator for them
 (`Context.wanted`). It adds no operation, so the rate stays as it is.

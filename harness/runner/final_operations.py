@@ -3,8 +3,8 @@
 Final operations, such as the read of a whole set, go on for as long as they bring new results. The keys are
 then read and written through each node (`key_rounds.py`). The judge's `Facts` supply the bounds:
 
-    patience   how long the system may fail to serve without a fault, before that is a violation
-    horizon    the time from which patience counts, for operations that only wait for the system
+    liveness_timeout   how long the system may fail to serve without a fault, before that is a violation
+    horizon            the time from which that timeout counts, for operations that only wait for the system
 
 A `safety_only` plan has a load under which the system need not serve. Times are nanoseconds.
 """

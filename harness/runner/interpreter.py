@@ -3,11 +3,11 @@
 The caller supplies the time and incoming events, and gets back the messages to send. The same code drives
 real and simulated clusters.
 
-A *thread* is a slot for one open operation, not a thread of the OS. A *process* is the number under which it
-appears in the history, and its *session* is its current `Client` with that client's timers. An operation
-goes from the generator (`_ask`) into the history (`_begin`) and to the client (`_step`). Replies and timers
-step the client until it returns `Complete`, which `_complete` records. The outcome is ok, fail (it did not
-happen) or info (unknown).
+A thread is a slot for one open operation, not a thread of the OS. A process is the number under which it
+appears in the history, and its session is its current `Client` with that client's timers. An operation goes
+from the generator (`_ask`) into the history (`_begin`) and to the client (`_step`). Replies and timers step
+the client until it returns `Complete`, which `_complete` records. The outcome is ok, fail (it did not happen)
+or info (unknown).
 
 These rules make the recorded history sound:
 
@@ -58,7 +58,7 @@ NEMESIS = "nemesis"
 OUTCOMES = frozenset({"ok", "fail", "info"})
 
 _new = tuple.__new__
-"""Half the cost of calling the class of a named tuple."""
+"""Builds a named tuple at half the cost of calling its class."""
 
 
 class Recorder(Protocol):
@@ -120,15 +120,15 @@ class Interpreter:
         self.remarks: list[str] = []
         """Messages about errors in the harness or in a client's code."""
         self.is_held = False
-        """Whether no operation may begin for now: idle time is being skipped, or clients reconnect."""
+        """Whether new operations are held back, because idle time is being skipped or clients reconnect."""
         self.skipped = 0
-        """How much of the run's time so far was skipped."""
+        """How many nanoseconds of idle time `--skip-idle` has skipped so far."""
         self.discarded = 0
         """Replies and broken connections that arrived when no operation was waiting for them."""
         self.counts: dict[str, dict[str, int]] = {}
         """Outcomes by function: {"read": {"ok": 3, "fail": 0, "info": 1}}."""
         self.on_served: Callable[[str, int], object] | None = None
-        """Is told of each operation that succeeds: the node that answered it, and the time."""
+        """A callback for each operation that succeeds. It gets the node that answered, and the time."""
         self._generator: Generator = lift(generator)
         self._sessions = ClientThreads(concurrency, nodes, client)
         self._append = journal.append
@@ -184,7 +184,7 @@ class Interpreter:
     # Entry points for the driver.
 
     def advance(self, now: int) -> list[Action]:
-        """Fire what is due and begin what the generator wants now.
+        """Fire the timers that are due, and begin the operations that the generator wants now.
 
         It begins at most `concurrency` operations, so that clients that answer at once don't keep
         it from returning; `next_wake` is `now` if there is more to do.
@@ -237,15 +237,18 @@ class Interpreter:
         self._ask_at = 0
 
     def move_clients(self) -> list[Action]:
-        """Give the threads the next nodes, where there are more nodes than threads. None may be busy."""
+        """Move each client thread on to its next node, in a run with more nodes than threads.
+
+        No operation may be open.
+        """
         return [Retire(name) for name in self._sessions.move()]
 
     def reconnect(self) -> list[Action]:
-        """Let the threads go on as new processes on the same nodes. None may be busy."""
+        """Give each thread a new client and process number, on the same node. No operation may be open."""
         return [Retire(name) for name in self._sessions.renew()]
 
     def reconnect_thread(self, thread: int) -> Action:
-        """Do the same for one thread."""
+        """Give one thread a new client and process number, on the same node."""
         session = self._sessions.of(thread)
         self._sessions.replace(session)
         return Retire(session.name)
@@ -416,9 +419,9 @@ class Interpreter:
         self._tell(_new(Completion, (invocation, outcome, value, now, error, complete.fields)), now)
 
     def _fire(self, now: int, actions: list[Action]) -> None:
-        """Fire due timers in order, end what is past its deadline, and find the next instant."""
+        """Fire the due timers in order, time out overdue operations, and find the next time to wake."""
         for at, session, name in self._sessions.due(now):
-            # An earlier one may have ended the operation or moved the timer.
+            # An earlier timer may have ended the operation or moved the timer.
             if session.timers.get(name) == at:
                 del session.timers[name]
                 self._step(session, _new(TimerFired, (name,)), now, actions)

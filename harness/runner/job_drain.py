@@ -1,4 +1,4 @@
-"""The final phase of a workload that awaits the nodes' notes: the *drain*, which waits for its jobs to end.
+"""The final phase of a workload that awaits the nodes' notes: the drain, which waits for its jobs to end.
 
 `job_timeout` is how long a queue may hold a job back. It is 0 if the notes are not those of jobs.
 """

@@ -1,6 +1,6 @@
 """The last phase of a run: a round that reads every key, and one for each way to change it.
 
-A fault may damage a single key while the system as a whole serves. So after the faults, each *round* performs
+A fault may damage a single key while the system as a whole serves. So after the faults, each round performs
 one operation on the keys, through each node:
 
 1. Read every key.
@@ -11,10 +11,10 @@ one operation on the keys, through each node:
 Between rounds, `wants_keys_written` says whether to go on. It says no once a key seems damaged, since a write
 could repair the key and destroy the evidence.
 
-A *brief* run looks only into what has failed. It changes only those keys and one that works, and its clients
-stay with their nodes. `Facts` is what has been recorded of the run so far, and an `Attempt` is one operation
-with its node and outcome. `read_back.py` has what a client does in one round, and `judging/rules/keys.py`
-judges the result.
+A run that `is_brief` looks only into what has failed. It changes only those keys and one that works, and its
+clients stay with their nodes. `Facts` is what has been recorded of the run so far, and an `Attempt` is one
+operation with its node and outcome. `read_back.py` has what a client does in one round, and
+`judging/rules/keys.py` judges the result.
 """
 
 from __future__ import annotations

@@ -6,10 +6,10 @@
     drain      no new operations; the open ones run to their deadlines
     final      the workload's final operations, such as last reads
 
-The *interpreter* runs the clients and records the history, the *nemesis* injects the faults, and the
-*backend* is the cluster. Each turn of `Phases.phase` asks whether the phase has ended, and lets the nemesis
-and the interpreter do what is due. It then polls the backend until their next deadline, and passes each event
-to one of them. Times are nanoseconds since the run began.
+The interpreter runs the clients and records the history, the nemesis injects the faults, and the backend is
+the cluster. Each turn of `Phases.phase` asks whether the phase has ended, and lets the nemesis and the
+interpreter do what is due. It then polls the backend until their next deadline, and passes each event to one
+of them. Times are nanoseconds since the run began.
 
 The loop waits only through the backend's `now` and `poll`, so it drives real and simulated clusters alike.
 
@@ -69,7 +69,7 @@ class Watcher(Protocol):
     """A progress callback, called a few times a second."""
 
     def __call__(self, phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
-        """Take note of the run's state."""
+        """Receive the current state of the run."""
 
 
 @dataclass(frozen=True)
@@ -80,7 +80,7 @@ class Course:
     interrupted: bool
     remarks: Sequence[str]
     ended: int
-    """When it ended, in nanoseconds since the run began."""
+    """When the run ended, in nanoseconds since it began."""
     lost: str = ""
     """Why the run could not go on: a host was lost, or a program broke its protocol."""
     lost_hosts: tuple[str, ...] = ()
@@ -141,7 +141,10 @@ def nemesis_for(
 
 
 class Phases:
-    """The loop's state: what it polls, and what it saw. `driver.py` says when each phase ends."""
+    """The event loop of a run, which drives the clients and the faults through one phase after another.
+
+    `driver.py` says when each phase ends.
+    """
 
     def __init__(
         self,
@@ -177,7 +180,7 @@ class Phases:
     def phase(
         self, name: str, ended: Callable[[int], bool], *, by: Sequence[int], stop_early: bool = True
     ) -> None:
-        """Go on until `ended(now)`, or until an interrupt where the phase may be cut short.
+        """Run the loop until `ended(now)` is true, or with `stop_early` until the run is cut short.
 
         `by` lists the times at which `ended` may become true without any event, so the loop wakes up for
         them. `ended` may change that list.
@@ -206,7 +209,7 @@ class Phases:
                 self._deliver(event)
 
     def leave_out(self, skipped: int) -> None:
-        """Take note that idle time was skipped, which is no stall of this loop."""
+        """Record that the clock skipped this much idle time, so that it doesn't count as a stall."""
         self._last_turn += skipped
         self.interpreter.skipped += skipped
 
@@ -263,7 +266,7 @@ class Phases:
         )
 
     def act(self, actions: Iterable[Action]) -> None:
-        """Carry out what the interpreter asks for."""
+        """Send the requests and close the connections that the clients have asked for."""
         for action in actions:
             if isinstance(action, SendRequest):
                 self.backend.send(action.client, action.dest, action.body)

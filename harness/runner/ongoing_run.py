@@ -2,7 +2,7 @@
 
 It hands out the `Facts` for the judge's rules, and keeps the `Ending`, in which the judge later reads when
 each phase began. Whenever a phase waits, `look` watches for crashes. Once the verdict can't change, the run
-is *stopped*, and what remains of it is left out.
+is stopped, and what remains of it is left out.
 
 While the system is late, the `Machine` is measured, since an outage on an overloaded machine proves nothing.
 `SETTLE` (2 s) is the time that a process gets to show a problem. Times are nanoseconds since the run began.
@@ -114,7 +114,7 @@ class OngoingRun:
             return bool(self.stopped)
         self._next_watch = now + WATCH_INTERVAL
         self.recorder.bypassed.look(self.recent_facts)
-        # A *life* is one process of a node, from its start to its end.
+        # An incarnation is one process of a node, from its start to its end.
         lives = [
             incarnation
             for node in self._faults.recent_incarnations(self.nodes).values()

@@ -1,10 +1,10 @@
 """Hands the faults of a plan to the nemesis when a run is ready for them.
 
-A system's `recovery` is the longest wait after a fault; the run goes on as soon as the system serves.
-The faults of a *paced* plan come in *slots*, of faults that
-overlap. A slot begins when the one before has ended and the system has recovered, after the gap that the plan
-has between the two. Slots that are pushed past the plan's `limit` are left out, unless they have a kind of
-fault that the run has not seen yet, or hit a role that none has.
+A system's `recovery` is the longest wait after a fault; the run goes on as soon as the system serves. In a
+plan that is `paced`, faults that overlap form a group, called a slot. A slot begins when the one before has
+ended and the system has recovered, after the gap that the plan has between the two. Slots that are pushed
+past the plan's `limit` are left out, unless they have a kind of fault that the run has not seen yet, or hit a
+role that none has.
 
 Any other plan is one slot, and keeps its own times. Both begin late if the nodes are slow to get to work.
 """

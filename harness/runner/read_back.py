@@ -1,7 +1,7 @@
 """One round of `key_rounds.py`: the same operation on every key, through each node.
 
 A client whose key fails tries again for as long as the system may take to recover. In between it uses a key
-that works, the *control*, to tell a damaged key from a node that is out. `judging/rules/keys.py` judges the
+that works, as a control, to tell a damaged key from a node that is out. `judging/rules/keys.py` judges the
 result.
 """
 
@@ -99,7 +99,7 @@ class Visitor:
         return True
 
     def _insist(self, failing: list[Any]) -> Script[list[Any]]:
-        """Repeat the keys that failed until patience has run out, and return those that still do."""
+        """Repeat the keys that failed until the liveness timeout is over, and return those that still do."""
         began = self._now
         rounds: list[int] = []  # when each ended, from the first in which the node served the control
         while failing := [key for key in failing if not self._round.is_settled(key)]:

@@ -1,10 +1,10 @@
 """Carries out one run on real processes, from its beginning to its verdict.
 
-A run has *nodes*, the processes of the system under test, and *clients* that send them operations. A
-*generator* says which operations, and the *interpreter* hands them to the clients and writes each invocation
-and each completion into the *history*. Meanwhile the *nemesis* injects the faults of a *plan*. A *backend*
-starts the nodes and carries out what the clients and the nemesis ask for. Afterwards the *judge* reads the
-run's files, and has *checkers* compare the history with a *model* of correct behaviour.
+A run has nodes, the processes of the system under test, and clients that send them operations. A generator
+says which operations, and the interpreter hands them to the clients and writes each invocation and each
+completion into the history. Meanwhile the nemesis injects the faults of a plan. A backend starts the nodes
+and carries out what the clients and the nemesis ask for. Afterwards the judge reads the run's files, and has
+checkers compare the history with a model of correct behaviour.
 
 `prepare.py` has checked the options and drawn the plan. `execute` then takes these steps:
 
@@ -95,8 +95,9 @@ def execute(
 ) -> tuple[Verdict, RunDirectory]:
     """Carry a prepared run out in a new run directory under `store` and judge it.
 
-    An interrupt (SIGINT, SIGTERM) ends all faults, tears down, and judges what was recorded. With `fail_fast`
-    so does the first violation. Where this machine or a host refuses to begin, no run is kept.
+    An interrupt (SIGINT, SIGTERM) ends all faults, tears down, and judges what was recorded. With
+    `fail_fast`, so does the first violation. If the run can't begin on this machine or on a host, its
+    directory is removed.
 
     Raises:
         UsageError: the store can't be written, or the system can't run where it should.
@@ -138,7 +139,10 @@ def execute(
 
 
 def _keep_failed_start(directory: RunDirectory) -> Path | None:
-    """Move the nodes' folder out of a run that never began, if any was started. It replaces the last such."""
+    """Move the nodes' logs and files out of a run that never began, and return where they are now.
+
+    They replace those of the last failed start. Return None if no node was started.
+    """
     if not any(directory.nodes.glob("*/node.log")) and not any(directory.nodes.glob("*/*/*")):
         return None
     kept = directory.path.with_name(FAILED_START)
@@ -184,7 +188,7 @@ def _perform(
     *,
     fail_fast: bool,
 ) -> Outcome:
-    """Take steps 2 to 6 of the heading; return how the run went."""
+    """Start the nodes, run the load and the faults, stop the nodes, and return how the run went."""
     session = _Session(prepared, directory, interrupted, fail_fast=fail_fast)
     try:
         session.start_nodes()
@@ -218,7 +222,7 @@ class _Session:
         self.backend = cluster_for(self._resolved, self._spec, directory.nodes, needs)
         # Returns a sentence if the nodes run other code than the user means to test.
         self._wrong_program = source_of_launches(self._resolved, self._spec).program_check(self.backend)
-        # A plan with *trials* strikes single messages, one after another, in place of the usual load.
+        # The plan of a sweep has trials, one fault at one message each, in place of the usual load.
         self._trials = parts.TrialDriver(prepared, self.backend) if self._spec.plan.trials else None
         self._history = Journal(directory.history)
         self._faults = Journal(directory.faults)
@@ -233,7 +237,10 @@ class _Session:
         write_starts(self._directory, self.backend.launches)
 
     def drive(self, watch: Watcher) -> Outcome:
-        """Send operations under faults, heal, and read back. Return what is known while the nodes run."""
+        """Send operations under faults, end the faults, and read the keys back.
+
+        Return the outcome as far as it is known before the nodes are stopped.
+        """
         # One workload serves all phases: its last operations depend on the earlier ones.
         workload = self._resolved.workload_for(self._spec)
         recorder = self._make_recorder(workload)
@@ -246,9 +253,8 @@ class _Session:
         course = phases.course()
         stopped = self._reason_to_stop()
         nodes = deepcopy(tuple(self.backend.records.values()))  # before the tear-down ends them
-        exit_errors = {
-            incarnation.error for node in nodes for incarnation in node.lives
-        }  # a bad disk may excuse these
+        # A fault of the disk may have caused these errors, so `judging/rules/exits.py` decides on them.
+        exit_errors = {incarnation.error for node in nodes for incarnation in node.lives}
         remarks = [remark for remark in course.remarks if remark not in exit_errors]
         return Outcome(
             ended=course.ended,
@@ -317,7 +323,7 @@ class _Session:
         self._faults.close()
 
     def complete(self, outcome: Outcome) -> Outcome:
-        """Store the trials, and add to an outcome what is known only after the tear-down."""
+        """Add to an outcome what is known only after the nodes have stopped, and store a sweep's trials."""
         backend = self.backend
         trials = self._trials
         if trials:
@@ -409,7 +415,8 @@ def _outcome_of_early_crash(backend: ProcessCluster) -> Outcome | None:
 
     An exit before it listens may be a server's answer to a setting that a search has chosen.
     """
-    # Only a node's last process counts. One that is up as soon as it runs has not shown that it listens.
+    # Only a node's last process counts. A node that counts as up as soon as it runs has not shown that it
+    # listens.
     nodes = tuple(
         node
         for node in backend.records.values()
@@ -434,14 +441,15 @@ def first_crash(exits: Sequence[NodeExited]) -> str | None:
 
 
 _taken_signals: list[int] = []
-"""Those that `interrupts` has taken as a request to end a run."""
+"""The signals that `interrupts` has caught, and taken as a request to end a run."""
 
 
 @contextlib.contextmanager
 def passing_interrupts_on() -> Iterator[None]:
-    """After the block, hand the program a signal that has ended a run in it, as a library should.
+    """Raise a signal again after the block, if one was caught in the block to end a run.
 
-    So Ctrl-C raises `KeyboardInterrupt`, and SIGTERM ends the program, unless that has handlers of its own.
+    A library should not swallow signals. So Ctrl-C raises `KeyboardInterrupt`, and SIGTERM ends the program,
+    unless that has handlers of its own.
     """
     before = len(_taken_signals)
     try:
@@ -457,9 +465,9 @@ def passing_interrupts_on() -> Iterator[None]:
 def interrupts() -> Iterator[Callable[[], bool]]:
     """Yield a predicate for whether SIGINT, SIGTERM or SIGHUP arrived; restore the handlers afterwards.
 
-    The first asks a run to end in order, and the second interrupts whatever is under way.
-    An ignored signal stays ignored, so that a script's background job survives Ctrl-C in the foreground.
-    Only the main thread hears signals, so in any other the predicate stays false.
+    The first signal asks a run to end in order, and the second interrupts whatever is under way. An ignored
+    signal stays ignored, so that a script's background job survives Ctrl-C in the foreground. Only the main
+    thread hears signals, so in any other the predicate stays false.
     """
     received: list[int] = []
     if threading.current_thread() is not threading.main_thread():

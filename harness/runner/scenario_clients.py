@@ -1,7 +1,8 @@
 """Chooses the client thread for each operation of a scenario, whether it is real or simulated.
 
-The *tied* threads come first, and are dealt out in turn: with three nodes and two clients each, threads 0 and
-3 are tied to the first node, and threads 6 to 11 to none. `script.py` makes their clients.
+The threads that are tied to one node, and ask no other, come first, and are dealt out in turn: with three
+nodes and two clients each, threads 0 and 3 are tied to the first node, and threads 6 to 11 to none.
+`script.py` makes their clients.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """Drives a scenario, a run whose steps a test has given, to the end that any other run has.
 
-When the steps are over, all faults end and the system has its time to recover. The *closing* follows, in
+When the steps are over, all faults end and the system has its time to recover. The closing phase follows, in
 which one usual client for each node sends:
 
 1. the workload's final operations, such as the drain of a queue or the wait for its jobs;
@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from .waits import Waits
 
 SILENT_PATIENCES = 20
-"""Final operations that bring no new result for so many times the system's patience are cut short."""
+"""Final operations that bring no new result for so many times the liveness timeout are cut short."""
 
 
 class ScenarioDriver(ScriptDriver):

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from .scenario_stage import Stage
 
 LEAST_PATIENCE = 30 * SECOND
-"""How much longer than the test a replay waits for anything, if the system's patience is less."""
+"""How much longer than the test a replay waits for anything, if the liveness timeout is less."""
 
 
 class _OffCourseError(Exception):

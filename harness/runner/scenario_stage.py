@@ -1,6 +1,6 @@
 """`Stage`: what the steps of a scenario can do to a real cluster, and see of it.
 
-The steps come from a *director*: a test that is running, or the record of one (`scenario_replay.py`). No
+The steps come from a `Director`: a test that is running, or the record of one (`scenario_replay.py`). No
 method here waits. Times are nanoseconds since the run began.
 """
 

@@ -1,7 +1,7 @@
 """Finds out whether this machine, or a host of the nodes, is too busy for a silent system to be blamed.
 
-The *controller* is splitbrain's own process, which drives the run. A *stall* is a time in which its loop did
-not turn. There are two measurements, and each returns a sentence as its reason, or "" if all was well:
+The controller is splitbrain's own process, which drives the run. A stall is a time in which its loop did not
+turn. There are two measurements, and each returns a sentence as its reason, or "" if all was well:
 
     Starvation   while the run waits for a system that doesn't serve: samples of processor, memory and disk,
                  here and on each host. `forget` begins it anew.
