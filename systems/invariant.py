@@ -1,7 +1,7 @@
-"""`Invariant`: a rule on what a node's messages promise, which the simulator checks as each message leaves.
+"""`Invariant`: a rule on what a node's messages vouch for, which the simulator checks as each one leaves.
 
 A node that confirms a write before it is synced hurts a client only if the power fails just then, and the
-other copies are lost too. A search seldom has that much bad luck. So a `Invariant` compares the message
+other copies are lost too. A search seldom has that much bad luck. So an `Invariant` compares the message
 itself with what a power cut would leave of the node. `backends/sim/invariants.py` does the checking.
 """
 
@@ -40,25 +40,26 @@ class Invariant:
     """
 
     about: ClassVar[str | tuple[str, ...]]
-    """What it looks at: `"send TYPE"`, `"note KIND"`, `"answer TYPE"`, or `"answer"` for each request."""
+    """The messages to check: `"send TYPE"`, `"note KIND"`, `"answer TYPE"`, or `"answer"` for all answers."""
     lasts: ClassVar[bool] = True
-    """Whether the disk has to go on backing a claim, also after a restart or a compaction."""
+    """Whether the disk has to go on backing a message later, also after a restart or a compaction."""
     hears_each_copy: ClassVar[bool] = True
-    """Whether it gets a broadcast once for each receiver. If the receiver doesn't matter, False is faster."""
+    """Whether a broadcast is checked once for each receiver. If receivers don't matter, False is faster."""
 
     disk_of: Callable[[str], Any]
-    """Returns the `disk` of another node that keeps this word, by its name."""
+    """Returns another node that has this invariant, by its name, with only its synced records."""
 
     def claim(self, said: Outgoing, node: Any) -> Any:
-        """Return what `is_kept` has to check, or None if this claims nothing. By default it is the fields.
+        """Return what a message vouches for, which `is_kept` checks, or None to skip the message.
 
-        `node` is the running node, which may have gone on since it made the message. Don't change it.
+        The default is the message's fields. `node` is the running node, which may have gone on since it made
+        the message. Don't change it.
         """
         del node
         return said.fields
 
     def is_kept(self, claim: Any, disk: Any) -> bool:
-        """Return whether a claim is true of `disk`, a node that has only the speaker's synced records."""
+        """Return whether `claim` is true of `disk`, a copy of the sender with only its synced records."""
         raise NotImplementedError(f"{type(self).__name__} has no method `is_kept`")
 
     def explain(self, claim: Any, disk: Any) -> str:
@@ -70,12 +71,12 @@ class Invariant:
         return ""
 
     def earlier_cause(self, claim: Any, disk: Any) -> Outgoing | None:
-        """Return another node's message if that is to blame for a broken claim, for the verdict to name."""
+        """Return another node's message if that is to blame for the breach, for the verdict to name."""
         del claim, disk
         return None
 
     def subject(self, claim: Any) -> Hashable:
-        """Return what a claim is about, such as a key. It replaces the node's last claim on that subject."""
+        """Return what `claim` is about, such as a key. Only a node's last one on each subject is kept."""
         del claim
         return None
 

@@ -1,4 +1,4 @@
-"""What the answers of KV promise. The simulator checks each as it leaves (`systems/invariant.py`).
+"""The invariant of KV, which the simulator checks as each answer leaves (`systems/invariant.py`).
 
 A `disk` is a node that has replayed only the synced records. An operation that changes nothing, such as a
 compare-and-set that is refused, need not be written.

@@ -1,4 +1,4 @@
-"""What the messages of Multi-Paxos promise: the words of Paxos, for each slot (Lamport 2001, section 3).
+"""The invariants of Multi-Paxos: those of Paxos, applied to each slot (Lamport 2001, section 3).
 
 The simulator checks each message as it leaves (`systems/invariant.py`). A `disk` is a server that has
 replayed only the synced records.
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Slots(paxos.Instances):
-    """How the words read the messages and the disks of Multi-Paxos, where one promise covers all slots."""
+    """How the invariants read the messages and disks of Multi-Paxos, where a promise covers all slots."""
 
     def statement(self, fields: Mapping[str, Json]) -> paxos.Statement:
         command = fields.get("command")
@@ -49,7 +49,10 @@ class DurableAcceptance(Slots, paxos.DurableAcceptance):
 
 
 class Report(NamedTuple):
-    """A promise of `ballot`, which `told` the ballots that were accepted in the slots from `first` on."""
+    """What a server reported when it promised `ballot`.
+
+    `told` has the ballot that the server had accepted in each slot, from the slot `first` on.
+    """
 
     ballot: paxos.Ballot
     first: int

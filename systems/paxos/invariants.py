@@ -1,8 +1,8 @@
-"""What the messages of Paxos promise. The simulator checks each as it leaves (`systems/invariant.py`).
+"""The invariants of Paxos, which the simulator checks as each message leaves (`systems/invariant.py`).
 
 Only what safety needs is here. For example, a proposer may send `prepare` before its ballot is on disk, and
 may skip phase 1 with the lowest ballot. A `disk` is a node that has replayed only the synced records. An
-*instance* is one decision: a key here, and a slot in Multi-Paxos, which changes only `Instances`.
+instance is one decision: a key here, and a slot in Multi-Paxos, which changes only `Instances`.
 
 No rule asks for a majority. Paxos needs only that each quorum of phase 1 shares an acceptor with each quorum
 of phase 2 (Howard, Malkhi and Spiegelman 2016). The rules learn the quorums from the run. They count every
@@ -29,7 +29,10 @@ LOWEST_ROUND = 1
 
 
 class Statement(NamedTuple):
-    """What a message says of an instance. A promise of Multi-Paxos is for all, and has None."""
+    """The instance (a key or a slot), the ballot and the value that a message is about.
+
+    A promise of Multi-Paxos covers all slots, so its `instance` is None.
+    """
 
     instance: Json
     ballot: Ballot
@@ -37,14 +40,14 @@ class Statement(NamedTuple):
 
 
 class Preparation(NamedTuple):
-    """The first proposal under a ballot, which claims that phase 1 is complete."""
+    """The first proposal under a ballot, which implies that phase 1 is complete."""
 
     instance: Json
     ballot: Ballot
 
 
 class Choice(NamedTuple):
-    """A learner's claim that a value is chosen, and so that phase 2 is complete."""
+    """A learner's report that a value is chosen, which implies that phase 2 is complete."""
 
     instance: Json
     value: Json
@@ -56,7 +59,7 @@ def told(ballot: Ballot) -> str:
 
 
 class Instances(Invariant):
-    """How the words read the messages and the disks of Paxos."""
+    """How the invariants read the messages and the disks of Paxos."""
 
     hears_each_copy = False
 
@@ -64,7 +67,7 @@ class Instances(Invariant):
         return Statement(fields["key"], tuple(fields.get("ballot", ())), fields.get("value"))
 
     def promise_for(self, instance: Json) -> Json:
-        """Return the instance that the promises for this one name."""
+        """Return the `instance` field of the promises that cover an instance. Multi-Paxos has None there."""
         return instance
 
     def acceptors(self, node: Any) -> Sequence[str]:
@@ -128,7 +131,11 @@ class Ballots(Instances):
         self.second_quorums: list[Quorum] = []
 
     def choice(self, instance: Json, value: Json) -> Choice | None:
-        """Return the claim of a learner, unless it repeats another's or rests on a quorum that is known."""
+        """Return a learner's report of a chosen value as a `Choice`, or None if it needs no check.
+
+        It needs none if another learner has reported the instance, or if a known quorum has accepted the
+        value.
+        """
         if instance in self.learnt:  # that all learn the same is the property `consensus`
             return None
         self.learnt.add(instance)
@@ -142,7 +149,7 @@ class Ballots(Instances):
         return [ballot for ballot, value in proposals.items() if value == choice.value] or list(proposals)
 
     def acceptors_of(self, choice: Choice, disk: Any) -> list[Quorum]:
-        """Return those that have accepted a value, for each ballot under which it was proposed."""
+        """Return the acceptors that have accepted a value, for each ballot under which it was proposed."""
         return [
             Quorum(name for name in self.acceptors(disk) if self.has_accepted(name, choice.instance, ballot))
             for ballot in self.ballots_of(choice)
@@ -157,7 +164,10 @@ class Ballots(Instances):
         return any(quorum <= acceptors for quorum in self.second_quorums)
 
     def add_second_quorum(self, candidates: Sequence[Quorum]) -> None:
-        """Remember the acceptors of all these ballots together, since any may be the one that was counted."""
+        """Remember the union of some sets of acceptors as a quorum of phase 2.
+
+        Each set belongs to one ballot, and any of them may be the one that the learner counted.
+        """
         if (quorum := Quorum().union(*candidates)) not in self.second_quorums:
             self.second_quorums.append(quorum)
 

@@ -1,9 +1,9 @@
-"""What Raft's messages promise. The simulator checks each as it leaves (`systems/invariant.py`).
+"""The invariants of Raft, which the simulator checks as each message leaves (`systems/invariant.py`).
 
 Only what safety needs is here. For example, a candidate may ask for votes before its own is on disk, and a
 leader may send entries before it has written them (thesis 10.2.1). A `disk` is a server that has replayed
-only the synced records. A subclass with other quorums than majorities names the last three in the
-`skipped_invariants` of its system.
+only the synced records. A subclass with other quorums than majorities names the last three of `INVARIANTS` in
+the `skipped_invariants` of its system.
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ class Position(NamedTuple):
 
 
 class Commit(NamedTuple):
-    """A leader's commit, and the servers that may have decided it: one set for each configuration."""
+    """A leader's commit. `electorates` has the members of each configuration that may have decided it."""
 
     position: Position
     electorates: list[tuple[str, ...]]
@@ -145,13 +145,13 @@ class ElectedByMajority(Invariant):
         return [name for name in members if name in self.voters[vote] or self.has_cast(name, vote)]
 
     def has_cast(self, server: str, vote: Vote) -> bool:
-        """Look at a disk, since a candidate sends no vote to itself."""
+        """Return whether a server's disk shows that it cast a vote. A candidate sends no vote to itself."""
         disk = self.disk_of(server)
         return (disk.term, disk.vote) == vote or (server == vote.candidate and disk.term > vote.term)
 
 
 def _commit_of(said: Outgoing, leader: RaftNode) -> Commit | None:
-    """Return what a note says that a leader has committed. A follower only repeats that."""
+    """Return the commit that a leader's note `committed` reports, or None for the note of a follower."""
     fields = said.fields
     if fields["role"] != "leader":
         return None

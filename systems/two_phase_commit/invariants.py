@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class OfTransactions(Invariant):
-    """A word whose claims are the IDs of transactions."""
+    """An invariant whose `claim` returns the ID of a transaction."""
 
     def subject(self, claim: str) -> str:
         return claim
@@ -108,7 +108,10 @@ class DurableCommit(OfTransactions):
         return share is not None and any(disk.cells.get(cell) != new for cell, new in share.values.items())
 
     def is_told_to_abort(self, participant: str, txn: str, disk: Coordinator) -> bool:
-        """Ask the coordinator itself, since a subclass may presume commit."""
+        """Return whether the coordinator, with only its synced records, would tell a participant to abort.
+
+        The coordinator's own code is asked, since a subclass may presume commit.
+        """
         disk.effects = []
         disk.answer_in_doubt(participant, txn)
         return any(type(sent) is Send and sent.body.get("outcome") == "abort" for sent in disk.effects)

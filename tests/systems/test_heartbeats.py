@@ -3,7 +3,7 @@
 from splitbrain.systems import Heartbeats, is_majority
 
 
-def test_a_member_is_alive_until_it_was_silent_for_longer_than_one_is_patient():
+def test_a_member_is_alive_until_it_was_silent_for_longer_than_the_timeout():
     heartbeats = Heartbeats(patience=0.5)
     heartbeats.hear("a", 1.0)
     heartbeats.hear("b", 1.2)

@@ -338,7 +338,7 @@ SCENARIOS = [
 ]
 
 
-def words_after(scenario, system, **options):
+def broken_after(scenario, system, **options):
     """Return the broken words, each with the node that is blamed and the explanation."""
     cluster = Cluster(system, **options).start()
     scenario(cluster)
@@ -353,20 +353,20 @@ def words_after(scenario, system, **options):
 
 
 @pytest.mark.parametrize(("invariant", "system", "role", "node", "scenario", "explanation"), SCENARIOS)
-def test_a_word_is_broken_at_its_step(invariant, system, role, node, scenario, explanation):
-    broken = words_after(scenario, with_node(system, role, node), **OPTIONS[system])
+def test_an_invariant_is_broken_at_its_step(invariant, system, role, node, scenario, explanation):
+    broken = broken_after(scenario, with_node(system, role, node), **OPTIONS[system])
     assert re.search(explanation, broken[invariant])
-    assert words_after(scenario, system, **OPTIONS[system]) == {}
+    assert broken_after(scenario, system, **OPTIONS[system]) == {}
 
 
 def test_a_subclass_that_tolerates_no_power_cut_is_not_held_to_durability():
     mine = with_node(KvSystem, "server", AnswersAtOnce)
     mine.tolerates = ("kill", "pause")
-    assert words_after(write_once, mine, workload="register") == {}
+    assert broken_after(write_once, mine, workload="register") == {}
 
 
 @pytest.mark.costly
-def test_a_verdict_gives_the_line_that_drops_an_inherited_word_and_marks_its_step():
+def test_a_verdict_gives_the_line_that_drops_an_inherited_invariant_and_marks_its_step():
     mine = with_node(KvSystem, "server", AnswersAtOnce)
     with pytest.raises(ViolationFound) as failure, Cluster(mine, workload="register") as cluster:
         write_once(cluster)

@@ -222,12 +222,12 @@ def violations(system, schedule):
 
 
 @each_bug
-def test_the_bug_breaks_a_promise_under_its_schedule(schedule):
+def test_the_bug_breaks_a_property_under_its_schedule(schedule):
     assert violations(buggy_system(schedule), schedule) == SCHEDULES[schedule]
 
 
 @each_bug
-def test_the_correct_system_keeps_its_promises_under_the_same_schedule(schedule):
+def test_the_correct_system_keeps_its_properties_under_the_same_schedule(schedule):
     assert violations(buggy_system(schedule).__base__, schedule) == set()
 
 

@@ -192,7 +192,7 @@ each_schedule = pytest.mark.parametrize("schedule", SCHEDULES)
 
 @pytest.mark.slow
 @each_schedule
-def test_the_schedule_breaks_a_promise_with_the_bug(schedule):
+def test_the_schedule_breaks_a_property_with_the_bug(schedule):
     assert set(schedule(buggy(schedule.__name__)).violations()) == SCHEDULES[schedule]
 
 

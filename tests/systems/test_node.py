@@ -218,7 +218,7 @@ def test_a_record_is_taken_as_json_gives_it_back(shop):
     assert shop.hear("c1", "tuple", msg_id=1).node.pair == [1, 2]
 
 
-def test_new_names_are_unique_over_all_lives(shop):
+def test_new_names_are_unique_over_all_incarnations(shop):
     names = []
     for _ in range(3):
         names += shop.hear("c1", "names", msg_id=len(names) + 1).sync().replies[-1][2]["names"]

@@ -1,7 +1,7 @@
 """Holds, drops and copies the messages that a test chooses, and records that as overrides.
 
 A message is chosen when it would arrive, so a rule also meets those that are in flight. What happened to it
-is its *fate*: a pair of delays in nanoseconds, of the message and of a copy. With the network's latency L:
+is its fate: a pair of delays in nanoseconds, of the message and of a copy. With the network's latency L:
 
     (None, None)    dropped, or still held
     (L + w, None)   held for w, and then delivered
@@ -11,8 +11,8 @@ Each fate becomes an `Override`, with which the same run repeats without the tes
 message by its link, its type, and how many of that type went over the link before. For an exact repeat, a
 message that arrives late keeps the place among simultaneous events that an override would give it.
 
-A fault may duplicate a message too. Such a duplicate, an *echo*, has the number of its original, and is lost
-or delayed with it.
+A fault may duplicate a message too. Such a duplicate, called an echo here, has the number of its original,
+and is lost or delayed with it.
 """
 
 from __future__ import annotations

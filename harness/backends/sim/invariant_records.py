@@ -19,10 +19,10 @@ UNTOLD_FIELDS = ("type", "in_reply_to", "digest", "round")
 
 
 class Breach(Struct, frozen=True, forbid_unknown_fields=True):
-    """A broken word. The node did `what` at `said_at`, and the disks did not back that at `time`.
+    """A broken invariant: the node did `what` at `said_at`, and the disks did not back that at `time`.
 
-    `after` is the event that took the word back, such as "a restart", or "" if it was untrue at once.
-    `explanation` is the rule's own sentence on what was true instead.
+    `after` is the event that made it untrue, such as "a restart", or is "" if it was untrue at once.
+    `explanation` is the invariant's own sentence on what was true instead.
     """
 
     node: str
@@ -34,7 +34,7 @@ class Breach(Struct, frozen=True, forbid_unknown_fields=True):
 
     @staticmethod
     def of(said: Outgoing, *, time: int, after: str, explanation: str) -> Breach:
-        """Return the breach of something that was said."""
+        """Return the record of a broken invariant, with the offending message described in words."""
         verb, _, kind = said.label.partition(" ")
         fields = ", ".join(
             f"{name} {_shortened(encode(value))}"
@@ -53,7 +53,11 @@ class Breach(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class InvariantRecord(Struct, frozen=True, forbid_unknown_fields=True):
-    """A word in a group of nodes: how many `claims` were checked, its first `breach`, or its `error`."""
+    """What a run found out about one invariant in one group of nodes.
+
+    `claims` counts the messages that were checked. `breach` is the first violation, and `error` is the
+    exception that the invariant raised, if any.
+    """
 
     name: str
     rule: str
@@ -64,7 +68,7 @@ class InvariantRecord(Struct, frozen=True, forbid_unknown_fields=True):
 
     @staticmethod
     def of(invariant: type[Invariant], claims: int, breach: Breach | None, error: str) -> InvariantRecord:
-        """Return the record of a word."""
+        """Return the record of an invariant, whose `rule` is the first paragraph of its docstring."""
         first_paragraph = (invariant.__doc__ or "").strip().partition("\n\n")[0]
         is_built_in = invariant.__module__.startswith("splitbrain.systems.")
         return InvariantRecord(

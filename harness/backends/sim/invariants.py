@@ -3,15 +3,16 @@
 This module knows no protocol. It only looks on: it draws no random number, and adds nothing to the trace or
 the notes, so a run takes the same steps with and without it.
 
-A node's *twin* is a second object of its class, which replays each record once that is synced. A claim is
-checked on the twin as its message leaves. If it lasts, it then *stands*: the newest claim of each word is
-checked again after each sync, and all standing ones after a compaction and a restart.
+A node's *twin* is a second object of its class, which replays each record once that is synced. An invariant's
+`claim` turns a message into a statement, which is checked on the twin as the message leaves. If the invariant
+`lasts`, the statement is remembered: the newest one of each invariant is checked again after each sync, and
+all of them after a compaction and a restart.
 
 A twin is cheap, but it is not a whole restart, since `started` may repair what the records leave open. So a
-claim counts as broken only if it also fails on nodes that were really started from the synced records.
+statement counts as broken only if it also fails on nodes that were really started from the synced records.
 
-A disk that loses syncs or records takes the blame from its node, so nothing more is checked in that run. A
-machine that is replaced in a system with changes of membership only starts without the old one's claims.
+A disk that loses syncs or records takes the blame from its node, so nothing more is checked in that run. If a
+machine is replaced in a system with changes of membership, only the old machine's statements are forgotten.
 """
 
 from __future__ import annotations
@@ -37,13 +38,13 @@ if TYPE_CHECKING:
     from .host import Host
 
 MAX_STANDING = 16
-"""The subjects that stand for each node and word. Checking older ones too would make long runs quadratic."""
+"""How many statements are remembered for each node and invariant. Keeping all would make a run quadratic."""
 UNMETERED = "_unmetered"
-"""The attribute in which a class that records its calls names the original, of which twins are made."""
+"""The attribute in which a node class that counts its calls for coverage names the original class."""
 
 
 class _NoDiskError(Exception):
-    """What a power cut would leave of a node is not known."""
+    """Raised if the state in which a power cut would leave a node can't be determined."""
 
 
 class _Standing(NamedTuple):
@@ -52,35 +53,35 @@ class _Standing(NamedTuple):
 
 
 class _Rule:
-    """A word in one group of nodes, and what has become of it."""
+    """An invariant in one group of nodes, with the number of its checks, and its first breach or error."""
 
     def __init__(self, invariant: Invariant) -> None:
-        self.word = invariant
+        self.invariant = invariant
         self.claims = 0
         self.breach: Breach | None = None
         self.error = ""
         self.is_open = True
 
 
-class _Speaker:
-    """A node that keeps words, with its twin."""
+class _MonitoredNode:
+    """A node whose invariants are checked, with a copy of it that has only what is synced to its disk."""
 
     def __init__(self, host: Host, node: type[BaseNode], member: Member, members: Sequence[Member]) -> None:
         self.host = host
         self.node = vars(node).get(UNMETERED, node)
         self.arguments = member, tuple(members)
         self.rules: dict[tuple[type, str], list[tuple[str, _Rule]]] = defaultdict(list)
-        """By the class of an effect and its type or kind: the rules about it, each with that label."""
+        """The invariants to check, each with its label, by the class of an effect and its type or kind."""
         self.standing: dict[_Rule, dict[Hashable, _Standing]] = {}
         self.last_sent: Any = None
-        """The body of the last message that a rule has heard."""
+        """The body of the last message that was checked, to recognise the copies of a broadcast."""
         self._twin: Any = None
         self._log: list[Any] | None = None
-        """The list of records that the twin follows. A compaction gives the disk another."""
+        """The list of synced records that the copy replays. A compaction gives the disk a new list."""
         self._replayed = 0
 
     def twin(self) -> Any:
-        """Return the twin, after it has replayed all synced records."""
+        """Return a second object of the node's class that has replayed all of the node's synced records."""
         records = self.host.disk.records
         if records is self._log and len(records) == self._replayed and self._twin is not None:
             return self._twin
@@ -116,9 +117,10 @@ class _Speaker:
 
 
 class InvariantMonitor:
-    """The words of a cluster's nodes, as far as `is_checked` accepts them.
+    """Checks the invariants of a simulated cluster's nodes as their messages leave.
 
-    `replaces_machines` says that a new disk is within the fault model.
+    `is_checked` chooses the invariants. `replaces_machines` says that a node may get a new, empty disk within
+    the fault model.
     """
 
     def __init__(
@@ -133,34 +135,36 @@ class InvariantMonitor:
     ) -> None:
         self._queue = queue
         self._replaces_machines = replaces_machines
-        self._speakers: dict[str, _Speaker] = {}
+        self._nodes: dict[str, _MonitoredNode] = {}
         self._rules: dict[tuple[type[Invariant], str], _Rule] = {}
         self._asking: _Rule | None = None
-        """The rule that is being checked."""
+        """The invariant that is being checked."""
         self._restarted: dict[str, Any] | None = None
-        """While a claim is checked on nodes that were really started: those, by name."""
+        """The nodes that were restarted from their disks to confirm a breach, by name. Otherwise None."""
         for member in members:
             node = classes[member.role]
-            if words := list(filter(is_checked, attribute_of(node, "checked_invariants"))):
-                speaker = self._speakers[member.name] = _Speaker(hosts[member.name], node, member, members)
-                for invariant in words:
-                    self._add(speaker, invariant, member.group)
-                heard = ("" if effect is Reply else kind for effect, kind in speaker.rules)
-                speaker.host.listened_to = frozenset(heard)
+            if invariants := list(filter(is_checked, attribute_of(node, "checked_invariants"))):
+                monitored = self._nodes[member.name] = _MonitoredNode(
+                    hosts[member.name], node, member, members
+                )
+                for invariant in invariants:
+                    self._add(monitored, invariant, member.group)
+                heard = ("" if effect is Reply else kind for effect, kind in monitored.rules)
+                monitored.host.listened_to = frozenset(heard)
 
-    def _add(self, speaker: _Speaker, invariant: type[Invariant], group: str) -> None:
+    def _add(self, monitored: _MonitoredNode, invariant: type[Invariant], group: str) -> None:
         if (invariant, group) not in self._rules:
             self._rules[invariant, group] = _Rule(invariant())
-            self._rules[invariant, group].word.disk_of = self._disk_of
+            self._rules[invariant, group].invariant.disk_of = self._disk_of
         rule = self._rules[invariant, group]
-        speaker.standing[rule] = {}
+        monitored.standing[rule] = {}
         for label in (invariant.about,) if isinstance(invariant.about, str) else invariant.about:
             verb, _, kind = label.partition(" ")
             effect = {"send": Send, "note": Note, "answer": Reply}[verb]
-            speaker.rules[effect, f"{kind}_ok" if kind and effect is Reply else kind].append((label, rule))
+            monitored.rules[effect, f"{kind}_ok" if kind and effect is Reply else kind].append((label, rule))
 
     def records(self) -> tuple[InvariantRecord, ...]:
-        """Return what has become of each word."""
+        """Return for each invariant and group of nodes how often it was checked, and any breach or error."""
         return tuple(
             InvariantRecord.of(invariant, rule.claims, rule.breach, rule.error)
             for (invariant, _), rule in self._rules.items()
@@ -169,66 +173,78 @@ class InvariantMonitor:
     # What the simulator reports.
 
     def leaves(self, name: str, effect: Send | Reply | Note, kind: str, fields: Any, event: Any) -> None:
-        """Check an effect of this type or kind, which leaves a node now, while that handles `event`."""
-        speaker = self._speakers[name]
-        rules = speaker.rules.get((type(effect), kind), [])
+        """Check a message, answer or note that leaves the node `name` now, against its invariants.
+
+        `kind` is the type of the message or the kind of the note. `event` is what the node is handling.
+        """
+        monitored = self._nodes[name]
+        rules = monitored.rules.get((type(effect), kind), [])
         dest = None if type(effect) is Note else effect[0]
         request = None
         if type(effect) is Send:
-            if fields == speaker.last_sent:
-                rules = [pair for pair in rules if pair[1].word.hears_each_copy]
-            speaker.last_sent = fields
+            if fields == monitored.last_sent:
+                rules = [pair for pair in rules if pair[1].invariant.hears_each_copy]
+            monitored.last_sent = fields
         elif type(effect) is Reply:
             if kind != "error":
-                rules = [*rules, *speaker.rules.get((Reply, ""), ())]
+                rules = [*rules, *monitored.rules.get((Reply, ""), ())]
             if type(event) is Received and (event.src, event.body.get("msg_id")) == (dest, effect.msg_id):
                 request = event.body
         now = self._queue.time
         for label, rule in rules:
             if rule.is_open:
-                self._hear(speaker, rule, tuple.__new__(Outgoing, (label, name, dest, fields, request, now)))
+                self._hear(
+                    monitored, rule, tuple.__new__(Outgoing, (label, name, dest, fields, request, now))
+                )
 
     def synced(self, name: str, *, was_compacted: bool) -> None:
-        """Check that the records which a node has just synced don't take its word back."""
-        speaker = self._speakers[name]
-        for rule, standing in speaker.standing.items():
+        """Check that a node's disk still backs its earlier messages, after it has synced new records."""
+        monitored = self._nodes[name]
+        for rule, standing in monitored.standing.items():
             if was_compacted:
                 for earlier in standing.values():
-                    self._check(speaker, rule, earlier, "a compaction")
+                    self._check(monitored, rule, earlier, "a compaction")
             elif standing:
-                self._check(speaker, rule, next(reversed(standing.values())), "a later write")
+                self._check(monitored, rule, next(reversed(standing.values())), "a later write")
 
     def restarted(self, name: str, node: BaseNode | None) -> None:
-        """Check that a node which has just recovered has all that it has said. None has crashed again."""
+        """Check that a node which has just restarted still backs its earlier messages.
+
+        `node` is None if it has crashed again.
+        """
         if node is None:
             return
-        speaker = self._speakers[name]
-        for rule, standing in speaker.standing.items():
+        monitored = self._nodes[name]
+        for rule, standing in monitored.standing.items():
             for earlier in standing.values():
-                self._check(speaker, rule, earlier, "a restart", node)
+                self._check(monitored, rule, earlier, "a restart", node)
 
     def disk_failed(self, name: str, *, is_replaced: bool) -> None:
-        """Release the nodes from their words, since a disk has lost what it had reported as synced."""
+        """Stop checking invariants, since a disk has lost what it had reported as synced.
+
+        If the machine was replaced, and the system allows that, only that node's earlier messages are
+        forgotten.
+        """
         if not (is_replaced and self._replaces_machines):
             for rule in self._rules.values():
                 rule.is_open = False
-        elif name in self._speakers:
-            for standing in self._speakers[name].standing.values():
+        elif name in self._nodes:
+            for standing in self._nodes[name].standing.values():
                 standing.clear()
 
     # Checking.
 
-    def _hear(self, speaker: _Speaker, rule: _Rule, said: Outgoing) -> None:
-        invariant = rule.word
+    def _hear(self, monitored: _MonitoredNode, rule: _Rule, said: Outgoing) -> None:
+        invariant = rule.invariant
         self._asking = rule
         try:
-            claim = invariant.claim(said, speaker.host.node)
+            claim = invariant.claim(said, monitored.host.node)
             if claim is None:
                 return
             statement = tuple.__new__(_Standing, (claim, said))
             if invariant.lasts:
                 subject = invariant.subject(claim)
-                standing = speaker.standing[rule]
+                standing = monitored.standing[rule]
                 standing.pop(subject, None)  # so that it becomes the newest
                 standing[subject] = statement
                 if len(standing) > MAX_STANDING:
@@ -239,19 +255,25 @@ class InvariantMonitor:
             self._give_up(rule, error)
             return
         rule.claims += 1
-        self._check(speaker, rule, statement, "")
+        self._check(monitored, rule, statement, "")
 
     def _check(
-        self, speaker: _Speaker, rule: _Rule, statement: _Standing, after: str, recovered: Any = None
+        self, monitored: _MonitoredNode, rule: _Rule, statement: _Standing, after: str, recovered: Any = None
     ) -> None:
-        """Record a breach if a claim fails on the twins, or on a `recovered` node, and on restarted nodes."""
+        """Record a breach if what a message vouched for is not backed by the synced records.
+
+        The first check uses a cheap copy of the node, or the `recovered` node if there is one. A failure
+        counts only if nodes that are really started from their disks confirm it.
+        """
         if not rule.is_open:
             return
         self._asking = rule
-        name = speaker.host.name
+        name = monitored.host.name
         try:
             try:
-                if rule.word.is_kept(statement.claim, speaker.twin() if recovered is None else recovered):
+                if rule.invariant.is_kept(
+                    statement.claim, monitored.twin() if recovered is None else recovered
+                ):
                     return
             except _NoDiskError:
                 raise
@@ -259,9 +281,9 @@ class InvariantMonitor:
                 pass
             self._restarted = {} if recovered is None else {name: recovered}
             disk = self._disk_of(name)
-            if rule.word.is_kept(statement.claim, disk):
+            if rule.invariant.is_kept(statement.claim, disk):
                 return
-            rule.breach = self._breach(rule.word, statement, disk, after)
+            rule.breach = self._breach(rule.invariant, statement, disk, after)
         except _NoDiskError:
             return
         except Exception as error:  # noqa: BLE001  as in `_hear`
@@ -272,7 +294,7 @@ class InvariantMonitor:
         rule.is_open = False  # what follows a breach would only repeat it
 
     def _breach(self, invariant: Invariant, statement: _Standing, disk: Any, after: str) -> Breach:
-        """Return the evidence of a broken claim. The breach stands even if its explanation fails."""
+        """Return the evidence of a broken invariant, even if the invariant's `explain` raises."""
         cause = None
         try:
             cause = invariant.earlier_cause(statement.claim, disk)
@@ -281,7 +303,8 @@ class InvariantMonitor:
             explanation = ""
         except Exception as error:  # noqa: BLE001  as in `_hear`
             explanation = f"The rule's explanation raised {describe_crash(error)}."
-        # `after` is an event on the node that made the claim, and would be taken for one on the blamed node.
+        # `after` is an event on the node that sent the message, and would be taken for one on the blamed
+        # node.
         return Breach.of(
             cause or statement.said,
             time=self._queue.time,
@@ -290,13 +313,13 @@ class InvariantMonitor:
         )
 
     def _disk_of(self, name: str) -> Any:
-        speaker = self._speakers.get(name)
-        if speaker is None or self._asking not in speaker.standing:
-            raise _NoDiskError  # a node of another make, whose messages the word has not heard
+        monitored = self._nodes.get(name)
+        if monitored is None or self._asking not in monitored.standing:
+            raise _NoDiskError  # a node of another class, whose messages this invariant has not seen
         if self._restarted is None:
-            return speaker.twin()
+            return monitored.twin()
         if name not in self._restarted:
-            self._restarted[name] = speaker.restarted()
+            self._restarted[name] = monitored.restarted()
         return self._restarted[name]
 
     def _give_up(self, rule: _Rule, error: Exception) -> None:

@@ -1,6 +1,6 @@
 """Partitions that change with each phase of a protocol, as in Twins (Bano et al., OPODIS 2021).
 
-A node that begins a phase gets a *partition group*: the peers that it can reach for a while. The first phase
+A node that begins a phase gets a partition group: the peers that it can reach for a while. The first phase
 gets a bare majority, and succeeds. A later phase may get a minority of that, and leaves its work half done.
 The next majority often excludes the nodes that saw that work.
 """

@@ -1,6 +1,6 @@
 """The steps of a simulated run, and a choice of them to which a shrunk case is confined.
 
-A *step* makes a node act: a message arrives from another node or a client, or a timer fires. A step is
+A step makes a node act: a message arrives from another node or a client, or a timer fires. A step is
 addressed by its time. A timer that falls due before its step is held until then, so leaving out one step
 doesn't move the others. Such addresses hold only in one exact run, unlike those of `overrides.py`.
 """

@@ -34,7 +34,7 @@ def test_a_copy_of_an_answer_arrives_when_the_question_is_asked_again_after_a_pa
     assert any(stale == asked + 1 for asked, stale in pairwise(stage.times("n1")))
 
 
-def test_a_message_is_held_into_the_next_life_of_its_receiver(stage):
+def test_a_message_is_held_into_the_next_incarnation_of_its_receiver(stage):
     stage = stage(environment=against("hold", cues=("restarts",)))
     say(stage, "n1", "n2", "old")
     stage.do(Kill("n2"))

@@ -46,7 +46,7 @@ def system(**changes):
 
 
 @pytest.mark.costly
-def test_a_broken_word_fails_a_run_in_which_no_client_was_hurt():
+def test_a_broken_invariant_fails_a_run_in_which_no_client_was_hurt():
     sentence = r"(?s)n1 broke the rule logged: An answer is on disk\..*No\s+client\s+was\s+hurt"
     with pytest.raises(ViolationFound, match=sentence), Cluster(system(waits=False)) as cluster:
         cluster.call("write", "x", 1)
@@ -66,13 +66,13 @@ def failure_of(mine):
         (lambda self, claim, disk: disk.cuont, "The rule's explanation raised AttributeError"),
     ],
 )
-def test_the_verdict_prints_a_words_own_explanation(explain, said):
+def test_the_verdict_prints_an_invariants_own_explanation(explain, said):
     explained = type("Explained", (Logged,), {"explain": explain})
     assert said in failure_of(system(waits=False, checked_invariants=(explained,)))
 
 
 @pytest.mark.costly
-def test_a_word_of_ones_own_is_checked_whatever_the_system_tolerates():
+def test_an_invariant_of_ones_own_is_checked_whatever_the_system_tolerates():
     mine = system(waits=False)
     mine.tolerates = ("pause",)
     assert "inherited" not in failure_of(mine)
@@ -89,14 +89,14 @@ def test_harm_to_a_client_leads_and_keeps_its_finding():
 
 
 @pytest.mark.parametrize("kind", ["LIN", "LIVE", "CRASH"])
-def test_a_broken_word_is_a_finding_only_by_itself(kind):
+def test_a_broken_invariant_is_a_finding_only_by_itself(kind):
     harm = {"kind": kind, "summary": "", "evidence": {}}
     one, other = ({"kind": "WORD", "summary": "", "evidence": {"word": name}} for name in ("one", "other"))
     assert [found.id for found in all_fingerprints("mine", [one, harm])] == [fingerprint("mine", [harm]).id]
     assert fingerprint("mine", [one]).id != fingerprint("mine", [other]).id
 
 
-def test_what_a_restart_repairs_is_no_broken_word():
+def test_what_a_restart_repairs_is_no_broken_invariant():
     def wrote_operation(self, request, operation):
         self.replayed += 1
         self.count += not self._replaying
@@ -116,7 +116,7 @@ def test_a_node_is_not_blamed_for_a_disk_that_was_replaced():
         cluster.call("write", "x", 2)
 
 
-def test_a_word_that_raises_leaves_the_run_undecided():
+def test_an_invariant_that_raises_leaves_the_run_undecided():
     misspelt = type("Misspelt", (Logged,), {"is_kept": lambda _self, _claim, disk: disk.cuont})
     with (
         pytest.raises(Inconclusive, match="cuont"),
@@ -125,7 +125,7 @@ def test_a_word_that_raises_leaves_the_run_undecided():
         cluster.call("write", "x", 1)
 
 
-def test_a_real_run_says_that_it_has_not_checked_the_words():
+def test_a_real_run_says_that_it_has_not_checked_the_invariants():
     [remark] = remarks_on_unchecked(system(), ())
     assert "--on sim" in remark
 
@@ -138,12 +138,12 @@ def test_a_real_run_says_that_it_has_not_checked_the_words():
         ((type("Misspelt", (Invariant,), {"about": "send copeid"}),), "on_copeid"),
     ],
 )
-def test_a_word_that_could_check_nothing_is_refused(words, said):
+def test_an_invariant_that_could_check_nothing_is_refused(words, said):
     with pytest.raises(UsageError, match=said):
         validated("systems", system(checked_invariants=words), "mine")
 
 
-def test_a_class_works_in_promises():
+def test_a_class_works_as_a_property():
     class Never(Property):
         name = "never"
         summary = "nothing is written"

@@ -99,7 +99,7 @@ def test_a_clock_that_was_told_nothing_yet_gives_nothing():
 
 
 @pytest.mark.parametrize("end", [OneNode.kill, OneNode.power_cut])
-def test_a_later_life_goes_on_behind_every_timestamp_that_was_given(end):
+def test_a_later_incarnation_goes_on_behind_every_timestamp_that_was_given(end):
     """Peng & Dabek 2010, section 2.3."""
     node = told(clock())
     times = [given(node)["time"] for _ in range(20)]

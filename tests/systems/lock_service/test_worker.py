@@ -85,7 +85,7 @@ def test_with_its_session_it_loses_its_lock(worker):
     assert questions(worker, "acquire")[-1]["session"] == worker.node.session
 
 
-def test_no_two_lives_have_a_session_in_common(worker):
+def test_no_two_incarnations_have_a_session_in_common(worker):
     assert worker.power_cut().node.session != worker.node.session
 
 

@@ -154,7 +154,7 @@ def test_what_was_promised_and_accepted_survives_a_crash():
     assert promise["accepted"] == [[1, [5, "n2"], write(1)]]
 
 
-def test_no_ballot_is_used_in_two_lives():
+def test_no_ballot_is_used_in_two_incarnations():
     """2.5."""
     node = Server().campaign()
     first = node.told("prepare", "ballot")

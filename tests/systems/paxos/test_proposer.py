@@ -111,7 +111,7 @@ def test_it_waits_longer_each_time():
 
 
 @pytest.mark.parametrize(("bugs", "reused"), [((), False), (("P2",), True)], ids=["correct", "P2"])
-def test_only_a_broken_proposer_uses_a_ballot_in_two_lives(bugs, reused):
+def test_only_a_broken_proposer_uses_a_ballot_in_two_incarnations(bugs, reused):
     """2.5: it remembers the highest-numbered proposal that it has tried to issue, in stable storage."""
     node = proposer(*bugs)
     first = asked(node)

@@ -118,7 +118,7 @@ def test_who_does_not_answer_is_asked_again_less_and_less_often_but_every_second
     assert again.count("n2") == 12  # after 0.1, 0.3, 0.7 and 1.5 s, and then every second
 
 
-def test_an_answer_to_an_earlier_life_counts_for_nothing():
+def test_an_answer_to_an_earlier_incarnation_counts_for_nothing():
     node = read(replica(), NOTHING, NOTHING)
     old = asked(node, "query")[1]["name"]
     again = read(node.kill(), NOTHING, NOTHING, msg_id=2)

@@ -140,7 +140,7 @@ def settled(directory, how, line):
 
 
 @pytest.mark.slow
-def test_promises_are_kept_by_a_disk_whose_node_was_killed_before_any_line(tmp_path, monkeypatch):
+def test_guarantees_are_kept_by_a_disk_whose_node_was_killed_before_any_line(tmp_path, monkeypatch):
     # Nothing here loses the page cache, so waiting for the disk would only make it slow.
     monkeypatch.setattr(os, "fsync", lambda _descriptor: None)
     monkeypatch.setattr(log_module, "_INITIAL_PENDING_BYTES", 200)

@@ -73,7 +73,7 @@ def test_watched_notes_are_reported_and_others_are_not(start):
 
 
 @pytest.mark.costly
-def test_notes_are_timed_and_a_new_life_appends_to_them(start):
+def test_notes_are_timed_and_a_new_incarnation_appends_to_them(start):
     first = start(seed=7)
     first.kill()
     second = start(seed=8)
@@ -86,7 +86,7 @@ def test_notes_are_timed_and_a_new_life_appends_to_them(start):
 
 
 @pytest.mark.costly
-def test_a_new_life_drops_a_torn_line_of_notes(start):
+def test_a_new_incarnation_drops_a_torn_line_of_notes(start):
     first = start().kill()
     with (first.directory / "notes.jsonl").open("a") as notes:
         notes.write('{"time":1,"kind":"torn","fi')

@@ -28,11 +28,11 @@ SCHEDULES = {
 
 @pytest.mark.costly
 @pytest.mark.parametrize("name", SCHEDULES)
-def test_a_seeded_bug_breaks_its_promise_in_a_schedule_made_for_it(convict, name):
+def test_a_seeded_bug_breaks_its_property_in_a_schedule_made_for_it(convict, name):
     convict(*SCHEDULES[name])
 
 
 @pytest.mark.costly
 @pytest.mark.parametrize("name", SCHEDULES)
-def test_the_promise_holds_in_that_schedule_without_the_bug(acquit, name):
+def test_the_property_holds_in_that_schedule_without_the_bug(acquit, name):
     acquit(*SCHEDULES[name])
