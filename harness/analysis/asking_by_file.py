@@ -1,8 +1,7 @@
 """Turns a question about several fields of a log into one file to confirm.
 
-`check` guesses a *reading* of a foreign log: what each of its fields means. If the verdict depends on a
-doubtful field, its reason is a *question*. That lists *offers*, the command-line options that would settle
-it.
+`check` guesses a reading of a foreign log: what each of its fields means. If the verdict depends on a
+doubtful field, its reason is a question. That lists offers, the command-line options that would settle it.
 
 The offers for several fields make a long list, in which no offer shows what a field holds. So the command
 writes the reading beside the log, with sample values, and names that file instead. It never overwrites a

@@ -60,7 +60,8 @@ def record_doubt(store: Path, verdict: Verdict) -> None:
 def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary:
     """Return the verdict on the commands that have failed `since` a time, given the findings `shown` since.
 
-    A single run has no other runs that could pass, so it is excused unless it has a doubt of its own.
+    A single run has no other runs that could pass, so a known finding does not fail it, unless it has a doubt
+    of its own.
 
     Raises:
         UsageError: the file of conclusions is damaged.
@@ -75,7 +76,7 @@ def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary
     counted = f" Of the runs, {excused:,} failed and {valid:,} passed." if excused else ""
     summary = summary_of(
         excused + valid,
-        f"Every failure is of a known finding, and is excused.{counted}",
+        f"Every failure is of a known finding, and does not fail the test.{counted}",
         "The test failed, and not only for known findings.",
         doubts,
         is_violated=not shown or any(finding.state != "known" for finding in shown),

@@ -123,14 +123,14 @@ def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
 
 
 def doubt_beside_violations(verdict: Verdict) -> str:
-    """Return why a failed run would not pass if its violations were excused, or ""."""
+    """Return why a failed run would not pass if its violations were all known findings, or ""."""
     return RunResult(system="", started="").with_verdict(verdict.to_json()).doubt
 
 
 def about_known(runs: int, *, are_further: bool = False) -> str:
     """Say how many runs failed only for findings that are marked as known, if any did."""
     noun = f"{'further ' * are_further}failed run{'s' * (runs > 1)}"
-    return f"Known findings excuse {runs:,} {noun}." if runs else ""
+    return f"Known findings explain {runs:,} {noun}." if runs else ""
 
 
 def about_cleared_outages(tally: Tally) -> str:
@@ -152,18 +152,18 @@ def about_cleared_outages(tally: Tally) -> str:
     if others := [run for run in tally.unexplained_outages if not heavy or run.seed != heavy.run.seed]:
         told += f" The run with seed {others[0].seed} had an outage that nothing explains."
     if known := sum(map(tally.is_excused, tally.suspicions.values())):
-        told += f" A known finding excuses the outage of {known:,} run{'s' * (known > 1)}."
+        told += f" A known finding explains the outage of {known:,} run{'s' * (known > 1)}."
     return told
 
 
 def with_longest_outage(runs: Iterable[RunResult | None]) -> RunResult | None:
-    """Return the run with the longest excused outage. Of equals that is the one with the lowest seed."""
+    """Return the passing run with the longest outage. Of equals that is the one with the lowest seed."""
     excused = (run for run in runs if run and run.excused_outage)
     return max(excused, key=lambda run: (run.excused_outage, -run.seed), default=None)
 
 
 def about_longest_outage(runs: Iterable[RunResult | None]) -> str:
-    """Name the longest outage that was excused in a run that passed, or return ""."""
+    """Return a sentence on the longest outage of the runs that passed, and why it does not count, or ""."""
     run = with_longest_outage(runs)
     if run is None or run.excused_outage is None:
         return ""

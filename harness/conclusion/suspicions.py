@@ -1,7 +1,7 @@
 """No outage is forgotten: runs don't pass while a suspicion is open.
 
-A single run has to excuse an outage that it can't prove. Each such run is a *suspicion*, whatever the excuse
-was. Only a *follow-up* settles it, which repeats its case with enough time for a proof
+A single run can't count an outage that it can't prove as a violation. Each such run is a suspicion, whatever
+the excuse was. Only a follow-up settles it, which repeats its case with enough time for a proof
 (`search/real/follow_up.py`). Other runs that pass say nothing about it, however many there are.
 
 A follow-up that passes shows only that the outage does not come every time. So the verdict still names the
@@ -29,7 +29,7 @@ EXPLANATIONS = frozenset(
 
 def has_outage(run: RunResult) -> bool:
     """Return whether a node or the system did not serve in a run, and that was not proved."""
-    if run.verdict == "invalid":  # its violations may be excused
+    if run.verdict == "invalid":  # its violations may be known findings
         return not OUTAGE_CAUSES.isdisjoint(run.causes)
     return run.verdict in ("unknown", FAILED) and not OUTAGE_CAUSES.isdisjoint(
         run.causes or old_causes(run.reason)

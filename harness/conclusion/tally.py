@@ -133,6 +133,6 @@ class Tally:
         self.known_outages = {system for system in systems if is_known(outage_id(system))}
 
     def is_excused(self, suspicion: Suspicion) -> bool:
-        """Return whether a known finding excuses an outage."""
+        """Return whether an outage is covered by a known finding, and so does not fail the test."""
         is_marked = suspicion.run.system in self.known_outages
         return is_marked and suspicion.state != "violation" and bool(suspicion.markable)

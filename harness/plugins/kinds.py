@@ -22,7 +22,7 @@ NODE = "splitbrain.systems.contract:BaseNode"
 """The base of node classes."""
 HANDLERS, INVARIANT = "splitbrain.systems.node:Node", "splitbrain.systems.invariant:Invariant"
 LABEL = re.compile(r"answer|(?:send|note|answer) \S+")
-"""What a word can be about."""
+"""Matches an entry of `Invariant.about`, which names the messages that an invariant checks."""
 MAX_CALLS_OF_SERVES = 100
 """`serves` is tried on so many sets of nodes at most, since their number triples with each role."""
 

@@ -62,7 +62,7 @@ def one_version() -> Iterator[None]:
 
 
 def keep_one_version() -> None:
-    """Begin `one_version` for the rest of a worker's life."""
+    """Begin `one_version` for the rest of a worker's process."""
     if _SETTLED.get() is None:
         _SETTLED.set({})
 

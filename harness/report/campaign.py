@@ -1,6 +1,6 @@
 """A campaign's summary as text and JUnit XML, and its progress line.
 
-A *campaign* makes many runs of several tests, usually each night. Its `CampaignSummary` has:
+A campaign makes many runs of several tests, usually each night. Its `CampaignSummary` has:
 
     findings   its failures, grouped by symptom. One `is_failing` if it showed in this campaign, and is
                `wanting` if it also needs attention; otherwise it was expected

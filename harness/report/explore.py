@@ -7,8 +7,8 @@ simulation:
     render_campaign   random runs, one for each seed
     render_crashes    one scenario, with a crash at each of its points in turn
 
-The evidence of a failure is its *witness*, the few operations or events that contradict each other. A
-*milestone* is an event that a good search should reach. `typed` turns a verdict's JSON into its class.
+The evidence of a failure is its witness, the few operations or events that contradict each other. A milestone
+is an event that a good search should reach. `typed` turns a verdict's JSON into its class.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
 """The matrix of seeded bugs as text: a row for each bug and column, with the bugs that survived first.
 
-A *seeded bug* is a deliberate mistake in a reference system. It *survives* if no search finds it. A `Column`
-is a backend with a choice of faults, and a `Cell` sums up the searches (`tries`) for one bug in one column. A
-*control* is the same search without the bug. If it shows a violation (`kinds`) or an error (`trouble`), a
+A seeded bug is a deliberate mistake in a reference system. It survives if no search finds it. A `Column` is a
+backend with a choice of faults, and a `Cell` sums up the searches (`tries`) for one bug in one column. A
+control is the same search without the bug. If it shows a violation (`kinds`) or an error (`trouble`), a
 failure with the bug proves little, so that is told right below the headline.
 """
 

@@ -1,11 +1,11 @@
 """A search on real processes, and a shrunk fault plan, as text.
 
-`render_search` gives the verdict of a search. It shows the first *finding* (a set of failures that look
-alike) with its evidence, or else what the passing runs have covered. `render_shrunk` tells what *shrinking*
-has shown, which repeats a failed run with fewer and shorter faults.
+`render_search` gives the verdict of a search. It shows the first finding (a set of failures that look alike)
+with its evidence, or else what the passing runs have covered. `render_shrunk` tells what shrinking has shown,
+which repeats a failed run with fewer and shorter faults.
 
-A *suspicion* is an outage that one run could not prove. A *follow-up* repeats that run with more time, and
-has *cleared* the suspicion if it passes. One that is still open comes with a command that would `settle` it.
+A suspicion is an outage that one run could not prove. A follow-up repeats that run with more time, and has
+cleared the suspicion if it passes. One that is still open comes with a command that would `settle` it.
 
 A text is built from sections, which are lists of lines; `joined` puts a blank line between them.
 """

@@ -3,10 +3,10 @@
 It is one file that opens from disk. A script adds the charts and the timeline; everything else is plain HTML.
 An invalid simulated run is simulated again, to draw its messages.
 
-`render_run_page` reads the run's files, and hands the template `run.html` its parts. The run's *record* has
-its options (`spec`) and what happened (`outcome`, which is None until it has ended). The *witness* is the few
-operations that contradict each other, a *gate* is a sanity check of the test itself, and a *note* is an event
-that a node reports about itself. Recorded times are nanoseconds, and the script takes microseconds.
+`render_run_page` reads the run's files, and hands the template `run.html` its parts. The run's record has its
+options (`spec`) and what happened (`outcome`, which is None until it has ended). The witness is the few
+operations that contradict each other, `gates` are the sanity checks of the test itself, and a note is an
+event that a node reports about itself. Recorded times are nanoseconds, and the script takes microseconds.
 
 A directory may also hold a witness of `splitbrain sql`, which is no run and has a page of its own.
 """

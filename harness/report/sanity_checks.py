@@ -27,14 +27,17 @@ def _missing(clause: str) -> Callable[[Mapping[str, Any]], str]:
     return describe
 
 
-def _lapsed(when: str) -> Callable[[Mapping[str, Any]], str]:
-    """Return what describes the lapses of a check. Releases up to 0.11.0 stored no length for them."""
+def _outages(when: str) -> Callable[[Mapping[str, Any]], str]:
+    """Return a function that describes the outages in a failed sanity check.
+
+    Releases up to 0.11.0 stored no length for them.
+    """
 
     def describe(observed: Mapping[str, Any]) -> str:
         if "seconds" not in observed:
             return _missing(f"no {{what}} succeeded {when}")(observed)
-        lapses = _missing(f"no {{what}} succeeded for too long {when}")(observed)
-        return f"{lapses} ({observed['seconds']:,.1f} s, and its `recovery` is {observed['recovery']:g} s)"
+        outages = _missing(f"no {{what}} succeeded for too long {when}")(observed)
+        return f"{outages} ({observed['seconds']:,.1f} s, and its `recovery` is {observed['recovery']:g} s)"
 
     return describe
 
@@ -64,8 +67,8 @@ FAILURES: dict[str, Callable[[Any], str]] = {
     "faults-ended": _missing("{faults}: {what}"),
     "triggers-fired": _missing("{faults}: {what}"),
     "attempted-during-faults": _missing("no {what} was tried during {faults}"),
-    "served-during-faults": _lapsed("during {faults}, which the system claims to tolerate"),
-    "served-after-faults": _lapsed("after {faults} ended"),
+    "served-during-faults": _outages("during {faults}, which the system claims to tolerate"),
+    "served-after-faults": _outages("after {faults} ended"),
     "served-while-healthy": lambda seen: (
         f"{'only ' if seen['ok'] else ''}{seen['ok'] or 'none'} of the {plural(seen['of'], 'operation')} "
         "sent while no fault was on succeeded"

@@ -9,8 +9,8 @@ Every verdict has the same four parts:
 
 With `verbose` every kind of violation, the methods, the sensitivity and the measurements are shown too.
 
-Each part is a list of lines, and `joined` puts a blank line between them. The *witness* is the few operations
-or events that contradict each other. A *gate* is a sanity check of the test itself. The *sensitivity* is the
+Each part is a list of lines, and `joined` puts a blank line between them. The witness is the few operations
+or events that contradict each other. `gates` are the sanity checks of the test itself. The sensitivity is the
 share of simulated bugs that a valid history would have caught. Among the remarks, a `Caveat` says what was
 not tested, and an `Aside` may explain an unknown verdict.
 
@@ -156,7 +156,7 @@ def with_witness(
 def _trial(context: Context, width: int) -> list[list[str]]:
     """Return sections with the fault and the messages of a run's trial, if it had one.
 
-    A *trial* is a few operations on a quiet cluster, with a fault at one of their messages.
+    A trial is a few operations on a quiet cluster, with a fault at one of their messages.
     """
     if context.trial is None:
         return []

@@ -1,8 +1,8 @@
 """Finds the user's files for every reader of a run or of a replay file.
 
-A failure is repeated with the *working copy* of the code, since that is how a fix is tried, and otherwise
-with the copy in the run (`run_code.py`). A run is judged with the code that it ran with, so for that a
-working copy counts only if it has not changed. All files come from one folder, never some from each.
+A failure is repeated with the working copy of the code, since that is how a fix is tried, and otherwise with
+the copy in the run (`run_code.py`). A run is judged with the code that it ran with, so for that a working
+copy counts only if it has not changed. All files come from one folder, never some from each.
 
 The working copy is the first of these that has the files, and the name of the system's class in one of them:
 

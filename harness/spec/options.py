@@ -7,7 +7,7 @@
     the numbers in a campaign's plan                     campaign/plan.py
     the command line of a run in another process         `run_words`
 
-Most options for servers are only *short for a setting*: `--disk ext4` is `--setting server.disk=ext4`, which
+Most options for servers are only short for a setting: `--disk ext4` is `--setting server.disk=ext4`, which
 `members.read_settings` reads. Any other also has a field in `RunOptions`: a caller may write a value in
 several ways, and `prepare` takes it in one.
 

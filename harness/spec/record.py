@@ -99,7 +99,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """What was accepted on a running system or on remote hosts, or could not be checked, in sentences."""
     waits: tuple[str, ...] = ()
     words: tuple[InvariantRecord, ...] = ()
-    """What the simulator saw of the rules on what the nodes' messages promise."""
+    """What the simulator found out about each invariant of the nodes."""
     mishaps: Mishaps | None = None
     """What the simulated network did by itself."""
     trace: str | None = None

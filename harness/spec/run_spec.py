@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 
 
 MAX_QUICK_LATENCY_NS = 20_000_000
-"""The longest message or sync latency, in nanoseconds, that does not excuse a lack of progress."""
+"""The longest message or sync latency, in nanoseconds, under which a system still has to serve."""
 
 FASTEST = 100_000
 """An upper bound on the operations per second of any run, whatever its rate."""
@@ -106,7 +106,7 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     later_timeout: LaterTimeout | UnsetType = UNSET
     """Replaces `operation_timeout` from some time on, in a simulated repeat. Left out of files if unset."""
     adaptive_clients: bool | UnsetType = UNSET
-    """Whether clients ask anew in a recovery, and get patient with a slow system
+    """Whether clients ask anew in a recovery, and lengthen their timeouts for a slow system
     (`runner/fresh_clients.py`, `stalled_clients.py`). A simulated case from before 0.12.0 does less of that,
     and so keeps its trace."""
     checks_each_node: bool | UnsetType = UNSET

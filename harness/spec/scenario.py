@@ -1,7 +1,7 @@
 """The steps of a scenario on real processes, as `run.json` keeps them for a replay.
 
 A real run doesn't repeat its timing, so a step has no time of its own. It says what had happened before it,
-as *milestones*: "operation 3 ended", "kill-1 began" or "kill-1 ended". Operations count from 0.
+as milestones: "operation 3 ended", "kill-1 began" or "kill-1 ended". Operations count from 0.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Names the user's options on which a verdict rests: those that excuse a violation, and those that make one.
+"""Names the user's options on which a verdict rests: those that remove a violation, and those that make one.
 
 An offered option is quickly pasted, and may be untrue. So the file is decided again without the options, in
 the share of time that any alternative gets. The verdict stays as it is.

@@ -32,7 +32,7 @@ KNOSSOS = (
 )
 TOTAL_QUEUE = (
     "The history passes Jepsen's test of a job queue, which allows any order and redelivery. If that is all"
-    " that was promised, use --model total-queue."
+    " that the system claims, use --model total-queue."
 )
 
 

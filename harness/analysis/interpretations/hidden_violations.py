@@ -58,14 +58,14 @@ def by_time_stamps(case: HistoryToDecide) -> HistoryToDecide:
 
 
 def _narrow_guess(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
-    """Doubt a model that nobody named, if programs that promise more may log the same shapes."""
+    """Doubt a model that nobody named, if programs that claim more may log the same shapes."""
     model = case.model
     tested = case.history.tested
     is_named = case.options.states_model or (tested is not None and tested.model == model.name)
     if isinstance(model, WorkloadModel) and model.is_ambiguous and not is_named:
         yield Alternative(
             f"The history passes Jepsen's test {model.name}, but that model was guessed and checks little:"
-            f" {valid.reason} If that is all that was promised, use --model {model.name}. Otherwise name"
+            f" {valid.reason} If that is all that the system claims, use --model {model.name}. Otherwise name"
             " another, or your own."
         )
 

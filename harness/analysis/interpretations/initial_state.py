@@ -1,8 +1,8 @@
 """Determines the initial state of a history's objects, from the options or from the reads.
 
-A value that was read before anything could have written it was there initially. A key *shows* its initial
-value if an operation read or compared such a value. A key that shows two values is invalid under any initial
-state, and then none is offered.
+A value that was read before anything could have written it was there initially. A key shows its initial value
+if an operation read or compared such a value. A key that shows two values is invalid under any initial state,
+and then none is offered.
 
 Not every unexplained value was there initially. A store that mixes up its keys returns what was written to
 another key, and one that applies a refused write returns its value. So where no value is written twice, a

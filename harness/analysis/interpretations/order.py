@@ -1,12 +1,12 @@
 """Evidence that the lines of a file are not in the order of events.
 
-*Time stamps* may give another order than the lines, as when the logs of several clients were concatenated.
+Time stamps may give another order than the lines, as when the logs of several clients were concatenated.
 
-*Concatenated logs without time stamps* give only each client's own order. They look as if the clients had
+Concatenated logs without time stamps give only each client's own order. They look as if the clients had
 taken turns, each doing all its work at once, which rarely happens by chance.
 
-*Clocks that differ* show as a read that ended before the only write of its value began. No system can do
-that, so the clocks differ by at least that much. The true difference is unknown; twice as much is allowed.
+Clocks that differ show as a read that ended before the only write of its value began. No system can do that,
+so the clocks differ by at least that much. The true difference is unknown; twice as much is allowed.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """Breaks ties between time stamps, so that a valid history also keeps each client's own order.
 
 A history is read with all operations of a tie overlapping (`histories/time_order.py`). A violation found that
-way is real. But the history is valid only if it is under some *tie break*: an order of each tie's handoffs.
+way is real. But the history is valid only if it is under some tie break: an order of each tie's handoffs.
 
 There are too many to try. So `tie_guess.py` suggests one, and the checker decides it. If that fails, two
 relaxations can prove that all fail: only one client's order is kept; or the ties that the witness touches are

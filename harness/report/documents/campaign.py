@@ -1,7 +1,7 @@
 """The summary of a campaign (`campaign/summary.py`), and the outline that `--dry-run` prints.
 
-A *campaign* makes many runs of several tests, usually each night, and groups their failures into *findings*.
-A *canary* is a test with a planted bug, which shows that the campaign can find one.
+A campaign makes many runs of several tests, usually each night, and groups their failures into findings. A
+canary is a test with a planted bug, which shows that the campaign can find one.
 
 These classes only declare the JSON fields that the reports read. A field that an earlier release did not
 write has a default.

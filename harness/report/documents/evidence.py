@@ -1,11 +1,11 @@
 """A stored violation, and those fields of its evidence that the reports draw.
 
-Each checker fills only some fields of `Evidence`, so all have defaults. The *witness* is the few operations
-that contradict each other. An operation is named by its *position*, the index of its invocation in the
-history. A *note* is an event that a node reports about itself.
+Each checker fills only some fields of `Evidence`, so all have defaults. The witness is the few operations
+that contradict each other. An operation is named by its position, the index of its invocation in the history.
+A note is an event that a node reports about itself.
 
-A checker knows only the history. The verdict's *context* adds the node, the time and the line of each
-operation that the evidence names, and `ShownOperation.over` merges the two.
+A checker knows only the history. The verdict's context adds the node, the time and the line of each operation
+that the evidence names, and `ShownOperation.over` merges the two.
 """
 
 from __future__ import annotations

@@ -1,7 +1,7 @@
 """The matrix of seeded bugs (`campaign/matrix/summary.py`).
 
-A *seeded bug* is a deliberate mistake in a reference system. The matrix shows whether searches find each one.
-It has a row for each bug, and a column for each backend and choice of faults. A *control* is the same search
+A seeded bug is a deliberate mistake in a reference system. The matrix shows whether searches find each one.
+It has a row for each bug, and a column for each backend and choice of faults. A control is the same search
 without the bug, which should find nothing.
 
 These classes only declare the JSON fields that the reports read. `kinds` are kinds of violation, such as

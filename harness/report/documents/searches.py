@@ -6,8 +6,8 @@
     CrashSearch       one simulated scenario, with a crash at each of its points in turn
     RealSearch        runs on real processes
 
-`shrink` repeats a failed real run with ever smaller plans of faults (`Shrunk`). A *finding* is a set of
-failures that look alike, and a *known* one has been accepted by the user.
+`shrink` repeats a failed real run with ever smaller plans of faults (`Shrunk`). A finding is a set of
+failures that look alike, and a known one has been accepted by the user.
 
 These classes only declare the JSON fields that the reports read. Each verdict has `valid` and `reason` from
 `Conclusion`.

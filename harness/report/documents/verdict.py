@@ -3,8 +3,9 @@
 `StoredVerdict` is the whole document, and most other classes are its parts. They only declare the JSON fields
 that the reports read. A field that an earlier release did not write has a default.
 
-A *check* is the result of one checker, and its *certificate* is a proof of that result. A *gate* is a sanity
-check of the test itself, such as that its faults took effect. A *remark* is a sentence below the verdict.
+A check is the result of one checker, and its certificate is a proof of that result. The `gates` are the
+sanity checks of the test itself, such as that its faults took effect. A remark is a sentence below the
+verdict.
 """
 
 from __future__ import annotations

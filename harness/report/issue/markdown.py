@@ -7,10 +7,10 @@ mention. A bare URL is left as it is, so that it can be copied.
 `render_issue` makes the report from the `Material` of one failed run. Each section is a function that yields
 paragraphs. `text`, `code` and `block` do the escaping.
 
-The *witness* is the few operations or events that contradict each other. An *adapter* is the user's class
-that starts a server and talks to it. A *trial* is a few operations on a quiet cluster, with a fault at one of
-their messages, and its `race` shows the order of those messages. The settings `COMPOSE` and `LOAD` mark a
-test of a compose project, and one whose load is the user's own command.
+The witness is the few operations or events that contradict each other. An adapter is the user's class that
+starts a server and talks to it. A trial is a few operations on a quiet cluster, with a fault at one of their
+messages, and its `race` shows the order of those messages. The settings `COMPOSE` and `LOAD` mark a test of a
+compose project, and one whose load is the user's own command.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """The lines of a story for messages whose arrival matters.
 
-- A message is *late* if it took much longer than most.
-- A *duplicate* is any copy of a message after the first.
-- A message is *stale* if its receiver has recorded a higher epoch than the message has, or if either end has
-  restarted since it was sent. An *epoch* is a term, a ballot or the like.
+- A message is late if it took much longer than most.
+- A duplicate is any copy of a message after the first.
+- A message is stale if its receiver has recorded a higher epoch than the message has, or if either end has
+  restarted since it was sent. An epoch is a term, a ballot or the like.
 
 Stale messages are routine after each election, and most are ignored. One that made its receiver write a
 record or a note gets a line of its own, since it may be the cause. Of the others that came in time, only the

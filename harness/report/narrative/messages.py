@@ -1,7 +1,7 @@
 """The sentences of a story before selection and layout, and those that describe messages.
 
-Repetitions share one line: the copies of a broadcast, or a *run* of one family (heartbeats, retries) from one
-sender until the next node event or fault boundary. `arrivals.py` reports a message again when it arrives
+Repetitions share one line: the copies of a broadcast, or a series of one family (heartbeats, retries) from
+one sender until the next node event or fault boundary. `arrivals.py` reports a message again when it arrives
 late, stale or twice.
 """
 

@@ -74,7 +74,7 @@ NO_WORDS = Words(_unknown, _unknown, frozenset())
 
 
 def words_of(system: type[System]) -> Words:
-    """Return the words of a system: the module `phrases` in its package, or in that of its nearest base."""
+    """Return how a system's messages are phrased: the module `phrases` in its package, or its base's."""
     names = (each.__module__ for each in system.__mro__)
     packages = (
         name if hasattr(sys.modules.get(name), "__path__") else name.rpartition(".")[0] for name in names

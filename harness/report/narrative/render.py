@@ -53,7 +53,7 @@ OMISSION_LINE_MIN_OPERATIONS = 8
 """This many omitted operations in one place get a line. Fewer are counted on the line before."""
 MAX_EXPLANATION_SENTENCES = 12
 MARKED_GAP_NS = SECOND // 2
-"""A stretch without a line that is at least this long gets a mark."""
+"""A period without a line that is at least this long gets a mark."""
 SECONDS_PER_RANK = 1.0
 """A line this many seconds from any evidence matters as little as a line one rank lower."""
 LOG_LINES = 8

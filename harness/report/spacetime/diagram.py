@@ -196,7 +196,7 @@ def _heads(sheet: Sheet, top: float) -> list[str]:
 
 def _foot(choice: Choice, y: float) -> list[str]:
     left_out = ", ".join(plural(count, noun) for noun, count in choice.left_out.items() if count)
-    about = "Time runs downwards; quiet stretches are compressed (zigzag). Hover for contents."
+    about = "Time runs downwards; quiet periods are compressed (zigzag). Hover for contents."
     rest = [f"Not drawn: {left_out}."] if left_out else []
     return [
         text(each, MARGIN, y + row * HEADING_LINE_PIXELS, "small faint")

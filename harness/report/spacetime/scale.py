@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 LINEAR_BELOW_NS = 300_000
 MIN_STEP_PIXELS, PIXELS_PER_DOUBLING, MAX_STEP_PIXELS = 4.0, 5.0, 22.0
 MIN_BREAK_NS = 100_000_000
-"""A stretch without anything drawn that is at least this long is marked as broken."""
+"""A period without anything drawn that is at least this long is marked as broken."""
 MIN_HEIGHT_PIXELS, MAX_STRETCH = 500.0, 3.0
 """A diagram of fewer pixels is stretched, by this factor at most."""
 MAX_HEIGHT_PIXELS = 9_000.0
@@ -26,7 +26,7 @@ MAX_HEIGHT_PIXELS = 9_000.0
 
 
 class Break(NamedTuple):
-    """A quiet stretch of `nanoseconds`, drawn from `top` to `bottom` in pixels."""
+    """A quiet period of `nanoseconds`, drawn from `top` to `bottom` in pixels."""
 
     top: float
     bottom: float
@@ -58,7 +58,7 @@ class Scale:
         return self._heights[at] + share * (self._heights[at + 1] - self._heights[at])
 
     def breaks(self) -> list[Break]:
-        """Return the quiet stretches."""
+        """Return the quiet periods."""
         return [
             Break(self._heights[at], self._heights[at + 1], later - earlier)
             for at, (earlier, later) in enumerate(pairwise(self._times))

@@ -1,8 +1,8 @@
 """Builds the story of a failure: its faults, leaders, notes, witness and rare log lines, on one clock.
 
-A *story* is a list of `Row`s in the order of time, which is in seconds of the run. The *witness* is the few
-operations that contradict each other, and the *blamed* one among them is the wrong answer. A *note* is an
-event that a node reports about itself. `tell` takes these steps:
+A story is a list of `Row`s in the order of time, which is in seconds of the run. The witness is the few
+operations that contradict each other, and the blamed one among them is the wrong answer. A note is an event
+that a node reports about itself. `tell` takes these steps:
 
 1. It makes rows of the witness, or of an outage's last successes and first failures (`outage.py`).
 2. It chooses the span. That begins shortly before those rows, or with the last fault around them, and ends

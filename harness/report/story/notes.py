@@ -1,13 +1,13 @@
 """The rows that come from the nodes' notes: who leads, and the notes that bear on a witness.
 
-These are rows of a failure's story. A *note* is an event that a node reports about itself, with a `kind` and
-`fields`. The *witness* is the few operations or notes that show the violation. Notes have their times in
+These are rows of a failure's story. A note is an event that a node reports about itself, with a `kind` and
+`fields`. The witness is the few operations or notes that show the violation. Notes have their times in
 nanoseconds, and rows and witnesses in seconds.
 
 A run can have a hundred notes for each operation, of kinds that only its system knows. So they are chosen by
 what they share with the witness, in this order:
 
-1. those with the witness's key, or with the *name* of a note that it cites. A name is a text that only a few
+1. those with the witness's key, or with the name of a note that it cites. A name is a text that only a few
    notes have in a field, such as the ID of a transaction;
 2. those with the name that belongs to the operation at fault (`_name_during`);
 3. the last ones that a node wrote while it served the wrong answer;
@@ -64,7 +64,7 @@ def leader_rows(notes: Notes, leaders: Mapping[str, Leader]) -> list[Row]:
 
 
 def _claim(role: str, leader: Leader, note: NodeNote) -> str:
-    """Return the words for a note that claims a leading role, with its rank such as the term, or else ""."""
+    """Describe a note in which a node says that it leads, with its rank such as the term, or return ""."""
     if not leader.matches(note.kind, note.fields):
         return ""
     rank = note.fields.get(leader.rank_by or "")
@@ -185,9 +185,9 @@ def _name_during(
     """Return the name of what several nodes did for an operation. Notes don't say whose request they serve.
 
     So this is a guess. A name qualifies if several nodes noted it, first while the operation ran, and if the
-    node that answered is among them. The *shape* of a name is the kinds of its notes. The name with the
-    rarest shape wins, such as a transaction with a vote and no decision. In a tie, the name wins that the
-    answering node noted last.
+    node that answered is among them. The shape of a name is the kinds of its notes. The name with the rarest
+    shape wins, such as a transaction with a vote and no decision. In a tie, the name wins that the answering
+    node noted last.
     """
     began = (operation.time or 0.0) * SECOND
     ended = (operation.end_time or operation.time or 0.0) * SECOND

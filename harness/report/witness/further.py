@@ -1,13 +1,13 @@
 """What a page shows beyond a witness: the longest valid prefix, the anomalies by count, and lost elements.
 
-A *witness* is the few operations that show a violation. Three kinds of violation get more:
+A witness is the few operations that show a violation. Three kinds of violation get more:
 
     prefix_of      linearizability: the last steps of the longest valid order, and why no operation can follow
     anomalies_of   isolation: how often each anomaly occurs, of which the checker shows only one example
     lost_rows      a set: which node acknowledged the lost elements, and which final reads lack them
 
-The evidence names an operation by its *position*, the place of its invocation among all lines of the history.
-Its *index* counts only operations, and `history.invoke[index]` is its position.
+The evidence names an operation by its position, the place of its invocation among all lines of the history.
+Its index counts only operations, and `history.invoke[index]` is its position.
 
 All of it is computed from the history when the page is made, within a few seconds, so checking costs no more.
 """
@@ -153,7 +153,7 @@ class Anomalies(NamedTuple):
 def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECONDS) -> Anomalies | None:
     """Count the anomalies in a history of transactions, or return None if its verdict has none.
 
-    The checker shows one cycle of each class. To find more, *forget* the transactions of each witness, and
+    The checker shows one cycle of each class. To find more, forget the transactions of each witness, and
     check again. A forgotten transaction looks as if it had timed out: its reads are gone, which breaks its
     cycle and invents no anomaly. The rounds end when the history passes, or nothing new shows.
     """

@@ -3,9 +3,9 @@
 The page needs no network and no other file. The witnesses are text and SVG, and need no script. The history
 is drawn on a canvas, only as far as it is in view, so that 100,000 operations open at once.
 
-A *witness* is the few operations that show a violation, and each gets a `Section` of the page. An operation
-is named by its *position*, the index of its invocation in the history. A *spot* is a place on the timeline at
-which the script can open, with the operations to highlight there.
+A witness is the few operations that show a violation, and each gets a `Section` of the page. An operation is
+named by its position, the index of its invocation in the history. A spot is a place on the timeline at which
+the script can open, with the operations to highlight there.
 
 `render_page` makes the page of a history's file. The page of a run has more, and shares `common_parts` with
 it. `further.py` computes what a page shows beyond the witnesses.
@@ -263,7 +263,7 @@ def _charts(data: Mapping[str, Any], history: History, sections: Sequence[Sectio
     fields, but has no nodes, notes or skipped time.
     """
     has_times = data["time"] is not None
-    is_unit_known = has_times and not data["ticks"]  # *ticks* are time stamps of an unknown unit
+    is_unit_known = has_times and not data["ticks"]  # ticks are time stamps of an unknown unit
     if not is_unit_known or len(history) < MIN_CHARTED_OPERATIONS:
         return {}
     duration_us = _duration_in_microseconds(history)

@@ -3,13 +3,12 @@
 Checkers give evidence in several shapes: operations, notes of nodes, or plain fields such as a log. This is
 the only module of the reports that reads them. All texts in the view are safe to print.
 
-`witness_of` joins two sources. The violation's `Evidence` has the *witness*, the few operations that
-contradict each other, with the edges that order them. The verdict's `Context` adds what a checker doesn't
-know: the node and the time of each operation, and the faults. A *note* is an event that a node reports about
-itself.
+`witness_of` joins two sources. The violation's `Evidence` has the witness, the few operations that contradict
+each other, with the edges that order them. The verdict's `Context` adds what a checker doesn't know: the node
+and the time of each operation, and the faults. A note is an event that a node reports about itself.
 
-An operation is named by its *position*, the index of its invocation in the history. The evidence has its
-times in nanoseconds, and the view in seconds.
+An operation is named by its position, the index of its invocation in the history. The evidence has its times
+in nanoseconds, and the view in seconds.
 """
 
 from __future__ import annotations
