@@ -7,11 +7,11 @@ first (`findings/leading.py`). The JSON form is what `--json` prints and what `v
 
 A verdict has four sources:
 
-    checks         the result of each checker, with its violations and perhaps a certificate, its proof
-    gates          sanity checks of the test itself, such as that its faults took effect
-    requirements   bounds on measurements that the user has asked for
-    remarks        sentences below the verdict. An `Aside` may explain an unknown verdict, a `Caveat` says
-                   what was not tested, and an `Alarm` tells of what may be a bug
+    `checks`         the result of each checker, with its violations and perhaps a certificate, its proof
+    `gates`          sanity checks of the test itself, such as that its faults took effect
+    `requirements`   bounds on measurements that the user has asked for
+    `remarks`        sentences below the verdict. An `Aside` may explain an unknown verdict, a `Caveat` says
+                     what was not tested, and an `Alarm` tells of what may be a bug
 """
 
 from __future__ import annotations

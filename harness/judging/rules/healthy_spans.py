@@ -2,7 +2,7 @@
 
 A set of members is *healthy* while all are running, they all reach each other, and clients reach those that
 serve them, without loss or delay. If the system claims to serve with just these (`System.serves`), it must.
-The other members are *outsiders*. A system that tolerates outsiders must serve however they are linked. Any
+The other members are outsiders. A system that tolerates outsiders must serve however they are linked. Any
 other system must serve only if each outsider is either fully linked with the healthy members or cut off from
 them in both directions.
 
