@@ -13,11 +13,11 @@ or changes the view. A *spell* is a series of messages of one type on one link w
     anyone    any node does
     later     some time has passed
 
-A *round* is all messages of one type that a node sends between two turning points. Cutting by round lets each
-round reach a different set of nodes, however often it is retransmitted. *Partition groups*
+A round is all messages of one type that a node sends between two turning points. Cutting by round lets each
+round reach a different set of nodes, however often it is retransmitted. Partition groups
 (`partition_groups.py`) go further, and partition the network by phase. A stale answer does harm only if the
 true one is missing. So a node that gets old answers is often cut off from the new ones, by a smaller
-partition group or because the link is *muted*.
+partition group or because the link is muted.
 
 Every decision is drawn at the address of its message, and becomes an override if the schedule is recorded.
 The shrinker can then replace the adversary with the few late or lost messages that matter.
