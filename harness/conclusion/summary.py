@@ -130,7 +130,7 @@ def doubt_beside_violations(verdict: Verdict) -> str:
 def about_known(runs: int, *, are_further: bool = False) -> str:
     """Say how many runs failed only for findings that are marked as known, if any did."""
     noun = f"{'further ' * are_further}failed run{'s' * (runs > 1)}"
-    return f"Known findings explain {runs:,} {noun}." if runs else ""
+    return f"Known findings cover {runs:,} {noun}." if runs else ""
 
 
 def about_cleared_outages(tally: Tally) -> str:
@@ -152,7 +152,7 @@ def about_cleared_outages(tally: Tally) -> str:
     if others := [run for run in tally.unexplained_outages if not heavy or run.seed != heavy.run.seed]:
         told += f" The run with seed {others[0].seed} had an outage that nothing explains."
     if known := sum(map(tally.is_excused, tally.suspicions.values())):
-        told += f" A known finding explains the outage of {known:,} run{'s' * (known > 1)}."
+        told += f" A known finding covers the outage of {known:,} run{'s' * (known > 1)}."
     return told
 
 

@@ -160,7 +160,7 @@ def test_excused_runs_are_counted_and_are_no_evidence_for_a_pass(conclude, excus
     plan = KNOWN.format(what=f'finding = "{LOST_ID}"', until="2026-11-21")
     summary = conclude(*[LOST] * excused, *[VALID] * valid, plan=plan)
     assert (summary["exit_code"], summary["excused"]) == (code, excused)
-    assert f"Known findings explain {excused} failed run" in summary["reason"]
+    assert f"Known findings cover {excused} failed run" in summary["reason"]
 
 
 @pytest.mark.costly
