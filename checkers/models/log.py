@@ -61,8 +61,8 @@ class Log(Model):
 
 def _with_offsets(state: Any, start: int, reported: Sequence[Any]) -> Any:
     """Return the log with the polled offsets filled in from `start`, or None if the entries differ."""
-    stretch = state[start : start + len(reported)]
-    for (offset, value), (other, read) in zip(stretch, reported, strict=True):
+    segment = state[start : start + len(reported)]
+    for (offset, value), (other, read) in zip(segment, reported, strict=True):
         if offset not in (None, other) or not same(value, read):
             return None
     return (*state[:start], *((offset, value) for offset, value in reported), *state[start + len(reported) :])

@@ -1,14 +1,14 @@
 """Verifies a `shortfall`: some accounts of a bank gain more than the transfers of unknown outcome can bring.
 
 The certificate names accounts, and pairs of reads. The reads follow each other in real time, except that a
-pair may begin with the read with which the one before ended. So in a legal order the stretches between the
+pair may begin with the read with which the one before ended. So in a legal order the segments between the
 two reads of each pair don't overlap.
 
-In a stretch, the total of the accounts changes by exactly what the transfers in it do. A completed transfer
+In a segment, the total of the accounts changes by exactly what the transfers in it do. A completed transfer
 that was invoked after the first read had returned, and returned before the second was invoked, is in the
-stretch. One that returned before the first read was invoked, or was invoked after the second had returned,
-is not. Any other may be, and is counted if that explains more. What remains unexplained, the *shortfall*, is
-the work of transfers of unknown outcome. Each of those is in one stretch at most, and was invoked before the
+segment. One that returned before the first read was invoked, or was invoked after the second had returned,
+is not. Any other may be, and is counted if that explains more. What remains unexplained, the shortfall, is
+the work of transfers of unknown outcome. Each of those is in one segment at most, and was invoked before the
 last read returned. So if all shortfalls together exceed all that these bring, there is no legal order.
 
 For a `loss`, the same holds with all signs reversed. Neither the opening balances nor the rule against

@@ -145,6 +145,9 @@ MOVED = {
     "checkers.linearizability.fast.transactions_by_key:Seen": (
         "checkers.linearizability.fast.transactions_by_key:RefutedView"
     ),
+    "checkers.linearizability.fast.unequal_counters:THRIFTS": (
+        "checkers.linearizability.fast.unequal_counters:SPENDING_DELAYS"
+    ),
     "checkers.linearizability.search.compiled.jit": "histories.columns kernels.runtime",
     "checkers.linearizability.search.compiled.run:Run": (
         "checkers.linearizability.search.compiled.run:CompiledWalk"
@@ -582,7 +585,10 @@ MOVED = {
     "verdict:Gate": "verdict:SanityCheck",
     "workers": "support.workers",
     "workloads.containers": "servers.compose.workload",
+    "workloads.mix:FIRST_QUIET_STRETCH": "workloads.mix:FIRST_QUIET_SEGMENT",
+    "workloads.mix:FIRST_STRETCH": "workloads.mix:FIRST_SEGMENT",
     "workloads.sessions:Sessions": "workloads.sessions:SessionsWorkload",
+    "workloads.transactions:OTHER_STRETCH": "workloads.transactions:OTHER_SEGMENT",
 }
 """Sorted by the old place. All places are relative to `splitbrain`.
 

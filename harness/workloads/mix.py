@@ -25,12 +25,12 @@ NEWEST = 3
 SPARSE_RATE = 20.0
 """A single run with at most so many operations a second is `sparse`."""
 
-FIRST_STRETCH = 64
-"""Operations in even shares, so that even a short run tries each kind. Later stretches grow longer."""
+FIRST_SEGMENT = 64
+"""Operations in even shares, so that even a short run tries each kind. Later segments grow longer."""
 READ_FACTORS = (1.0, 6.0, 0.25)
 """By these the weight of reads is multiplied: an even mix, mostly reads, and mostly writes."""
-QUIET_FACTOR, FIRST_QUIET_STRETCH = 50.0, 3
-"""A longer run also has stretches with hardly any write, in which caches fill and keys grow old."""
+QUIET_FACTOR, FIRST_QUIET_SEGMENT = 50.0, 3
+"""A longer run also has segments with hardly any write, in which caches fill and keys grow old."""
 
 
 class Mix(Struct, frozen=True, forbid_unknown_fields=True):
@@ -57,19 +57,19 @@ class Mix(Struct, frozen=True, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True)
 class Leaning:
-    """How far each stretch of a run leans towards reads. Half of them lean as the seed's favourite does."""
+    """How far each segment of a run leans towards reads. Half of them lean as the seed's favourite does."""
 
     seed: int
 
     def factor(self, number: int) -> float:
         """Return the factor on the weight of reads, at the operation with this number."""
-        stretch = isqrt(number // FIRST_STRETCH)
-        if not stretch:
+        segment = isqrt(number // FIRST_SEGMENT)
+        if not segment:
             return 1.0
-        if below(self.seed, 2 * stretch, 2):
+        if below(self.seed, 2 * segment, 2):
             return READ_FACTORS[below(self.seed, 0, len(READ_FACTORS))]
-        factors = (*READ_FACTORS, QUIET_FACTOR) if stretch >= FIRST_QUIET_STRETCH else READ_FACTORS
-        return factors[below(self.seed, 2 * stretch + 1, len(factors))]
+        factors = (*READ_FACTORS, QUIET_FACTOR) if segment >= FIRST_QUIET_SEGMENT else READ_FACTORS
+        return factors[below(self.seed, 2 * segment + 1, len(factors))]
 
     def reads(self, number: int, usual: float = 0.5) -> float:
         """Return the share of reads, where an even mix has the share `usual`."""

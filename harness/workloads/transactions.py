@@ -27,8 +27,8 @@ CELLS = 12
 """About as many as in Elle, and enough for one name to begin with another."""
 BLIND_SHARE = 0.3
 """The share of the transactions of `rw-register` that may write a register without having read it."""
-OTHER_STRETCH = 32
-"""In every fourth stretch of this length, the transactions of `long-fork` are like those of `rw-register`."""
+OTHER_SEGMENT = 32
+"""In every fourth segment of this length, the transactions of `long-fork` are like those of `rw-register`."""
 SELF_TRANSFER_SHARE, LARGE_AMOUNT_SHARE = 0.03, 0.02
 
 
@@ -221,6 +221,6 @@ class LongForks(OnCells):
         self, cells: list[str], options: Mapping[str, Any], random: Random, number: int, reads: float
     ) -> list[Any]:
         # A pass rules out every anomaly of a level, so some transactions have to allow the others.
-        if number // OTHER_STRETCH % 4 == 3:
+        if number // OTHER_SEGMENT % 4 == 3:
             return super().wide_steps(cells, options, random, number, reads)
         return self.steps(cells, options, random, number * USUAL_STEPS % FIRST_PROBE)

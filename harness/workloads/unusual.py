@@ -24,7 +24,7 @@ The unusual operations of each workload:
 Transactions are otherwise drawn as Elle draws them. They have one to four steps, may use a key several times,
 and may write it without reading it. The first key is used twice as often as the second, and so on.
 
-The share of reads varies with the seed, and within a run: some stretches are nearly all reads, and others
+The share of reads varies with the seed, and within a run: some segments are nearly all reads, and others
 mostly writes.
 """
 

@@ -1,14 +1,14 @@
-"""Kernels of the stack algorithm that find stretches and their bottoms. See `stacks.py` for the theory.
+"""Kernels of the stack algorithm that find segments and their bottoms. See `stacks.py` for the theory.
 
-A *stretch* is a span of time during which the stack is certainly never empty. Its *bottom* is a value that
-can lie under all others throughout. `take_out_all` repeats three steps until no stretch is left:
+A *segment* is a span of time during which the stack is certainly never empty. Its *bottom* is a value that
+can lie under all others throughout. `take_out_all` repeats three steps until no segment is left:
 
-1. `_bottom` finds a value whose push was invoked before the stretch, and whose pop returned after it.
-2. `_place` puts that push directly before the stretch, and the pop directly after it.
-3. `_split` takes the value out. Where it alone kept the stack from being empty, the stretch falls apart.
+1. `_bottom` finds a value whose push was invoked before the segment, and whose pop returned after it.
+2. `_place` puts that push directly before the segment, and the pop directly after it.
+3. `_split` takes the value out. Where it alone kept the stack from being empty, the segment falls apart.
 
-A stretch without a bottom refutes the history. A kernel knows only integer columns, so each set of
-candidates is a tree of maxima over the places (`trees.py`), and the stretches to do are a column of triples.
+A segment without a bottom refutes the history. A kernel knows only integer columns, so each set of
+candidates is a tree of maxima over the places (`trees.py`), and the segments to do are a column of triples.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ if TYPE_CHECKING:
 
 
 class Stuck(NamedTuple):
-    """The values of a stretch without a bottom, if any, and the interval in which some value is present."""
+    """The values of a segment without a bottom, if any, and the interval in which some value is present."""
 
     values: Column
     peeks: Column
@@ -58,10 +58,10 @@ class _Ranking(NamedTuple):
 
 
 class _Row(NamedTuple):
-    """The values that are certainly present for some time, sorted by f. A *place* is an index into this row.
+    """The values that are certainly present for some time, sorted by f. A place is an index into this row.
 
-    A stretch is the remaining values from its `start` up to but excluding its `end`. One of them is certainly
-    present from the f of the value at `start` to the stretch's `last`.
+    A segment is the remaining values from its `start` up to but excluding its `end`. One of them is certainly
+    present from the f of the value at `start` to the segment's `last`.
     """
 
     values: Column
@@ -74,7 +74,7 @@ class _Row(NamedTuple):
     by_push: _Ranking
     by_pop: _Ranking
     waiting: Column
-    """A tree of the ranks by push of values whose push may not have been invoked when their stretch began."""
+    """A tree of the ranks by push of values whose push may not have been invoked when their segment began."""
     bottoms: Column
     """A tree of the ranks by pop of the others."""
     peeks: Column
@@ -84,12 +84,12 @@ class _Row(NamedTuple):
     prevented: Column
     """Working space for the values that a peek prevents from being the bottom."""
     pending: Column
-    """A stack of the start, end and last of the stretches to process; index 0 holds its size."""
+    """A stack of the start, end and last of the segments to process; index 0 holds its size."""
 
 
 @part
 def take_out_all(contents: Contents, placements: Placements) -> Stuck:
-    """Take out all values from the bottom and place their calls, up to a stretch that has no bottom."""
+    """Take out all values from the bottom and place their calls, up to a segment that has no bottom."""
     row = _lay_out(contents)
     _divide_all(row)
     depth = 0
@@ -160,15 +160,15 @@ def _divide_all(row: _Row) -> None:
     last = NONE
     for place in range(len(row.first)):
         if row.first[place] > last and place > start:
-            _add_stretch(row, start, place, last)
+            _add_segment(row, start, place, last)
             start = place
         last = max(last, row.last[place])
     if len(row.first) > 0:
-        _add_stretch(row, start, len(row.first), last)
+        _add_segment(row, start, len(row.first), last)
 
 
 @part
-def _add_stretch(row: _Row, start: int, end: int, last: int) -> None:
+def _add_segment(row: _Row, start: int, end: int, last: int) -> None:
     top = row.pending[0]
     row.pending[top + 1] = start
     row.pending[top + 2] = end
@@ -184,8 +184,8 @@ def _best(tree: Column, ranking: _Ranking, start: int, end: int) -> int:
 
 @part
 def _bottom(contents: Contents, row: _Row, start: int, end: int, last: int) -> int:
-    """Return the place of a value that may lie at the bottom of a stretch, and find gaps for its peeks."""
-    # A stretch only ever begins later, so a push that is early enough moves to `bottoms` for good.
+    """Return the place of a value that may lie at the bottom of a segment, and find gaps for its peeks."""
+    # A segment only ever begins later, so a push that is early enough moves to `bottoms` for good.
     place = _best(row.waiting, row.by_push, start, end)
     while place != NONE and contents.added[row.values[place]] < row.first[start]:
         change(row.waiting, place, NOTHING)
@@ -212,7 +212,7 @@ def _bottom(contents: Contents, row: _Row, start: int, end: int, last: int) -> i
 
 @part
 def _peeks_fit(contents: Contents, row: _Row, place: int, gap_before: int, gap_after: int) -> bool:
-    """Find for each peek a gap around or within the stretch in which no other value is certainly present."""
+    """Find for each peek a gap around or within the segment in which no other value is certainly present."""
     begin, end = contents.begin[row.values[place]], contents.begin[row.values[place] + 1]
     if begin < end:  # the value doesn't stand in the way of its own peeks
         change(row.present_until, place, NOTHING)
@@ -250,7 +250,7 @@ def _place(  # noqa: PLR0917 - a kernel takes positional arguments
     depth: int,
     placements: Placements,
 ) -> None:
-    """Place the calls of a value around a stretch."""
+    """Place the calls of a value around a segment."""
     put(placements, gap_before, COMES, depth, ADDS, value, contents.insertions[value])
     for at in range(contents.begin[value], contents.begin[value + 1]):
         peek = contents.peeks[at]
@@ -267,7 +267,7 @@ def _place(  # noqa: PLR0917 - a kernel takes positional arguments
 
 @part
 def _split(row: _Row, start: int, end: int, last: int, taken: int) -> None:
-    """Find the new stretches where a value was taken out."""
+    """Find the new segments where a value was taken out."""
     if taken == start:
         start = root(row.next_remaining, taken)
         if start >= end:
@@ -286,10 +286,10 @@ def _split(row: _Row, start: int, end: int, last: int, taken: int) -> None:
         if place >= end:
             last = reach
             break
-        _add_stretch(row, start, place, reach)
+        _add_segment(row, start, place, reach)
         start = place
         reach = row.last[place]
-    _add_stretch(row, start, end, last)
+    _add_segment(row, start, end, last)
 
 
 @part
@@ -308,7 +308,7 @@ def _stuck(contents: Contents, row: _Row, start: int, end: int, last: int) -> St
 
 
 def contradiction(contents: Contents, stuck: Stuck) -> list[int]:
-    """Return a few values of a stretch of which none can be the bottom."""
+    """Return a few values of a segment of which none can be the bottom."""
     values = column(stuck.values)
     chosen = dict[int, None]()
     pending = plain(covering(contents, values, stuck.first, stuck.last))

@@ -10,20 +10,20 @@ whatever else is on the stack. They are set aside, which is exact by the restric
 *Free gaps split the history.* If no value is certainly present in gap p, the history is linearizable if the
 values with s before p are, and so are the others, with f after p. Concatenating the two linearizations
 respects real time, as no operation of the others returned before p, and leaves the stack empty in p. So the
-values fall into *stretches* without a free gap.
+values fall into *segments* without a free gap.
 
-*Bottoms.* Let F be the least f and S the greatest s in a stretch, so that some value is certainly present at
+*Bottoms.* Let F be the least f and S the greatest s in a segment, so that some value is certainly present at
 all times in between. Some value v is at the bottom throughout: it is pushed first, and popped last, because
 if another value followed its pop, the stack would have been empty in between. So a(v) < F, d(v) > S, and each
 of its peeks has a gap in which no other value is certainly present. Conversely, let v be any value that meets
 these three conditions, and suppose that the others have a linearization. Then they have one in which the
-stack is empty in all those gaps; put v around it, and its peeks into the gaps. So *any* such v may be taken
-out, and if there is none, the history isn't linearizable. The remaining values fall into new stretches, and
+stack is empty in all those gaps; put v around it, and its peeks into the gaps. So any such v may be taken
+out, and if there is none, the history isn't linearizable. The remaining values fall into new segments, and
 so on.
 
 *Found empty*: such a call needs a free gap before any value is taken out.
 
-*Contradictions.* A chain of values that covers a stretch is itself a stretch, and a value whose push or pop
+*Contradictions.* A chain of values that covers a segment is itself a segment, and a value whose push or pop
 prevents it from being the bottom of the whole can't be the bottom of the chain. If a peek prevents a value in
 the chain, other values that cover the gaps of that peek are added, recursively.
 
@@ -31,7 +31,7 @@ the chain, other values that cover the gaps of that peek are added, recursively.
 the end of the covered interval to the furthest end among the values that begin before it. The hops become the
 new chain there, and a hop is repeated only at the edges of such a search (a value spans at most two hops). So
 there are O(n) hops in all, each O(log n) in a tree of maxima. Two more such trees find the bottom of a
-stretch.
+segment.
 
 *Crashed pops*: see `crashed_removals.py`.
 
@@ -65,7 +65,7 @@ if TYPE_CHECKING:
 
 
 class _Solution(NamedTuple):
-    """The steps, unless a stretch has no bottom."""
+    """The steps, unless a segment has no bottom."""
 
     steps: Steps
     stuck: Stuck

@@ -4,7 +4,7 @@ The values that were read, the *levels*, give the order of the reads. But many s
 gap between two levels, and a wrong one would show only much later. Three rules avoid most of them:
 
 - Completed additions go first, the most urgent first.
-- An addition has a *last level*, by which it must have taken effect. All that are due by a level must fit
+- An addition has a last level, by which it must have taken effect. All that are due by a level must fit
   below it.
 - What is left of a gap is paid with large timeouts of which there are many, so that there is change later.
   Paying too much shows within a few reads, since completed additions no longer fit. But paying a 2 with two
@@ -37,7 +37,7 @@ LEVELS_AHEAD = 20
 """How far the search looks ahead. Few additions are open for longer."""
 MAX_SETS, MAX_SUMS = 2_000, 2_000
 """For one gap: the most sets of completed additions, and the most sums of timeouts."""
-THRIFTS = (0, 40)
+SPENDING_DELAYS = (0, 40)
 """For each attempt, how many turns pass before the last timeout of the amount 1 is spent. Cheaper ones wait
 less. In those turns, the search looks among the reads before for an order that does without it.
 """
@@ -62,8 +62,8 @@ def find_order(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None
             levels[call] = sign * (each.result - initial)
         else:
             amounts[call] = sign * each.value if each.f == "add" else 0
-    for thrift in THRIFTS:
-        guide = _LikelyAdditions(calls, levels, amounts, thrift)
+    for spending_delay in SPENDING_DELAYS:
+        guide = _LikelyAdditions(calls, levels, amounts, spending_delay)
         if (order := ReadByRead(calls, guide, 0).run(watch, patience_for(calls))) is not None:
             return Linearization(order)
     return None
@@ -73,9 +73,9 @@ class _LikelyAdditions:
     """A state is a level. No amount is negative."""
 
     def __init__(
-        self, calls: Calls, levels: Mapping[int, int], amounts: Mapping[int, int], thrift: int
+        self, calls: Calls, levels: Mapping[int, int], amounts: Mapping[int, int], spending_delay: int
     ) -> None:
-        self._thrift = thrift
+        self._spending_delay = spending_delay
         self._invokes, self._returns = calls.invokes, calls.returns
         self.states = levels
         self._amounts = amounts
@@ -112,7 +112,7 @@ class _LikelyAdditions:
                 paid.append((cost, len(paid), sorted([*chosen, *timeouts]), left))
         for cost, _, segment, left in sorted(paid):
             if self._has_room(read, left, node.cursor):
-                yield from repeat(None, int(self._thrift * cost))
+                yield from repeat(None, int(self._spending_delay * cost))
                 yield [*segment, read]
             else:
                 yield None

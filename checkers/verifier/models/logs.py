@@ -74,14 +74,14 @@ def _sent(step: Transition, held: Any) -> Hashable:
 
 
 def _polled(step: Transition, held: Any) -> Hashable:
-    stretch: Any = step.found
+    segment: Any = step.found
     after = set()
     for log in held:
-        for start in range(len(log) - len(stretch) + 1):
-            end = start + len(stretch)
-            pairs = zip(log[start:end], stretch, strict=True)
+        for start in range(len(log) - len(segment) + 1):
+            end = start + len(segment)
+            pairs = zip(log[start:end], segment, strict=True)
             if all(one[1] == other[1] and one[0] in (None, other[0]) for one, other in pairs):
-                after.add((*log[:start], *stretch, *log[end:]))
+                after.add((*log[:start], *segment, *log[end:]))
     return frozenset(filter(_rises, after)) or ILLEGAL
 
 
