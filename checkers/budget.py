@@ -5,7 +5,7 @@ Searches that check the clock only between steps don't stop when one step explod
 
 A near-linear algorithm makes a dozen passes over a million calls, each a tight loop. Checking the clock in
 every iteration would cost more than the iteration, and checking between passes would be seconds late. `Watch`
-checks every few thousand elements: a pass iterates over *slices*, a generator checks the budget before each
+checks every few thousand elements: a pass iterates over slices, a generator checks the budget before each
 slice, and `itertools.chain` yields the elements with no Python code between them. Loops that aren't over a
 sequence count their iterations. Sorting sorts slices first; merging them is a fraction of the work.
 

@@ -1,9 +1,9 @@
 """Checks bounded liveness: while enough of the cluster is healthy, waiting clients are served in time.
 
-A finite history can't refute "eventually", so the promise has a bound. Take a span in which enough nodes were
-up, running, mutually connected and reachable by clients. Some operation must complete ok in every interval of
-length `bound` during whose second half a client is always waiting. The first half is the time to notice that
-a fault has ended and to elect a leader; the second is the time to serve a client that asks then.
+A finite history can't refute "eventually", so the property has a time limit. Take a span in which enough
+nodes were up, running, mutually connected and reachable by clients. Some operation must complete ok in every
+interval of length `bound` during whose second half a client is always waiting. The first half is the time to
+notice that a fault has ended and to elect a leader; the second is the time to serve a client that asks then.
 
 A violation is a *stall*, from a to b inside the span:
 
@@ -17,8 +17,8 @@ A violation is a *stall*, from a to b inside the span:
 Times are nanoseconds on the history's clock. A history doesn't show which nodes were healthy. The caller
 supplies that, which is certain only in simulation, and the certificate assumes it.
 
-The check first finds the *silences*: the intervals of at least `bound` in a span in which nothing was served.
-It then looks in each silence for a *load*, a period of continuous waiting, that makes it a stall.
+The check first finds the silences: the intervals of at least `bound` in a span in which nothing was served.
+It then looks in each silence for a load, a period of continuous waiting, that makes it a stall.
 """
 
 from __future__ import annotations

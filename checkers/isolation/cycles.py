@@ -5,7 +5,7 @@ the rest. The graph is unfolded by that automaton, so one search serves all clas
 head of each beginning edge back to its tail. The search deepens iteratively, is bounded by the best cycle so
 far, and stays within strongly connected components.
 
-A shortest cycle has at most one *real-time* edge. If A returned before B was invoked, and C before D, then A
+A shortest cycle has at most one real-time edge. If A returned before B was invoked, and C before D, then A
 returned before D was invoked or C before B. That edge is a shortcut past one of the two. So it is enough to
 find a path from a transaction to one that had returned when it was invoked.
 """

@@ -7,9 +7,9 @@ solution:
 - An operation that changes nothing is taken as soon as it is legal.
 - A write that timed out is taken only when the next operation of some session can observe it.
 
-Real histories mostly have an interleaving close to real time. So a *window* lets an operation go only if it
-was invoked at most that many positions after the oldest pending one returned. Only a search without a window
-refutes a history.
+Real histories mostly have an interleaving close to real time. So a window of a given size lets an operation
+go only if it was invoked at most that many positions after the oldest pending one returned. Only a search
+without a window refutes a history.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 The definitions by cycles are Adya's (1999, chapters 3 and 4). Snapshot isolation as the absence of cycles
 without two consecutive rw edges is Cerone and Gotsman's (2016), and read atomic is Bailis' (2014). A
-*strong-session* level forbids the same cycles with session order as an additional edge, and a *strong* level
+`strong-session` level forbids the same cycles with session order as an additional edge, and a `strong` level
 with real time.
 
     G0             a cycle of ww edges: transactions overwrote each other's writes

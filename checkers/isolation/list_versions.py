@@ -4,7 +4,7 @@ A read of a list shows all its earlier versions. Each element is appended once, 
 (Kingsbury & Alvaro, VLDB 2020, section 4). The longest read of a list gives the version order, and every
 other read must be a prefix of it.
 
-A transaction that *timed out* committed if one of its appends was read, and is left out otherwise. No append
+A transaction that timed out committed if one of its appends was read, and is left out otherwise. No append
 of a failed transaction may be read. `dirty_reads` relaxes both rules for read uncommitted.
 """
 

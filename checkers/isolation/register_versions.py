@@ -1,7 +1,7 @@
 """Orders the versions of each register, and infers the dependency edges from that order.
 
 A transaction that reads a register and then writes it creates the direct successor of the version it read. So
-versions form *chains*. The initial value begins the first chain, and each blind write begins another. Without
+versions form chains. The initial value begins the first chain, and each blind write begins another. Without
 blind writes the order is fully known (Gao et al., "MTC", ICDE 2025). Otherwise a register's chains are
 concatenated in an order that the caller chooses.
 """

@@ -1,6 +1,6 @@
 """Version order of registers that is stated from outside: by the database's versions, or by an assumption.
 
-A read or a write *observes* one value of its register. One action observed no newer value than another if
+A read or a write observes one value of its register. One action observed no newer value than another if
 (the last three are options of Elle: Kingsbury & Alvaro 2020):
 
     versions             the database reported a lower version for it

@@ -1,6 +1,6 @@
 """The transactions of a history as integer columns, for lists and registers alike.
 
-A transaction is a list of *actions*, each of which reads or writes one object. Actions are stored in the
+A transaction is a list of actions, each of which reads or writes one object. Actions are stored in the
 order of their transactions. Their values are slices of one flat column of elements: any length for a read of
 a list, and length one otherwise.
 

@@ -1,7 +1,7 @@
 """Decides the levels that need no search for a version order: read uncommitted to causal.
 
 A history has such a level if there is a commit order in which each read returns the newest version among the
-transactions that are *visible* to the reader (Biswas & Enea 2019):
+transactions that are visible to the reader (Biswas & Enea 2019):
 
     monotonic atomic view    those that it has read from so far
     read atomic              all that it reads from

@@ -1,6 +1,6 @@
 """Confirms cursor stability or update atomic, by testing one commit order against the level's definition.
 
-Both levels forbid more than a plain lost update. They constrain the versions that a read *missed*: those
+Both levels forbid more than a plain lost update. They constrain the versions that a read missed: those
 that committed after the version it returned and before its own transaction.
 
     cursor-stability   the last read of a key before writing it misses no version (Adya 1999, G-cursor)

@@ -11,10 +11,10 @@ A check has three steps:
 3. `_conclude` makes the verdict. A refuted key gets a *witness*: a few of its calls that no order explains.
    What a fast algorithm has refuted is confirmed by a general search (`explain/second_opinion.py`).
 
-A *call* is an operation of one key, and calls that the model can't tell apart share a *kind*. The *budget* is
+A call is an operation of one key, and calls that the model can't tell apart share a kind. The budget is
 the limit on time and memory. The *certificate* is the proof that `splitbrain verify` checks: an order for
 each key, or the first witness. "zones" and "necessary-conditions" are the fast algorithms for registers. The
-`GENERAL` searches fit any model, and need no confirmation. A *view* is what transactions over several keys do
+`GENERAL` searches fit any model, and need no confirmation. A view is what transactions over several keys do
 to a single key, which may be enough to refute them.
 """
 

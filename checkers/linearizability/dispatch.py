@@ -5,7 +5,7 @@ These are tried in order, until one decides it:
 1. The near-linear algorithm of the model's data type (`Model.fast`), such as `decide` in `fast/queues.py`. It
    is a function of the key's calls, their kinds and a `Watch`.
 2. The register algorithms (`fast/registers.py`), which fit any model whose calls read and write one value.
-   Some *necessary conditions* can only refute. The algorithm of *zones* decides a key whose values are each
+   Some necessary conditions can only refute. The algorithm of zones decides a key whose values are each
    written once.
 3. The general searches (`search/choose.py`), which fit any model but may take exponential time.
 

@@ -1,6 +1,6 @@
 """Finds the kinds of a history's calls (`calls.py`), and asks the model about each kind once.
 
-`find_kinds` describes each operation by three numbers, its *fields*: the shape (function and outcome), the
+`find_kinds` describes each operation by three numbers, its fields: the shape (function and outcome), the
 value and the result. Equal values get equal numbers (`numbering.py`), so equal rows are one kind:
 
     operation   shape      value  result  kind
@@ -54,7 +54,7 @@ MANY_KINDS = 100
 """With more kinds than this, a symmetric model is queried once per pattern (`patterns.py`)."""
 
 APPLIED, KNOWN, SHAPES = 1, 2, 4
-"""The *shape* of a call is its function's number times `SHAPES`, plus these bits.
+"""The shape of a call is its function's number times `SHAPES`, plus these bits.
 
 `KNOWN` says that it returned, and `APPLIED` that it was not declined, as a cas may be. So a call of function
 1 has the shape 7 if it succeeded, 6 if it was declined, and 5 if it crashed.

@@ -1,6 +1,6 @@
 """Finds a witness in a long register history without reducing all of its calls.
 
-The calls *behind* a contradiction are, transitively, the writers of the values that its calls read and a
+The calls behind a contradiction are, transitively, the writers of the values that its calls read and a
 reader of each value that a crashed call wrote. This subset is not linearizable either, and is usually a
 handful of calls in a million.
 """

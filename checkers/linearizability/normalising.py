@@ -3,10 +3,10 @@
 - Linearizability is local (Herlihy & Wing 1990, theorem 1): a history is linearizable exactly if the
   calls of each object are. So each key is checked separately, as is each independent part of an object
   (`Model.partition`).
-- A *failed* operation is dropped: it had no effect, and the reply may come from a deposed leader, so even
+- A failed operation is dropped: it had no effect, and the reply may come from a deposed leader, so even
   the comparison of a failed cas is not an observation. The exception is a log known to record "compared
   unequal" as fail (`failed_cas="observed"`).
-- A crashed (info, or never completed) *observer* is dropped: it changes nothing and its result is
+- A crashed (info, or never completed) observer is dropped: it changes nothing and its result is
   unknown, so it can always be added to or removed from a linearization.
 
 For example, these operations on one key become three calls of two kinds:

@@ -6,7 +6,7 @@ can be in (`search/configuration_graph.py`). If none is left at some return, tha
 
 `Outcome` is what one algorithm returns. `Decided` adds the algorithm's name and the earlier attempts, and
 `KeyOutcome` the key's calls. `Passed`, `Known`, `Cut` and `Within` are details of a `Refutation`, from which
-the violation is explained. A *position* is the number of an invocation or a return in the history.
+the violation is explained. A position is the number of an invocation or a return in the history.
 """
 
 from __future__ import annotations

@@ -1,9 +1,9 @@
 """Groups call kinds into patterns, so that a symmetric model is queried once per pattern.
 
 If every written value is unique, a million operations are a million kinds, and querying the model takes
-longer than the check itself. A *symmetric* model (`Model.symmetric`) treats all values alike. Its description
+longer than the check itself. A symmetric model (`Model.symmetric`) treats all values alike. Its description
 of a call depends only on the call's *pattern*: its function and outcome, the types of its value and its
-result, and which of its five *operands* are equal. These are the value, the result, the two halves of a value
+result, and which of its five operands are equal. These are the value, the result, the two halves of a value
 that is a pair, and null. So only the first kind of each pattern is queried, and an access to one of its
 operands is an access to the same operand in all other kinds of the pattern.
 """

@@ -18,7 +18,7 @@ States are any hashable or JSON values and are never changed in place. All other
 only make checking faster or its messages better. They can't change a verdict as long as they are accurate.
 The configuration graph raises `ModelError` if `observers` is not.
 
-A call has *crashed* if it never returned. An *observer* is a call that changes no state. The optional members
+A call has crashed if it never returned. An *observer* is a call that changes no state. The optional members
 serve these purposes:
 
     complaint                      refuses a malformed call before the check
@@ -94,7 +94,7 @@ class Call(NamedTuple):
 
 
 class Access(NamedTuple):
-    """What `Model.access` returns for a call that only reads or writes one stored value, a *register*.
+    """What `Model.access` returns for a call that only reads or writes one stored value, a register.
 
     If `reads` is given, the call is legal only if the register holds that value. If `differs` is given, it is
     legal only if the register holds another value than that. Afterwards the register holds `writes`, or is

@@ -7,7 +7,7 @@ that an answer omits are not compared: a client may record only the revision, or
 For reads at an older revision (`"revision"` in a range), only the answer's revision is checked, because the
 model keeps no history. Nested transactions are not supported.
 
-A key may be put under a *lease*. Revoking the lease deletes all keys attached to it at that time. The model
+A key may be put under a lease. Revoking the lease deletes all keys attached to it at that time. The model
 does not check that a lease was granted, and does not support lease expiry.
 
 Requests and answers have the fields of etcd's JSON:

@@ -12,7 +12,7 @@ an `Access`, which `apply` carries out and the fast algorithms read:
     the same, unapplied   Access(differs=1)           legal only if the cell holds anything else
 
 A call that never returned is not `known`, and has no result. The result `ANYTHING` matches every value.
-A *complaint* says why a call is malformed, and an *observer* is a call that changes nothing.
+A complaint is a text that says why a call is malformed, and an *observer* is a call that changes nothing.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 A job's id tells its part in the run (`workloads/background_jobs.py`):
 
-    job-N      submitted under faults. If that was ok, the job is *accepted*
+    job-N      submitted under faults. If that was ok, the job is accepted
     drain-N    submitted after the faults, to see that the queue works while older jobs are awaited
     last       the drain has waited as long as it should. Without it, a job that is missing may still come
     filler-N   keeps the queue busy while the drain waits for its own jobs. It need not end

@@ -1,7 +1,7 @@
 """Checks mutual exclusion for leased locks with fencing tokens.
 
-A leased lock can be lost without its holder noticing, so each acquisition has a *token* that is greater than
-all earlier ones: the sequencer of Chubby (Burrows 2006, section 2.4). Nodes note
+A leased lock can be lost without its holder noticing, so each acquisition has a fencing token that is greater
+than all earlier ones: the sequencer of Chubby (Burrows 2006, section 2.4). Nodes note
 
     holds      {lock, token}   each time that they act as the holder
     guarded    {lock, token}   each time that they change the guarded resource for the holder

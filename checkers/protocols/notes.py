@@ -1,6 +1,6 @@
 """Reads the notes of a run's nodes, and cites them as evidence.
 
-A *note* is an event that a node reports about itself, such as a vote or a commit.
+A note is an event that a node reports about itself, such as a vote or a commit.
 
 Each node of a run directory has `nodes/N/notes.jsonl`, with one JSON object `{"time", "kind", "fields"}` per
 line, across all restarts. A killed node may leave a last line without its newline, which is dropped. Any

@@ -1,7 +1,7 @@
 """Validates a run's notes against the kinds and fields that a property declares (`Property.reads`).
 
 A note with a misspelt field can't be skipped. It may be the one that violates the property, so that the run
-would wrongly pass, or one that excuses another, so that the run would wrongly fail. The property is then
+would wrongly pass, or one that justifies another, so that the run would wrongly fail. The property is then
 undecided.
 
 Layered protocols may share a kind, though: Raft notes `voted`, and so does a commit protocol on top of it. A

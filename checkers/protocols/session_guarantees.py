@@ -5,11 +5,11 @@
     monotonic writes      a session that sees a write sees all earlier writes of that write's session
     writes follow reads   ... and all that the write's session had read before it
 
-Together they mean that a read never returns a value older than a write in its *past*. The past of an
+Together they mean that a read never returns a value older than a write in its causal past. The past of an
 operation is all that its session did before, the writes that were read there, and their pasts. A session is a
 process, up to its first operation of unknown outcome.
 
-Clients can't see how replicas order two writes to a key, so the order is inferred. Write A is *newer* than B
+Clients can't see how replicas order two writes to a key, so the order is inferred. Write A is newer than B
 if B is in the past of A, or in the past of a read that returned A; and transitively. An order that all
 replicas agree on is possible exactly if no read returns a write that is older than one in its past.
 

@@ -1,6 +1,6 @@
 """Checks shard ownership: one group serves a shard at a time, and each operation takes effect in one group.
 
-A shard's *turn* increases each time it moves. Nodes note
+Each shard has a counter, its turn, which increases whenever the shard moves. Nodes note
 
     owns          {group, shards}          the shards that their group serves, each with its turn
     took-effect   {group, client, msg_id}  an operation that their group executed

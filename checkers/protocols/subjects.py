@@ -1,13 +1,13 @@
 """Finds the few notes that a property must look at closely, without keeping the others in memory.
 
-Many rules say that all notes about one *subject*, such as a slot or a transaction, agree. A first pass keeps
+Many rules say that all notes about one subject, such as a slot or a transaction, agree. A first pass keeps
 two hashes of each note, of its subject and of its claim. A second pass returns only the notes about subjects
 whose claims differ, and the property applies its rule to those. A correct run has none.
 
 Subjects that share a hash are looked at together. Two claims with one hash could hide a violation, with a
 chance of 1 in 2^64, but can't invent one.
 
-A *note* is an event that a node reports about itself. For the rule "one value is chosen in each slot", a
+A note is an event that a node reports about itself. For the rule "one value is chosen in each slot", a
 property would write:
 
     disputed = Claims((note.fields["slot"], note.fields["value"]) for note in chosen).disputed()

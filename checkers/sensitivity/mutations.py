@@ -4,11 +4,11 @@ A valid history comes with a linearization. Replaying it through the model gives
 calls. A bug is injected into the replay at one call, and the answers of later calls are recomputed until the
 state matches the original again:
 
-- *stale*: a call answers from an earlier state, even if it is a mutator;
-- *lost*: an acknowledged call has no effect (a dequeue whose effect is lost hands its element out twice);
-- *repeated*: a call takes effect again a little later (a retried request is applied twice);
-- *other-key*: an observer returns what the same operation found on another key;
-- *swapped*: the answers of two nearby calls with the same arguments are exchanged.
+- `stale`: a call answers from an earlier state, even if it is a mutator;
+- `lost`: an acknowledged call has no effect (a dequeue whose effect is lost hands its element out twice);
+- `repeated`: a call takes effect again a little later (a retried request is applied twice);
+- `other-key`: an observer returns what the same operation found on another key;
+- `swapped`: the answers of two nearby calls with the same arguments are exchanged.
 
 A call keeps its answer if that is legal in the faulty state; otherwise it gets one that the model allows
 there. Candidates are guessed (the state itself, the opposite answer, a nearby answer) and then tried, so this

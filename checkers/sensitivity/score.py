@@ -6,8 +6,8 @@ values that repeat, and many operations without an answer. So bugs are simulated
 
 What the number means, and what it doesn't:
 
-- It is about *this* history: its operations, values, crashes and overlaps. It says nothing about faults that
-  were never injected or about operations that were never tried.
+- It is about this particular history: its operations, values, crashes and overlaps. It says nothing about
+  faults that were never injected or about operations that were never tried.
 - A bug may change no answer, as a lost write overwritten before any read. No check could catch that,
   so such bugs are counted apart. Many of them mean that the workload reads too seldom; where all bugs are
   such, the share is 0.

@@ -1,8 +1,8 @@
 """Checks only the neighbourhood of a change in a long key, so that deciding it stays cheap.
 
 The window begins some calls before the changes, after a completed call that fixes the state, and ends some
-calls after them. These are the relaxations *forget the past* and *forget the future* of
-`linearizability/explain/window.py`. If the window has no linearization, neither has the whole key.
+calls after them. `linearizability/explain/window.py` forgets the past and the future in the same way. If the
+window has no linearization, neither has the whole key.
 """
 
 from __future__ import annotations

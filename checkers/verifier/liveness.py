@@ -3,9 +3,9 @@
 Written from the rule alone, without the checker's code. A certificate assumes that the named nodes were
 healthy in the named spans, since a history can't show that. In a span from s on, with a bound L:
 
-- an ok operation *counts* if it completed by the span's end, and was invoked at s or later, or completed
+- an ok operation counts if it completed by the span's end, and was invoked at s or later, or completed
   L/2 or more after s;
-- a *stall* from a to b lies inside the span, b is at least L after a, no operation that counts completed
+- a stall from a to b lies inside the span, b is at least L after a, no operation that counts completed
   between a and b, and at each instant of the last L/2 an operation was open that was not ok before b,
   except for gaps of at most L/20.
 

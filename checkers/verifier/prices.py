@@ -2,7 +2,7 @@
 
 Each optional operation gets a non-negative integer price. Now let it take effect any number of times, at
 its price each time. A legal order of the history takes each optional operation at most once, so it costs at
-most the sum of all prices. So if every legal order *with repetitions* costs more, or there is none, the
+most the sum of all prices. So if every legal order, even with repetitions, costs more, or there is none, the
 history has no legal order. This holds for any prices, so they need not be trusted.
 
 The cheapest order with repetitions is found by a walk through the events, with the lowest cost of every

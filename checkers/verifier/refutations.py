@@ -1,8 +1,8 @@
 """Verifies `refutation` and `prices` certificates: a relaxed sub-history that has no legal order.
 
-A whole history is too large to refute by trying everything. So a certificate *relaxes* it: it leaves
+A whole history is too large to refute by trying everything. So a certificate relaxes it: it leaves
 operations out, or forgets their results, until a few remain. This module checks that each such step is
-allowed, and then that the rest has no order. An *observer* is an operation that changes nothing, as a read.
+allowed, and then that the rest has no order. An observer is an operation that changes nothing, as a read.
 
 A relaxation is sound if it turns a linearizable history into a linearizable one: then a refuted
 sub-history refutes the whole. Let L be a legal order of all operations of the key, and R the operations
@@ -16,10 +16,10 @@ real time, since relaxing only takes operations and returns away. Its legality, 
 optional. If it wrote in L, R' has it at its place, where it does the same (a cas of unknown outcome
 that finds its old value applies). Otherwise R' omits it, as an optional operation may be.
 
-*An observer or a write goes*, *some elements are looked at* only, of a set that grows, and *an add goes*: see
-`relaxations/operations`. *A value of a queue or stack goes*, or *a hold of a lock*: see
-`relaxations/droppable_values`. *Some keys are looked at* only, of transactions, or some elements of lists:
-see `models/transactions`. *The past or the future goes*: see `relaxations/window`.
+Leaving out an observer, a write or an add, and looking at only some elements of a set that grows: see
+`relaxations/operations`. Leaving out a value of a queue or stack, or an acquire of a lock with its release:
+see `relaxations/droppable_values`. *Some keys are looked at* only, of transactions, or some elements of
+lists: see `models/transactions`. *The past or the future goes*: see `relaxations/window`.
 
 Nothing else is allowed. Then the sub-history is refuted anew: by trying everything (`brute_force`), or,
 where the certificate puts prices on optional operations, by what an order would cost (`prices`).

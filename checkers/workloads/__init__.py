@@ -10,7 +10,7 @@ the verdict is UNKNOWN unless at least one watch gets as far as the last write. 
 - The verdict is UNKNOWN if several keys share a revision, or if there are events without a watch.
 
 Leases: after a renewal that the server acknowledged, the lease must last for 90 % of its `ttl`, counted from
-when the renewal was *sent*. Once a lease has ended, its key must not come back. A grant that timed out is
+when the renewal was sent. Once a lease has ended, its key must not come back. A grant that timed out is
 held to the same rules as soon as its key has been seen. The verdict is UNKNOWN if a key never expires, if no
 renewed key is seen to outlive its first `ttl`, or if every lease was revoked.
 """

@@ -1,6 +1,6 @@
 """A bank whose accounts are read one at a time, so that no read shows the total while money moves.
 
-An account's *opening balance* is the one that `open-account` gave it, or else the first that was read. It
+An account's opening balance is the one that `open-account` gave it, or else the first that was read. It
 counts only if it was known before any transfer of that account began. From then on:
 
     unexpected-balance   a read returned what no choice of the transfers that had begun adds up to. So a read

@@ -1,6 +1,6 @@
 """Counters that are not linearizable: Maelstrom's g-counter and pn-counter, and Jepsen's counter.
 
-For a read, an add is *certain* if it was acknowledged before the read began. It is *possible* if it is not
+For a read, an add is certain if it was acknowledged before the read began. It is possible if it is not
 certain, did not fail, and began before the read ended. Maelstrom checks only the final reads, against the
 certain adds plus any subset of the possible ones (`check_final_sums`). Jepsen's adds are never negative, so
 it checks every read against the least and the greatest such sum (`check_bounds`).

@@ -4,7 +4,7 @@ Sends and polls tell which value is at which offset. Offsets may have gaps, so o
 operation reported counts as skipped or lost. The anomalies have the names that Jepsen gives them, but some
 of their rules differ:
 
-An operation that timed out has *committed* if a poll returned a value that only it sent. Its other sends
+An operation that timed out has committed if a poll returned a value that only it sent. Its other sends
 must then be delivered like acknowledged ones, since a transaction is atomic.
 
     lost-write              No poll returned an acknowledged send, although one returned a later offset.

@@ -13,7 +13,7 @@ it alive. A renewal that timed out can only have made a lease longer, which is a
 
 Only certain bounds count. The server starts the `ttl` after the client sent the grant or renewal, and decides
 an answer before the client has it. So a lease that is reported gone less than `ttl` after an acknowledged
-renewal was *sent* has expired early, however slow the network or the client. A read that lacks the key does
+renewal was sent has expired early, however slow the network or the client. A read that lacks the key does
 not show that the `ttl` has yet to start: etcd's clients first get a lease, and then put the key on it. No
 upper bound is certain: etcd, for one, starts every `ttl` again after an election. A lease that is never seen
 to end leaves the verdict unknown.

@@ -1,6 +1,6 @@
 """Queues that deliver at least once and in any order: Jepsen's total-queue.
 
-A queue is *drained* when a dequeue of the final phase finds nothing. Every element that was acknowledged
+A queue is drained when a dequeue of the final phase finds nothing. Every element that was acknowledged
 before that dequeue ended must have come out by the end of the history.
 """
 

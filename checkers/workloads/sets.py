@@ -1,7 +1,7 @@
 """Eventually consistent sets: Maelstrom's broadcast and g-set, and Jepsen's set and set-full.
 
-An element is *known* from the moment its add was acknowledged or some read returned it. A read that begins
-later and lacks it is *stale*. That is allowed, except for a final read. There the element is
+An element is known from the moment its add was acknowledged or some read returned it. A read that begins
+later and lacks it is stale. That is allowed, except for a final read. There the element is
 
     lost      if no later read has it, and no client's last read either,
     missing   if some do, but this was the client's last read: its node has not converged, or
@@ -11,7 +11,7 @@ This is stricter than Jepsen's set-full in two ways. That checker looks only at 
 so it passes a cluster in which other nodes never get an element. It also ignores elements that were never
 added.
 
-A store that keeps the set as a list shows an add that it applied twice: the element is *duplicated*.
+A store that keeps the set as a list shows an add that it applied twice: the element is duplicated.
 Broadcast may deliver a message any number of times.
 """
 

@@ -1,4 +1,4 @@
-"""Decides one group: finds an order of its transactions, or a *core* of a few that have none.
+"""Decides one group: finds an order of its transactions, or a few of them (a core) that have none.
 
 A core has no order even among outsiders, so the whole group has none. Cores are looked for where the search
 got stuck. The search is exponential, and a long group may show neither within the steps that it is given.

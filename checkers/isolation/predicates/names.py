@@ -1,7 +1,7 @@
 """Names the anomaly of transactions that have no serial order.
 
-A name says which *mildest* rules explain the results. So it depends on what clients saw, and not on timing: a
-dirty read of a write that later committed is no anomaly, unless no order of commits explains it.
+A name says which are the weakest rules that explain the results. So it depends on what clients saw, and not
+on timing: a dirty read of a write that later committed is no anomaly, unless no order of commits explains it.
 """
 
 from __future__ import annotations

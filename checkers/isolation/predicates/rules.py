@@ -1,8 +1,8 @@
 """What a statement may see under some rules, and the execution of one transaction under them.
 
-Transactions commit one after another, and `Table` holds the versions that they leave. A *snapshot* is a
-number of commits. A statement sees a row either as an *item*, which it returns or changes, or only through
-its *predicate*: it skips or counts the row. Where the rules leave a choice of versions, any one will do.
+Transactions commit one after another, and `Table` holds the versions that they leave. A snapshot is a
+number of commits. A statement sees a row either as an item, which it returns or changes, or only through
+its predicate: it skips or counts the row. Where the rules leave a choice of versions, any one will do.
 
 Levels are defined by states in this way by Crooks and others (2017). `repeatable-read` is Adya's PL-2.99:
 items are serializable, and predicates are read committed.

@@ -1,6 +1,6 @@
 """The transactions on one group of rows, as statements.
 
-The rows of a group are *closed*: those that its history mentions are all that exist. A row is named by the
+A group has no rows other than those that its history mentions. A row is named by the
 text of its key, since JSON and EDN maps turn the keys of results into strings. None is a row's value while it
 doesn't exist. `models/predicates.py` describes the actions, and has validated them.
 """

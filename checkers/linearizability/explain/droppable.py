@@ -1,6 +1,6 @@
 """Rules for which calls may be soundly dropped from a refuted history (see `minimize.py`).
 
-In *queues and stacks*, a value is dropped with all its operations. Removing some values doesn't change which
+In queues and stacks, a value is dropped with all its operations. Removing some values doesn't change which
 of the others is oldest, youngest or largest. So all calls known to involve a value are dropped together or
 not at all, except that a peek, or a call that found nothing, changes nothing and may be dropped alone. A
 crashed removal may be dropped only if it can't have taken a remaining value, because other calls are known to
@@ -98,7 +98,7 @@ class Dropping:
         return dropped - self._visible(mutators, kept, window)
 
     def _named(self, mutators: set[int], kept: set[int]) -> set[int]:
-        """Return the mutators that must stay with the kept calls (*drop values*)."""
+        """Return the mutators that must stay with the kept calls if written values are dropped."""
         read_by = self._accesses.reads.__getitem__
         writes = self._accesses.writes
         named = set(map(read_by, kept))
@@ -109,7 +109,7 @@ class Dropping:
         return needed
 
     def _visible(self, mutators: set[int], kept: set[int], window: Window) -> set[int]:
-        """Return the mutators that must stay with the kept calls (*drop pieces*)."""
+        """Return the mutators that must stay with the kept calls if appended pieces are dropped."""
         kinds = self._kinds
         column = self._calls.kinds
         origins = [kinds.values[origin] for origin in sorted(window.origins)]

@@ -45,7 +45,7 @@ def earlier_refutation(
     method = "fast" if model.fast or len(calls.kinds) > MAX_SEARCHED_CALLS else "auto"
     low = 0
     high = before
-    end = high - 1  # most keys have one violation, and then this trial is the only one
+    end = high - 1  # most keys have one violation, and then this attempt is the only one
     visited = 0
     while low < high and visited < MAX_VISITED_CALLS and not budget.ended:
         invoked = range(bisect_right(calls.invokes, end))

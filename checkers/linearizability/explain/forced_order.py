@@ -2,9 +2,9 @@
 
 Any linearization would have to respect these edges:
 
-- *real-time*: a call that returned before another was invoked precedes it;
-- *reads*, *overwrites*: the only writer of a value precedes every call that read or replaced that value;
-- *value*: let w be the only writer of a value (or let the value be initial, with no writer) and r a call that
+- real-time: a call that returned before another was invoked precedes it;
+- reads, overwrites: the only writer of a value precedes every call that read or replaced that value;
+- `value`: let w be the only writer of a value (or let the value be initial, with no writer) and r a call that
   found it. A value that is written once is present for one unbroken interval, so no other mutator x lies
   between w and r: if w precedes x, so does r; and if x precedes r, it precedes w.
 
@@ -13,7 +13,7 @@ one value or none (`flat`), and considers only mutators known to have taken effe
 found their value. A cycle proves that there is no linearization, and is the shortest proof for a reader.
 There need not be one: if values repeat, the order may be unconstrained although every possible one is wrong.
 
-In particular, the rule finds the simplest contradiction, a *stale* call: r found w's value, x follows w, and
+In particular, the rule finds the simplest contradiction, a stale call: r found w's value, x follows w, and
 x or a call that follows x returned before r was invoked.
 """
 
@@ -130,7 +130,7 @@ class _Finding(NamedTuple):
 
 
 class _Saturation:
-    """Applies the *value* rule until it finds a contradiction or no new edge."""
+    """Applies the rule `value` until it finds a contradiction or no new edge."""
 
     def __init__(
         self,
@@ -157,7 +157,7 @@ class _Saturation:
         ]
 
     def saturate(self, plain: Sequence[Edge]) -> ForcedOrder:
-        """Return the forced order, including the *value* edges that its cycle needs."""
+        """Return the forced order, including the edges of the rule `value` that its cycle needs."""
         cycle = _cycle(plain)
         if cycle:
             return ForcedOrder(plain, cycle, None)

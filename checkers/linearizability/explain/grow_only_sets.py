@@ -10,7 +10,7 @@ preserves linearizations (`linearizability/fast/grow_only_sets.py`). These calls
 the algorithm reports, so the witness is that core, up to the return of its last read, and needs no
 minimisation.
 
-*Lost* and *stale* are Jepsen's terms: an element known to be present is lost if no later read contains it,
+"Lost" and "stale" are Jepsen's terms: an element known to be present is lost if no later read contains it,
 and stale if a read misses it but a later one contains it again.
 """
 

@@ -1,6 +1,6 @@
 """Witnesses and explanations for locks: two holds at the same time.
 
-Locks add the relaxation *drop a hold* (an acquire with its release), if each process alternates the two. Such
+With locks, an acquire may also be dropped together with its release, if each process alternates the two. Such
 a history is linearizable exactly if no two processes certainly hold the lock at once (`fast/locks.py`).
 """
 

@@ -1,21 +1,21 @@
 """Minimises a refuted key to a few calls that are still not linearizable.
 
 Plain delta debugging is unsound for histories: without its write, a read looks like a read of a value that
-was never written. So only *sound relaxations* are used: if the relaxed history isn't linearizable, neither is
+was never written. So only sound relaxations are used: if the relaxed history isn't linearizable, neither is
 the original. Each of these turns a linearization of the original into one of the relaxed history:
 
-- *drop an observer*: removing it changes no state.
-- *drop values*: remove a set of mutators (of any status) whose written values no remaining call reads or
+- drop an observer: removing it changes no state.
+- drop values: remove a set of mutators (of any status) whose written values no remaining call reads or
   compares with. The last mutator before a remaining call that needs a value wrote that value, so it is not in
   the set and is still the last. This requires every remaining call to be an access that needs one value or
-  none: no call that compared unequal (it needs *another* state) and no append (it builds on any).
-- *drop pieces*: the same with appends, if no remaining call needs a string that results from a dropped
+  none: no call that compared unequal (it needs another state) and no append (it builds on any).
+- drop pieces: the same with appends, if no remaining call needs a string that results from a dropped
   mutator, with or without further appends (a piece that occurs in no needed string; a string that is a prefix
   of none). From such a string only an overwrite leads to a needed one, and after the overwrite everything is
   as before. Appends stay legal if every written value, and the initial one, is a string or null.
   (`PrefixLens.hides` is a little sharper.)
-- *crash*: a completed call that becomes optional can still stay in its place.
-- *forget the future* and *forget the past*: restrict the key to a window (`window.py`).
+- crash: a completed call that becomes optional can still stay in its place.
+- forget the future and forget the past: restrict the key to a window (`window.py`).
 
 Data types may add relaxations, which their modules in this folder prove.
 
@@ -24,8 +24,9 @@ values that they need. If that leaves many, it tries windows before the contradi
 it drops ever smaller chunks (Zeller & Hildebrandt 2002, ddmin), deciding again each time. Work is counted in
 calls visited, not in seconds, so that a history gives the same witness on every machine.
 
-For registers and stores, the compiled search answers the trials with yes or no (`compiled/subsets.py`). The
-result is a *draft*: a witness without a refutation. Only the last draft is decided like an ordinary key.
+For registers and stores, the compiled search decides the candidates with yes or no (`compiled/subsets.py`).
+The result is a draft of the witness, which still lacks its refutation. Only the last draft is decided like an
+ordinary key.
 """
 
 from __future__ import annotations
@@ -49,7 +50,7 @@ if TYPE_CHECKING:
     from ...models import Model
 
 MAX_VISITED_CALLS = 400_000
-"""The number of calls that a reduction may visit, summed over its trials."""
+"""The number of calls that a reduction may visit, summed over all candidates."""
 MAX_VISITED_CALLS_AFTER_TIMEOUT = 10_000
 """The same limit once the time has run out."""
 SMALL_WITNESS_MAX_CALLS = 6
@@ -98,7 +99,7 @@ class Reduction:
         self._most = MAX_VISITED_CALLS
         """Configurations that one search may visit at most."""
         self._trials: dict[Hashable, tuple[Decided, int]] = {}
-        """Cached outcomes of trials, with their work. Different chunks often leave the same calls."""
+        """Cached outcomes of candidates, with their work. Different chunks often leave the same calls."""
         self._subsets = subsets_of(calls, kinds, model, initial, budget)
 
     @property
@@ -178,7 +179,7 @@ class Reduction:
         origins = self.everything.origins | {initial}
         window = Window(initial, origins, start, calls.invokes[start], calls.returns[start], within.end)
         whole = self.attempt(set(range(len(calls.kinds))), window, most=PRICING_CONFIGURATIONS)
-        if whole is None or whole.explored > TRIAL_CONFIGURATIONS:  # no trial would be decided
+        if whole is None or whole.explored > TRIAL_CONFIGURATIONS:  # no candidate would be decided
             return whole
         return self.minimize(whole)
 
@@ -369,7 +370,7 @@ class Reduction:
         chosen = set(best.members)
         if self.elements is not None:
             chunk = sorted(self.elements.whole(chunk, chosen))
-        # Each trial drops only what a sound rule allows, so whatever is still refuted refutes the original.
+        # Each attempt drops only what a sound rule allows, so whatever is still refuted refutes the original.
         dropped = self._dropping.droppable(chosen, chunk, best.window)
         if not dropped:
             self._work -= len(chosen)

@@ -250,7 +250,7 @@ class Explanation:
         return self.names.is_written_later(call, self.kinds.values[self._needs(call)])
 
     def _by_then(self, calls: Sequence[int]) -> str:
-        """Return the words that limit a claim about writers, if the calls' value is written after them."""
+        """Return the words that limit a remark on writers, if the calls' value is written after them."""
         return " by then" * self._is_written_later(max(calls, key=self.calls.returns.__getitem__))
 
     def _never_written(self) -> list[str]:

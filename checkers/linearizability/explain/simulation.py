@@ -1,6 +1,6 @@
 """Finds the calls that may be dropped from a witness of any model, using the simulation preorder.
 
-State t *simulates* s if every remaining call that is legal in s is legal in t, and the successor of t again
+State t simulates s if every remaining call that is legal in s is legal in t, and the successor of t again
 simulates that of s. (The largest such relation is the simulation preorder: Milner 1971.)
 
 A call d may be dropped if every state in which it is legal simulates the state that d leads to. Proof: remove

@@ -112,7 +112,7 @@ def _doubled(values: Sequence[Any]) -> Sequence[Any]:
 PRICING_CONFIGURATIONS = 200_000
 """Work that may be spent on prices for a witness."""
 TRIAL_CONFIGURATIONS = 20_000
-"""Configurations that one trial may visit."""
+"""Configurations that the search of one candidate for a witness may visit."""
 MAX_UNPRICED_OPTIONAL_CALLS = 6
 """A witness with more optional calls gets prices, so it can be verified without trying all subsets."""
 

@@ -1,7 +1,7 @@
 """Shared theory and data of the queue, stack and priority queue algorithms: the history grouped by value.
 
 Every value is inserted at most once, so it has an insertion, at most one removal, and any number of peeks.
-Everything rests on the *restriction* lemma: dropping some values with all their operations from a
+Everything rests on one lemma, the restriction lemma: dropping some values with all their operations from a
 linearization leaves a linearization. This holds for all three types, since the oldest, topmost or largest
 value remains so when others are gone. Hence:
 

@@ -1,8 +1,8 @@
 """Reduces queue and stack histories with crashed removals to histories without them.
 
 A crashed removal may have taken any value that no other call removed, or nothing. Let c be the earliest
-invocation of a crashed removal. Give every value that was never removed a *made-up* removal from c to
-infinity. Each linearization of the history yields one of this *relaxed* history: replace each crashed
+invocation of a crashed removal. Give every value that was never removed a made-up removal from c to
+infinity. Each linearization of the history yields one of this relaxed history: replace each crashed
 removal by that of the value it took, and at the very end remove the remaining values in the container's
 order. So a contradiction in the relaxed history refutes the original.
 
@@ -12,7 +12,7 @@ between can notice. Sort these by position and the crashed removals by invocatio
 becomes the i-th crashed one, provided that was invoked before all later calls of the order returned. If this
 works for all of them, the result is a linearization of the original.
 
-Otherwise the crashed removals are *assigned* to the values in this order, which gives a history without
+Otherwise the crashed removals are assigned to the values in this order, which gives a history without
 crashed removals. If that has a linearization, so has the original. If not, another assignment might work, and
 the key is undecided.
 """

@@ -8,10 +8,10 @@ neither added nor initial.
 *Stages.* The set never shrinks, so the sets that were read form a chain S1 < S2 < ... < Sk. An element
 belongs to the first stage i whose Si contains it (to none if it is initial). Cut a linearization into slots:
 in slot 2i the elements of stage i are added, and in slot 2i+1 the set is Si and is read. Each call gets a
-*lower* and an *upper* slot:
+lower and an upper slot:
 
 - a read of Si: both 2i+1;
-- the *first add* of an element of stage i, by invocation and whatever the outcome: both 2i;
+- the first add of an element of stage i, by invocation and whatever the outcome: both 2i;
 - another completed add of that element: at least 2i;
 - a completed add of an element that was never read: after all reads;
 - a completed add of an initial element, and a read that any state explains: anywhere;
@@ -36,10 +36,10 @@ slots up to 2i. No add is in a slot below 2j if its element is of stage j, or be
 *Evidence.* If the upper slot of a call b is below the lower slot of a call a that had returned, the
 contradiction involves at most two elements and two reads:
 
-- b is a read without some element e, and a is an add of e or a read that contains e: b *missed* e;
-- b is the first add of e2, and a is a read that contains e2: it read an element that was *not added yet*;
+- b is a read without some element e, and a is an add of e or a read that contains e: b missed e;
+- b is the first add of e2, and a is a read that contains e2: it read an element that was not added yet;
 - b is the first add of e2, and a adds some e of a later stage: the read of e2's stage contains e2 and not e,
-  which is *out of order*. (If it was invoked after a had returned, it missed e, which is simpler to report.)
+  which is out of order. (If it was invoked after a had returned, it missed e, which is simpler to report.)
 
 Of the adds of an element, the evidence needs only the first add and a: the condition still fails without the
 others.
@@ -310,7 +310,7 @@ def _by_first_add(history: _History, elements: Iterable[Hashable]) -> list[Hasha
 
 
 def _missed(history: _History, elements: Iterable[Hashable], early: int, late: int) -> Refutation:
-    """Refute a read that misses present elements: *stale* if a later read has them, else *lost*.
+    """Refute a read that misses present elements: stale if a later read has them, else lost.
 
     A completed add is preferred to a read as evidence that the element was present.
     """

@@ -1,6 +1,6 @@
 """Guides `read_by_read.py` through a bank: which read comes next, and after which transfers?
 
-In a real history the true set is nearly always a *cheap* one. It has few transfers besides those that real
+In a real history the true set is nearly always a cheap one. It has few transfers besides those that real
 time forces, and fewer timeouts still. So the sets of all open reads are tried in rounds of rising cost
 (`transfer_sets.py`). Each set then needs an order in which no transfer overdraws an account.
 """

@@ -1,7 +1,7 @@
 """The near-linear algorithm for mutexes: one sort.
 
-*Condition*: every process alternates acquire and release, beginning with acquire. It makes one call at a
-time, and none after a crashed call. So each process has a sequence of *holds*: an acquire and the next
+Condition: every process alternates acquire and release, beginning with acquire. It makes one call at a
+time, and none after a crashed call. So each process has a sequence of holds: an acquire and the next
 release.
 
 *Necessary.* A process certainly holds the lock from the return of its acquire to the invocation of the

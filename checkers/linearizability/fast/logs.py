@@ -4,7 +4,7 @@ Offsets determine the order. According to all sends and polls, each offset must 
 one offset. A poll must return a contiguous part of the log: offsets rise with time, so every entry between
 two others was present when the later one was.
 
-*Time.* Entry e was appended after its send began and before its *end*: the earliest return of its send and of
+*Time.* Entry e was appended after its send began and before its end: the earliest return of its send and of
 all polls that contain it. An entry is appended after all lower ones. So the history is refuted if the send of
 a lower entry began after e's end. Otherwise append each entry when the last of the sends up to its own has
 begun, and place each poll when its last entry is appended, or when it begins if that is later. Each call then

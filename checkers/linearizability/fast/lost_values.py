@@ -1,6 +1,6 @@
 """Refutes a queue or stack by counting: more values are gone than removals timed out.
 
-A value is *lost* if its insertion completed, and no completed removal returned it. A call that finds the
+A value is lost if its insertion completed, and no completed removal returned it. A call that finds the
 container empty, or gets a value that comes after the lost one, shows that the lost one was gone by then. Only
 a removal of unknown outcome can have taken it, and each takes one value at most. So if at some return more
 lost values must be gone than such removals have been invoked, there is no linearization.

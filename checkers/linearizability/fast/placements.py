@@ -2,10 +2,10 @@
 
 A moment has four parts, by which calls are sorted, the most important first:
 
-1. the *gap* between two events of the history (`containers.py`);
-2. the *phase* of that gap: `LEAVES`, `LOOKS` or `COMES`;
-3. a *place* in the phase, which the algorithm chooses so that values come or go in the right order;
-4. the call's *action*, so that a value that is there for an instant is added, then seen, then removed.
+1. the gap between two events of the history (`containers.py`);
+2. the phase of that gap: `LEAVES`, `LOOKS` or `COMES`;
+3. a place in the phase, which the algorithm chooses so that values come or go in the right order;
+4. the call's action, so that a value that is there for an instant is added, then seen, then removed.
 
 An algorithm takes `no_placements`, calls `put` for each call in any order, and ends with `in_order`.
 """

@@ -1,6 +1,6 @@
 """Kernels of the FIFO queue algorithm. See `queues.py` for the theory and terms.
 
-The calls that found the queue empty split the values into *parts*, which are ordered one after the other.
+The calls that found the queue empty split the values into parts, which are ordered one after the other.
 """
 
 from __future__ import annotations

@@ -1,6 +1,6 @@
 """The n log n algorithm for FIFO queues whose values are enqueued once.
 
-Let e(v) be the enqueue of v. The *head* of v is its peeks followed by its dequeue: while they happen, v is
+Let e(v) be the enqueue of v. The head of v is its peeks followed by its dequeue: while they happen, v is
 first in the queue. A value that is never dequeued gets a dequeue after everything. A head operation can't
 precede its enqueue, so treat it as invoked no earlier than that.
 

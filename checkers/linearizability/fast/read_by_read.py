@@ -5,9 +5,10 @@ each, a set of updates that adds up to its difference from the read before. With
 there are too many such sets to list. The data type yields the likeliest first (`likely_transfers.py`,
 `unequal_counters.py`), and this module decides which to follow.
 
-A wrong set may show only many reads later, and the sets of a dead end hardly ever run out. So the *depths*,
-that is the numbers of reads ordered, take turns. A depth gets twice the work of one that is
-`READS_PER_DOUBLING` reads behind it. The longer the search is stuck, the further back it looks.
+A wrong set may show only many reads later, and the sets of a dead end hardly ever run out. So the search
+takes turns between its depths, where a depth is the number of reads ordered so far. A depth gets twice the
+work of one that is `READS_PER_DOUBLING` reads behind it. The longer the search is stuck, the further back it
+looks.
 """
 
 from __future__ import annotations

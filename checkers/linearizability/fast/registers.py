@@ -39,14 +39,14 @@ another linearization might work, and the key is undecided.
 *Necessary conditions* (`refute`) take one pass, and catch most real bugs. They hold even with repeated values
 and crashed calls, so breaking one refutes the history, with a contradiction of two or three calls:
 
-- *never-written*: a completed call read (or compared equal with) a value that is not the initial one and
+- `never-written`: a completed call read (or compared equal with) a value that is not the initial one and
   that no call writes. Only a write puts a value into a register.
-- *read-from-the-future*: it returned before every call that writes the value was invoked. A
+- `read-from-the-future`: it returned before every call that writes the value was invoked. A
   linearization respects real time, so all of those come after the read.
-- *two-cas*: two completed calls each replaced the value v, and v was there at most once: it has a single
+- `two-cas`: two completed calls each replaced the value v, and v was there at most once: it has a single
   writer of any status, or it is the initial value and has none. (A cas from v to v is itself a writer of
   v, so both replaced it by something else.) After the first of them v never returns.
-- *overwritten* (`refute_stale_read`): v was there at most once, and a call that wrote or read it had returned
+- `overwritten` (`refute_stale_read`): v was there at most once, and a call that wrote or read it had returned
   when a write of another value was invoked. That write had returned when a read of v was invoked. So it
   stands between v's only write and the read. Zones find this too, so it is tried only where they don't apply.
 

@@ -1,12 +1,12 @@
 """Decides stacks with repeated values, in time exponential only in the number of clients.
 
 With concurrent calls a stack has very many possible contents, but only its top matters for the next call. So
-the search doesn't store contents. A *node* is a set of placed calls; there are n 2^k for n calls of k
-clients. An *element* is a push and the node after it. For each element, the search finds the nodes that can
-be reached from its push with the element on top. If a call pops it there, the search continues at every place
-where that element was pushed, with the previous top. So each element is explored once, however often and onto
-whatever it is pushed. (These are the summaries of interprocedural analysis: Reps, Horwitz & Sagiv, POPL 1995.
-Lee & Mathur, arXiv 2509.05586, prove 8^k n^3 steps for stacks by the same idea.)
+the search doesn't store contents. A node of the search is a set of placed calls; there are n 2^k for n calls
+of k clients. An element is a push and the node after it. For each element, the search finds the nodes that
+can be reached from its push with the element on top. If a call pops it there, the search continues at every
+place where that element was pushed, with the previous top. So each element is explored once, however often
+and onto whatever it is pushed. (These are the summaries of interprocedural analysis: Reps, Horwitz & Sagiv,
+POPL 1995. Lee & Mathur, arXiv 2509.05586, prove 8^k n^3 steps for stacks by the same idea.)
 
 *The next call* may be any that was invoked before the earliest return of the unplaced calls. Peeks, and calls
 that found nothing, are placed as soon as they are legal. Among equivalent calls the one that returns first

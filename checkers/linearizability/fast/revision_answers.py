@@ -2,7 +2,7 @@
 
 `fast/revisions.py` uses this to find and rank the calls of unknown outcome that may have taken a revision.
 
-- An *observation* records that at some revision a key was present and last modified at another one, or was
+- An observation records that at some revision a key was present and last modified at another one, or was
   absent. A comparison that held, and a read by a change before it changed anything, are observations of the
   revision before.
 - A call is *settled* if it is the only possible writer of an observed value: it wrote the value at the

@@ -11,16 +11,17 @@ needs one flip, and a call that flips needs the opposite state first. Among the 
 bit in the right direction, take the one that returns first, crashed ones last. After each flip, linearize all
 running calls that observe the new state. If the running calls don't suffice, there is no linearization.
 
-*Proof.* Claim: if there is a linearization, there is one that begins with the calls linearized so far. Let P
-be those calls and P S a linearization, and let x, not in P, return next. (1) No call in S up to x was invoked
-after x returned. So S begins with some g that flips the bit, unless x itself is all that is needed, since the
-running observers of the current state are in P. (2) Let f be the call that the algorithm chooses, of the same
-direction as g. If f follows g in S, swap them. No call between them had returned when f was invoked, as all
-such calls are in P. A call invoked after g returned was also invoked after f returned, so it follows f's old
-place. If f isn't in S, it crashed, and so did g (a completed one would have been chosen first): replace g by
-f. (3) Now S begins with f. Move the running observers of the new state directly after it: no call before them
-in S had returned when they were invoked. So there is a linearization that begins with P, f and these. If x
-flips the bit and needs the opposite state first, (2) holds for both flips, and for the second one f is x.
+*Proof.* We show that if there is a linearization, there is one that begins with the calls linearized so far.
+Let P be those calls and P S a linearization, and let x, not in P, return next. (1) No call in S up to x was
+invoked after x returned. So S begins with some g that flips the bit, unless x itself is all that is needed,
+since the running observers of the current state are in P. (2) Let f be the call that the algorithm chooses,
+of the same direction as g. If f follows g in S, swap them. No call between them had returned when f was
+invoked, as all such calls are in P. A call invoked after g returned was also invoked after f returned, so it
+follows f's old place. If f isn't in S, it crashed, and so did g (a completed one would have been chosen
+first): replace g by f. (3) Now S begins with f. Move the running observers of the new state directly after
+it: no call before them in S had returned when they were invoked. So there is a linearization that begins with
+P, f and these. If x flips the bit and needs the opposite state first, (2) holds for both flips, and for the
+second one f is x.
 
 Values may repeat and any call may crash. Abdulla et al. (arXiv 2509.17795) decide sets in linear time by
 counting.

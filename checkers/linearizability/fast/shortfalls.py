@@ -3,9 +3,9 @@
 With dozens of timeouts, some subset of them explains any one read, so no window is refuted, and there are too
 many subsets for a search. But each transfer brings its amount at most once in the whole history.
 
-Take a set of accounts, and their total. A transfer *gains* if it moves money into the set, and *loses* if it
+Take a set of accounts, and their total. A transfer gains if it moves money into the set, and loses if it
 moves money out. At each read, the total is the opening, plus what completed transfers have done, plus the
-*rest*: what the transfers that timed out have done. The completed transfers that overlap a read may come
+rest: what the transfers that timed out have done. The completed transfers that overlap a read may come
 before or after it, so each read bounds the rest from both sides, up to the opening.
 
 A *rise* is a pair of reads, of which the first returned before the second was invoked. Its *shortfall* is the

@@ -1,8 +1,9 @@
 """Refutes multi-key transactions by projecting them onto one key, if the whole is too large to search.
 
 Projecting a linearization onto one key gives a linearization, since what a transaction finds under a key
-depends on that key alone. So a history is refuted if its projection (a *view*) is, which has few concurrent
-transactions and few states. The converse fails: two keys may each be linearizable, but not together.
+depends on that key alone. So a history is refuted if its projection, or view, is refuted, which has few
+concurrent transactions and few states. The converse fails: two keys may each be linearizable, but not
+together.
 
 A list can also be projected onto a few of its elements, by removing all others from the appends and the
 reads. Appends only add at the end, so each read still finds the same chosen elements. Most contradictions

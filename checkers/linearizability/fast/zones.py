@@ -1,7 +1,7 @@
 """The loops that decide a register whose observed values have one writer each. `registers.py` has the proofs.
 
-- An *access* is a call that reads one value, writes one, or does both, as a cas does.
-- A value is *observed* if a completed call read it, or a crashed cas did whose own value is observed.
+- An access is a call that reads one value, writes one, or does both, as a cas does.
+- A value is observed if a completed call read it, or a crashed cas did whose own value is observed.
 - A *cluster* is the writer of a value with its readers. It has the number of its writer. The initial value
   has no writer, so its cluster has the number of calls, which no call has.
 - A *block* is a chain of clusters, in which each writer is a cas that replaced the value of the one before.

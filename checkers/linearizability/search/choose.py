@@ -2,14 +2,14 @@
 
 Four algorithms are exact, and two more can only find linearizations:
 
-- the *plain walk* (`configuration_graph.py`): any model; its refutations are the most informative;
-- the *compiled search* (`compiled/walk.py`): small state spaces; it is ten times as fast for few clients, and
+- the plain walk (`configuration_graph.py`): any model; its refutations are the most informative;
+- the compiled search (`compiled/walk.py`): small state spaces; it is ten times as fast for few clients, and
   copes with thirty;
-- *pricing* (`lagrangian/pricing.py`): small state spaces and many crashed calls;
-- the *depth-first search* (`depth_first.py`): any model; it may find a linearization where the walks have too
+- pricing (`lagrangian/pricing.py`): small state spaces and many crashed calls;
+- the depth-first search (`depth_first.py`): any model; it may find a linearization where the walks have too
   many configurations, but rarely refutes before they do;
-- the *greedy search* (`compiled/greedy.py`): small state spaces, any number of clients;
-- the *optimistic search* (`optimistic.py`): any model, any number of crashed calls.
+- the greedy search (`compiled/greedy.py`): small state spaces, any number of clients;
+- the optimistic search (`optimistic.py`): any model, any number of crashed calls.
 
 A register goes to the compiled and the greedy search first, for a bounded number of steps; a key with appends
 goes to the compiled search. Then the optimistic search runs for as long as it makes progress, which decides

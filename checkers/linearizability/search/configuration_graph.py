@@ -1,6 +1,6 @@
 """Searches the configuration graph of any model, linearizing just in time.
 
-Wing & Gong (1993) search the orders of a history; Lowe (2016) linearizes just in time. A call is *open* from
+Wing & Gong (1993) search the orders of a history; Lowe (2016) linearizes just in time. A call is open from
 its invocation to its return, and *crashed* if it never returns. A *configuration* summarises a prefix of a
 linearization by three things: the model's state, the open calls that it contains, and the crashed calls that
 it contains (its *use*).

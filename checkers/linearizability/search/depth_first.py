@@ -8,7 +8,8 @@ So it may find a linearization where the walk would run out of budget. Visited c
 together with their return (Lowe 2016), so the search terminates. If it finds no linearization, the
 configurations at the furthest return are the cut.
 
-A *stage* is the moment just before a return. The call that returns then is the *wanted* one.
+A *stage* is the moment just before a return. The search then wants to linearize the call that returns, the
+wanted call.
 
 *Order.* First the call that must return next, alone; then calls that make it legal (of 100 running writes,
 those of the value that it read); then the others, in each case by earliest return; then runs of crashed

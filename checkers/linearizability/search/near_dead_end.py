@@ -4,10 +4,10 @@ With many timeouts, an exact search from the beginning never gets as far as the 
 shows the whole state makes its past irrelevant, and a refuted window refutes the key (`explain/window.py`).
 Every earlier timeout may still take effect in a window, since it isn't known which were used before.
 
-1. *Narrow windows* go to the plain walk. Where the combinations of timeouts are too many for it, pricing
+1. Narrow windows go to the plain walk. Where the combinations of timeouts are too many for it, pricing
    takes over: a window may have few states, even if the key has many.
 2. If the timeouts can explain each narrow window, they may still be too few for a wide one. Pricing gets the
-   *widest windows* that have few states, such as the whole time for which a replica was stale.
+   widest windows that have few states, such as the whole time for which a replica was stale.
 
 A long window of the second kind is a sign of a violation by itself, so it is tried before the optimistic
 search has given up.

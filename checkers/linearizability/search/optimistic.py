@@ -5,7 +5,7 @@ open, and with a hundred timeouts it never ends. In a real history, though, most
 never, and few are needed at any one place. An order that is found on that assumption is a proof all the same.
 
 The search is depth-first, and orders a call only when a return requires it (Lowe 2016). Its untried moves are
-sorted into *levels*, by how much they assume:
+sorted into levels, by how much they assume:
 
 - ordering a completed call assumes nothing, and stays on its level;
 - ordering one of the latest timeouts goes one level up, and older ones further;
@@ -109,7 +109,7 @@ def problem_of(calls: Calls, kinds: Kinds, model: Model, initial: Any) -> Proble
 
 
 def is_worth_trying(budget: Budget) -> bool:
-    """Return False for the small budget of a trial for a witness, which hopes for a refutation."""
+    """Return False for the small budget of a candidate witness, which hopes for a refutation."""
     return budget.remaining > 2 * PATIENCE_STEPS_WITH_TIMEOUTS
 
 

@@ -10,7 +10,7 @@ they lead one term, or if one node leads the same term before and after a restar
 new term before it asks for votes, so a later incarnation can only be elected in a later term. A follower's
 belief about the leader is second-hand and is not used. Election safety rests on one vote per server and term
 (5.2), across crashes. A node that notes votes for two candidates in one term violates it, whether or not both
-were elected. A vote is noted when it is durable, so a crash does not excuse the second. A new disk does,
+were elected. A vote is noted when it is durable, so a crash does not justify the second. A new disk does,
 since the server is then another machine under the same name.
 
 *LM, log matching (5.3)*: an index and a term identify one entry and its whole prefix, in all logs and at all

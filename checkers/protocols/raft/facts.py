@@ -1,10 +1,10 @@
 """The facts that Raft nodes state in their notes, indexed for the invariant checks.
 
-A *note* is an event that a node reports about itself; `vocabulary.py` turns notes into these facts. A
-*digest* is a hash of a log up to some index, so two different digests at one index mean two different
+A note is an event that a node reports about itself; `vocabulary.py` turns notes into these facts. A
+digest is a hash of a log up to some index, so two different digests at one index mean two different
 prefixes.
 
-Log matching and state-machine safety each require a digest to be unique for its *subject*:
+Log matching and state-machine safety each require a digest to be unique for its subject:
 
     log matching           subject (index, term)   the prefix that ends in that entry    `Facts.entries`
     state-machine safety   subject index           the prefix that was applied up to it  `Facts.states`

@@ -1,13 +1,13 @@
 """Checks leader completeness: each leader holds what earlier terms committed (theory: `check.py`).
 
-The evidence is the nodes' *notes*, the events that they report about themselves. A *digest* is a hash of a
+The evidence is the nodes' notes, the events that they report about themselves. A digest is a hash of a
 log up to some index. The note of an election states only the last index of the leader's log, and the digest
 there. Against a commit of an earlier term, that log can be wrong in two ways:
 
 - It ends below the committed index (`_find_missing`).
 - It has another digest at that index (`_find_different`).
 
-To learn the digests below the log's end, the leader's own notes of its entries are linked into a *chain*. If
+To learn the digests below the log's end, the leader's own notes of its entries are linked into a chain. If
 it noted the digests a, b, c at the indices 1, 2, 3, the chain leads from (3, c) to b, and from (2, b) to a.
 Where a link is missing, or two notes disagree about it, the walk stops and nothing is concluded.
 

@@ -26,7 +26,7 @@ MAX_OPEN_PAGES = 3
 
 
 class Pages(Generic[Key, Value]):
-    """Dictionaries (*pages*), each for `PAGE_SIZE` consecutive indices.
+    """A mapping that is split into dictionaries, or pages, each for `PAGE_SIZE` consecutive indices.
 
     The caller chooses the keys, and stores a value with `pages.at(index)[key] = value`. Don't keep a page
     while asking for another: the first may be compressed then, and later changes to it would be lost.

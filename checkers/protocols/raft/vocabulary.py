@@ -1,6 +1,6 @@
 """Parses the notes of Raft nodes into facts.
 
-A *note* is an event that a node reports about itself. A fact cites its note by a `Place`: the node, and the
+A note is an event that a node reports about itself. A fact cites its note by a `Place`: the node, and the
 position among that node's notes.
 
 These notes are the contract between `systems/raft` and the invariant checks:

@@ -1,6 +1,6 @@
 """The verifier's sets, queues and stacks.
 
-A *set* has one register for each element, which holds true or null. An add that reports v as new finds null
+A set has one register for each element, which holds true or null. An add that reports v as new finds null
 and leaves true; one that reports v as present reads true; and so on. So all results about registers apply
 to sets, and their elements are independent.
 

@@ -1,10 +1,10 @@
 """The verifier's locks, each one register.
 
-A *mutex* is a register that holds "free" or "held": an acquire finds the first and leaves the second. An
-*owned mutex* holds the number of its holder instead. An operation of unknown outcome changes the lock if
+A mutex is a register that holds "free" or "held": an acquire finds the first and leaves the second. An
+owned mutex holds the number of its holder instead. An operation of unknown outcome changes the lock if
 it can, and otherwise does nothing.
 
-A *reentrant lock* holds "free", or its hold count and holder. A *fenced lock* holds its holder, or null,
+A reentrant lock holds "free", or its hold count and holder. A fenced lock holds its holder, or null,
 and the last token:
 
     step              legal                                          afterwards

@@ -6,12 +6,12 @@ them in, took it out or looked at it. What remains is legal: the remaining value
 value that was first, youngest or largest among all is so among fewer, and an empty container stays
 empty. (In a queue without order nothing needs to be first.)
 
-So the chosen values may go if *every* operation that is known to be about one of them goes: no remaining
+So the chosen values may go if every operation that is known to be about one of them goes: no remaining
 operation puts it in, takes it or looks at it. A take that was crashed may remain: it is optional, and left
 out where it took a chosen value. If a chosen value was in from the start, the sub-history begins without
 it.
 
-*A take of unknown outcome* ("lose") may have taken a value that remains, which would stay for ever without
+A take of unknown outcome ("lose") may have taken a value that remains, which would stay for ever without
 it. So it may go only if it can't have taken one: if of each value that isn't chosen at least as many takes
 completed as there are ways in for it (puts of any outcome, and being in from the start). In L each of these
 takes has a put in front of it, and no put is left over. A value of which every put is behind `future`
@@ -19,12 +19,13 @@ doesn't matter: its take is not in the prefix that remains.
 
 Each condition is needed:
 
-- *a look remains*: `push 1, peek 1` without its push is illegal; *a take remains*: the same;
-- *a put remains*: `push 1, push 2, pop 2, pop 1` without `pop 2` is illegal, since 2 lies on 1;
-- *a lose goes*: `push 1, push 2, pop (no answer), pop 1`: the pop without an answer took 2.
+- a look remains: `push 1, peek 1` without its push is illegal; a take remains: the same;
+- a put remains: `push 1, push 2, pop 2, pop 1` without `pop 2` is illegal, since 2 lies on 1;
+- a take with an unknown result goes: `push 1, push 2, pop (no answer), pop 1`: the pop without an answer took
+  2.
 
 **Holds.** Let every process of a mutex (owned or not) alternate acquire and release, beginning with acquire,
-and do nothing after an operation of unknown outcome; and let the lock be free at first. A *hold* is an
+and do nothing after an operation of unknown outcome; and let the lock be free at first. A hold is an
 acquire and the release that its process does next, if it does. It is certain from the return of the acquire
 to the invocation of the release, or to the end.
 

@@ -7,7 +7,7 @@ that did nothing in L. R' is legal too:
 *An observer goes*: a completed operation that changes no state in which its recorded result is legal: a
 read, an unequal cas, an applied cas from v to v. L has the same state before and after it, so L without
 it is legal. A write that finds its own value is none: `write 1, write 2, write 1, read 1`, one after
-the other, needs its third write, and so it may where the third *might* find 1.
+the other, needs its third write, and so it may where the third might find 1.
 
 *A value goes*: a mutator, of any status, may go if no unequal cas remains on its register and no remaining
 operation observes a value in which the mutator may have a part. To observe v is to read it, or to be a cas
@@ -16,7 +16,7 @@ it, before another mutator is dropped and before a remaining write, delete or ca
 
 - a write (cas, delete) of v: in v; if appends remain, also in every string that begins with v, where null
   counts as the empty one;
-- an append of s: in every string that ends in s, or, if appends remain, contains s, behind its *base*. What
+- an append of s: in every string that ends in s, or, if appends remain, contains s, behind its base. What
   is appended to was first either in the register from the start or written by an operation, remaining or
   dropped; the base is the shortest such string with which the whole begins. If there is none, appends
   can't lead to it.
@@ -29,15 +29,15 @@ deletes are legal anywhere. Appends that stand in a taint are legal if R' holds 
 as it does if it begins with one and no remaining operation writes anything else. With several registers
 this holds for each. Where a condition is missing, it fails:
 
-- *v is observed*: `write 1, read 1` without its write is illegal. A crashed write is no different: that
+- v is observed: `write 1, read 1` without its write is illegal. A crashed write is no different: that
   it never returned does not mean that it never happened.
-- *an unequal cas remains*: in `write 1, write 2, cas [1, 5] not applied` no operation reads 2, but without
+- an unequal cas remains: in `write 1, write 2, cas [1, 5] not applied` no operation reads 2, but without
   `write 2` the cas finds 1 and had to apply.
-- *an append remains*: in `put "a", append "b", get "ab"` no read returns "a", but the append carries it
+- an append remains: in `put "a", append "b", get "ab"` no read returns "a", but the append carries it
   on: "ab" begins with it. In `append "a", append "b", get "ab"` the first append's string is in it.
-- *a non-string remains*: `put 1, put "a", append "b"` needs its second put, though there
+- a non-string remains: `put 1, put "a", append "b"` needs its second put, though there
   is no read, since nothing can be appended to 1.
-- *a base is forgotten*: after `put "a"` only an append of "b" leads to "ab"; after a delete, dropped or
+- a base is forgotten: after `put "a"` only an append of "b" leads to "ab"; after a delete, dropped or
   not, one of "a" as well.
 
 **Grow-only sets.** Let L be a legal order of all operations of such a set, without those of unknown outcome
@@ -63,10 +63,10 @@ reads say of them is taken from the history.
 Each element is treated by itself, so all that may go, may go together. Beside `future` all this is said of
 the prefix that remains. What goes wrong without the conditions:
 
-- *a read has e*: `add 1, read [1]` without its add is illegal;
-- *the add that stays was invoked later*: `add 1 (no answer), read [1], add 1`: without the first one the read
+- a read has e: `add 1, read [1]` without its add is illegal;
+- the add that stays was invoked later: `add 1 (no answer), read [1], add 1`: without the first one the read
   finds what comes only later;
-- *another type*: after `enqueue 1, enqueue 2`, looked at for 2 only, `dequeue 1` finds nothing in a queue.
+- another type: after `enqueue 1, enqueue 2`, looked at for 2 only, `dequeue 1` finds nothing in a queue.
 """
 
 from __future__ import annotations

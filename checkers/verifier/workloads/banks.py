@@ -80,7 +80,7 @@ def _possible_final_balances(
 
 
 def _judge_wrong_total(transfers: Sequence[Operation], finals: Mapping[str, Sequence[Operation]]) -> Found:
-    """Blame the last of the final reads, which `finals` has by account, unless a late transfer excuses it."""
+    """Blame the last of the final reads (`finals`, by account), unless a late transfer explains it."""
     # A transfer that timed out may take effect between two final reads, and the total then only seems wrong.
     has_timed_out_transfer = any(transfer.status != "ok" for transfer in transfers)
     if has_timed_out_transfer and not _is_snapshot(finals):

@@ -230,7 +230,7 @@ def total_queue(facts: Facts, excused: int = 0, since: int = -1) -> Iterator[Fou
 
 
 def drained_queue(facts: Facts) -> Iterator[Found]:
-    """As `total_queue`, but a dequeue without an answer excuses one, and no element follows the end."""
+    """As `total_queue`, but a dequeue without an answer explains a loss, and no element follows the end."""
     unanswered = sum(each.status == "info" for each in facts.of("dequeue", "final-dequeue"))
     taken = [each.invoke for each in facts.ok("dequeue", "final-dequeue") if each.result is not None]
     return total_queue(facts, unanswered, max(taken, default=-1))

@@ -77,7 +77,7 @@ def watches(facts: Facts) -> Iterator[Found]:
             followed[key] = [claim for claim in changes if key and watch.follows(claim.written_key)]
         yield from _stream(watch, followed[key], proofs)
     yield from _in_time(facts, made, proofs, unseen)
-    # A delete that timed out may excuse the anomaly, and no answer shows whether it happened.
+    # A delete that timed out may explain the anomaly, and no answer shows whether it happened.
     if unseen and any(_in_time(facts, made, proofs, ())):
         yield UNTESTED
     if not events or len(owners) < len(first) or _is_untested(facts, streams, acknowledged):

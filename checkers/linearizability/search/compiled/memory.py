@@ -1,8 +1,9 @@
 """The memory of the compiled search: columns of integers, and the slots of open calls.
 
 A call holds a slot from its invocation to its return; a crashed call keeps its slot to the end. Everything
-small is in one column, the *core*, so that compiled functions pass few arguments. Three columns grow: the
-*entries* (the configurations of one stage), the *front* (those alive, in the same fields) and the *trail*.
+small is in one column, `core`, so that compiled functions pass few arguments. Three columns grow: the entries
+(the configurations of one stage), the front (the configurations that are alive, in the same fields) and the
+trail (the calls that were taken).
 """
 
 from __future__ import annotations

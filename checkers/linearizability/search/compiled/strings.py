@@ -1,8 +1,8 @@
 """Transition table of a key-value key with string appends.
 
-All strings that are not a prefix of a string that is read or compared form one *hidden* state (`PrefixLens`
+All strings that are not a prefix of a string that is read or compared form one hidden state (`PrefixLens`
 proves that no call distinguishes them). Nearly every append leads there from nearly every state. So instead
-of querying the model for each pair, the few other transitions, the *edges*, are derived from the observed
+of querying the model for each pair, the few other transitions, the edges, are derived from the observed
 strings. So the table grows with the key, and not with its square.
 """
 

@@ -10,7 +10,7 @@ where no other call observes them:
 
 Once the walk has passed such a place while the call was open, the place remains usable and the call is
 *parked*. A parked call may still be taken for its effect later. So a configuration is the state and, for each
-open call, whether it is *needed* (must still be linearized) and whether it is *used* (its effect was taken).
+open call, whether it is needed (must still be linearized) and whether it is used (its effect was taken).
 A call that is neither is parked. Crashed calls are never needed; used ones are *spent*.
 
 *Soundness.* A configuration stands for partial linearizations of the used calls and any subset of the parked

@@ -1,9 +1,10 @@
 """Exact search of the relaxed graph that counts crashed calls, guided and bounded by their prices.
 
-A *label* is a node and the number of calls of each kind used to reach it. No feasible path costs more than
-the worth of all crashed calls (`lagrangian/pricing.py`). So a label is pruned if its cost so far plus the
-cheapest cost to the end exceeds the worth, which removes most labels that the plain walk would keep. The
-others are visited depth first, cheapest continuation first, which usually leads straight to the end.
+As in labelling algorithms for shortest paths, a label is a node and the number of calls of each kind used to
+reach it. No feasible path costs more than the worth of all crashed calls (`lagrangian/pricing.py`). So a
+label is pruned if its cost so far plus the cheapest cost to the end exceeds the worth, which removes most
+labels that the plain walk would keep. The others are visited depth first, cheapest continuation first, which
+usually leads straight to the end.
 
 A label is also pruned if it is dominated: an earlier label at its node used no more of any kind. Runs differ
 in the calls that they use, so each label is extended by all undominated runs.

@@ -7,9 +7,9 @@ crashed calls, explodes. It is a relaxation: each linearization of the key is a 
 the key is refuted, however often each crashed call took effect. Otherwise the graph is built once and walked
 many times under changing prices (`lagrangian/pricing.py`).
 
-A *step* covers the time up to one return; the calls invoked before that are open. An edge linearizes open
+A step covers the time up to one return; the calls invoked before that are open. An edge linearizes open
 calls: either the pure observers that its state allows, or one call, optionally after a run of crashed calls
-that leads to another state. The cost of the run depends only on its *change*: its start and end states and
+that leads to another state. The cost of the run depends only on its change: its start and end states and
 the crashed calls invoked so far. There are few changes. Edges are stored in topological order: all edges into
 a node precede all edges out of it, and those out of it are contiguous.
 """
