@@ -6,7 +6,7 @@ without touching Python objects. An `Operation` is built on demand, which costs 
 `Draft` is a history that is still being read. Functions and keys are interned: stored once and numbered in
 order of first appearance.
 
-A *position* counts all entries of the file from 0, an *index* only the operations, and a *line* is a line of
+A *position* counts all entries of the file from 0, an index only the operations, and a line is a line of
 the file, from 1. For example:
 
     position 0   process 0 invokes write 1      the operation with index 0: invoke 0, complete 3

@@ -2,7 +2,7 @@
 
 Jepsen runs many independent objects in one test by wrapping each value in a tuple `[key value]`, and prints
 that tuple either tagged or as a plain two-element vector. A plain one looks like the `[old new]` of a
-compare-and-set, so one line cannot decide. The whole history can: `independent` wraps *every* client
+compare-and-set, so one line cannot decide. The whole history can: `independent` wraps every client
 operation, reads included, so a history is taken to be keyed by plain tuples exactly if
 
 - every client invocation carries a two-element list whose first element is a scalar,

@@ -1,6 +1,6 @@
 """Pairs the lines of a history's nemesis into faults, each with its beginning and its end.
 
-The *nemesis* is the process that injects faults. Each of its lines has a name `f`, a `value`, and its
+The nemesis is the process that injects faults. Each of its lines has a name `f`, a `value`, and its
 `position` in the history.
 
 Our own runs mark each line with a `phase` and an `id`. Jepsen's log has only steps with names, so:
@@ -11,7 +11,7 @@ Our own runs mark each line with a `phase` and an `id`. Jepsen's log has only st
 - Names say which step ends which fault (`ends`). A step that is known neither to last nor to be ended by
   anything, such as `leave`, is over once it has completed.
 - A process that was killed is no longer paused.
-- Where the names don't say which step ends which, no span is claimed, and each step stands alone. So it is
+- Where the names don't say which step ends which, no span is assumed, and each step stands alone. So it is
   with `start-X` and `stop-X` unless X is known as a fault or as the nodes: `stop-master` may be the fault or
   its remedy. So it is also with a fault that no step of the history ends by its name, if a step follows that
   may have ended it, such as a bare `stop` after `kill`.

@@ -8,7 +8,7 @@ violation. A client's own order holds: if it completes one operation and invokes
 (a *handoff*), the completion comes first.
 
 No total order of events can express both rules for simultaneous handoffs of two clients: whichever comes
-first orders two operations of different clients. Such an instant is a *tie*. All operations in it overlap,
+first orders two operations of different clients. Such an instant is a tie. All operations in it overlap,
 unless the caller breaks it; `analysis/interpretations/ties.py` does so before a history is called valid.
 """
 

@@ -1,6 +1,6 @@
 """Reads logs that have names and a layout of their own.
 
-A *record* is one object or row of a log, and a *field* is a part of it, named by its path: `Input.Key`. A
+A record is one object or row of a log, and a field is a part of it, named by its path: `Input.Key`. A
 *reading* says what each field means. Guesses fill in a reading and do nothing else, and the translation
 follows the reading and guesses nothing.
 

@@ -1,6 +1,6 @@
 """The first step of a guess: the function, event, times and client of each record.
 
-A log has either *whole operations*, each with a start and an end, or *events*: an invocation, and later a
+A log has either whole operations, each with a start and an end, or events: an invocation, and later a
 completion by the same client. The step ends with `Guess.calls`, which are alike for both.
 """
 

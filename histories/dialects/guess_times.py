@@ -182,7 +182,7 @@ def _keeps_clients_apart(guess: Guess) -> bool:
         guess.free(vocabulary.CLIENT), vocabulary.CLIENT.fits
     )
     spans = intervals(guess.table, guess.reading)
-    # `overlaps` excuses calls that outlast the log, and with too large a unit nearly all of them do.
+    # `overlaps` ignores calls that outlast the log, and with too large a unit nearly all of them do.
     ended = [span for span in spans if span and span[1] < inf]
     if len(ended) >= MIN_RECORDS and median(end for _, end in ended) > max(start for start, _ in ended):
         return False

@@ -10,8 +10,8 @@ A field is explained if it has a role, or if it can't bear on the verdict:
 How a field correlates with the results is not weighed. That mistakes a store's bug for a harmless field, or a
 refusal for a bug, as soon as a log is written in a style that nobody has thought of.
 
-Each other field gets a `Question` that is *required*: only the user can settle it. Errors get an ordinary
-one, which withholds a pass if it wouldn't hold with those errors as refusals.
+Each other field gets a `Question` with `is_required` set, which only the user can settle. Errors get an
+ordinary one, which withholds a pass if it wouldn't hold with those errors as refusals.
 
 A file in the native format is asked only about the fields that are no notes (`further_fields.py`).
 But in every format, a flag that only the completions of a cas have, and that takes both values, may say

@@ -3,13 +3,13 @@
 An option is offered only if the field has the shape for it. If none is left, the user can still ignore the
 field, or convert the log. Whether its values agree with the writes only orders the offers.
 
-This is part of guessing the *reading* of a foreign log: the *role* of each field, such as the client or the
-result, and the *meaning* of each word that tells an outcome (`PREDICATES`). The terms are:
+This is part of guessing the *reading* of a foreign log: the role of each field, such as the client or the
+result, and the meaning of each word that tells an outcome (`PREDICATES`). The terms are:
 
     Guess         the log's `table` of records, its `calls` by function, and the `reading` so far
     path          the name of a field, such as `Output.Value`
     word          the value of a field as text; "" if it is empty or missing
-    function      the log's name for an operation; its *kind* is read, write, cas, add and so on
+    function      the log's name for an operation; its kind is read, write, cas, add and so on
     Choice        a change to the reading: `fields` as by --map, `words` as by --rename, `ignored` fields
     Alternative   an offer: a `Choice`, with the words that complete "If ..."
     Question      a field, the `Choice` that the reading assumes for it, and the alternatives

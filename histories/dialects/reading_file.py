@@ -82,7 +82,7 @@ if TYPE_CHECKING:
     from .log import Log
 
 # A *reading* says what the fields of a foreign log mean. `parse_reading` reads the file, and `format_reading`
-# writes it, with one function for each section. A field is *open* if the log has a question about it: the
+# writes it, with one function for each section. A field is open if the log has a question about it: the
 # guess has assumed one meaning, and lists alternatives. The lines of an open field are written as comments.
 # In a table by function or by word, `ANY` stands for all that are not listed.
 VERSION = 1

@@ -299,7 +299,7 @@ class Translation:
                 top = {name: value for name, value in record.fields.items() if "." not in name}
                 yield Entry(row.line, {**top, "process": NEMESIS, "f": row.function, "time": time})
             elif is_invocation:
-                if row.fields["process"] in running and not is_native:  # the client gave up without a word
+                if row.fields["process"] in running and not is_native:  # the client gave up silently
                     self._assumed["without a completion"] += 1
                     given_up = {
                         "process": row.fields["process"],

@@ -1,6 +1,6 @@
 """What the names of fields and the words in them suggest. These are hints, which the data may overrule.
 
-A name fits a `Hint` *exactly* if it is one of its names, without case and separators. It fits *loosely* if
+A name fits a `Hint` exactly if it is one of its names, without case and separators. It fits loosely if
 one of its parts is among the hint's parts: `opStartNanos` has the parts op, start and nanos.
 """
 

@@ -1,6 +1,6 @@
 """The scanner's cache of entry layouts, which lets it read similar entries without parsing them.
 
-Removing the process, time, index, key and value from an entry leaves *pieces* of text with *holes* between
+Removing the process, time, index, key and value from an entry leaves pieces of text with holes between
 them. An entry with the same pieces, and the same member in each hole, has the same shape. The layouts form
 a tree in which a node is a piece and the hole after it. Pieces are compared eight bytes at a time.
 """

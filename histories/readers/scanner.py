@@ -1,7 +1,7 @@
 """Compiled fast reader for JSON lines and EDN files with one plain entry per line.
 
 Lines differ mostly in their process, time, index, key and value. The kernels put these into columns, and
-number the distinct values and the distinct *shapes*, which are all the rest of an entry. Each distinct text
+number the distinct values and the distinct shapes, which are all the rest of an entry. Each distinct text
 is then parsed once by the general parser of its format, and the builder's fast path decides whether a shape
 is plain. So the scanner has no rules or error messages of its own: on unsupported or invalid input it gives
 up, and the general reader starts from the beginning. Most lines match the layout of an earlier one and are
@@ -57,7 +57,7 @@ class Scanned(NamedTuple):
     """A draft without values and results, the numbers of their texts, and the texts.
 
     A *simple* value is one that the kernels could write as JSON. It has a number from 0 up, and is parsed
-    with all the others at once. A *complex* value needs the general parser, and has a number from -1 down.
+    with all the others at once. A complex value needs the general parser, and has a number from -1 down.
     """
 
     draft: Draft
