@@ -1,16 +1,16 @@
 """Clients: the mapping from operations to requests, and a session that retries each request.
 
 A system declares its clients with `client = Requests("txn")`. An operation becomes one request with one
-`msg_id`. The request is sent to one node at a time, as often as needed; each send is an *attempt*. A request
+`msg_id`. The request is sent to one node at a time, as often as needed; each send is an attempt. A request
 is identified by its session, `msg_id` and type, so a node can recognise a retry.
 
 The outcome must never claim more than is known:
 
 - *ok* as soon as any attempt is answered with the result, however late.
-- *fail* only if no attempt can take effect, now or later: each one got a definite error or found the node
+- `fail` only if no attempt can take effect, now or later: each one got a definite error or found the node
   unreachable. A single attempt that timed out, got an indefinite error or lost its connection leaves the
   operation in doubt, whatever other nodes answer.
-- *info* at the deadline otherwise.
+- `info` at the deadline otherwise.
 
 `errors.py` lists the definite errors. Refusals are counted against the attempts on the refusing node, so a
 late refusal of the first attempt does not settle the second. The count assumes that the transport does not

@@ -7,7 +7,7 @@ The process runtime and the simulator drive the same node, and a crash simply di
 Systems are written one layer above this, with handlers (`node.py`). This module is the drivers' interface.
 
 Durability is enforced by the driver. `Persist` appends a record under an id that the node chooses, increasing
-by one. The driver answers `Persisted(id)` once that record *and every earlier one* is durable. A send, reply
+by one. The driver answers `Persisted(id)` once that record and every earlier one is durable. A send, reply
 or note names the record that it waits for in `after`, and is released once that is durable (`outbox.py`).
 
 Events and effects are named tuples, which are immutable and cheap to create. Bodies are JSON-native values

@@ -1,8 +1,8 @@
 """The claim that a node's log stays bounded: the limit, and when a node reports its log's length.
 
-A node is due to compact its log at a *threshold*. It may put that off for a while, but not past `limit_for`.
-It notes `log-length {length, threshold}` each time that the log has grown by a further step, so a log that is
-never compacted shows in a few notes, and a short one in none.
+A node is due to compact its log when the log's length reaches a threshold. It may put that off for a while,
+but not past `limit_for`. It notes `log-length {length, threshold}` each time that the log has grown by a
+further step, so a log that is never compacted shows in a few notes, and a short one in none.
 
 Compaction writes the whole state. So that the cost of a write stays level, a node with a large state also
 waits until its log has as many bytes as that state (Ongaro's thesis, section 5.1.2). Its notes then have

@@ -28,7 +28,7 @@ only when the log has outgrown it (`log_length.py`).
 *A retried request is served once.* The node keeps each client's newest request with its answer. A copy of it
 gets the cached answer, or none if the first copy is still being served. An older request is ignored.
 
-An *incarnation* is one life of the node's process, from a start to a crash. A *note* reports the node's state
+An incarnation is one process of the node, from a start to a crash. A note reports the node's state
 to the harness, which checks properties with it.
 
 `Node` translates this to the events and effects of `contract.py`. `fields.py` reads the handlers' signatures.

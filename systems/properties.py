@@ -3,7 +3,7 @@
 A property inspects everything that a run recorded: client operations, node notes, faults, members and process
 exits. It yields each violation with the lines that prove it:
 
-    class OneOwner(Promise):
+    class OneOwner(Property):
         name = "one-owner"
         summary = "no shard has two owners at a time"
 

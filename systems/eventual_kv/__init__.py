@@ -4,7 +4,7 @@ Any replica accepts writes. The store is not linearizable, so this run is INVALI
 
     splitbrain run eventual-kv --property linearizable
 
-Each replica has a *version vector*, which says how many writes it has seen from each of the others. Replicas
+Each replica has a version vector, which says how many writes it has seen from each of the others. Replicas
 compare their vectors, and send each other what is missing. A client remembers the vector of the last replica
 that answered it. Another replica answers that client only when it has all the writes in that vector (Terry et
 al. 1994). A deletion is remembered until every replica has seen it.

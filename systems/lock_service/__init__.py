@@ -4,7 +4,7 @@ It has lock servers on Raft, workers that change files under a lock, and a resou
 
     splitbrain run lock-service --bug lease-not-rechecked
 
-1. A worker holds a lock only until its *lease* runs out. With the lock it gets a *fencing token*, a number
+1. A worker holds a lock only until its lease runs out. With the lock it gets a fencing token, a number
    that is higher for each new holder. When the lock servers elect a new leader, all leases begin anew.
 2. A worker checks its lease before it touches a file, with a margin for 20 % clock drift.
 3. A worker may pause just after that check, so the resource refuses any token below the highest it has seen.

@@ -2,7 +2,7 @@
 
 Its state is persistent. A ballot is [round, server], so no two servers share one.
 
-A *slot* is a position in the replicated log. `on_TYPE` handles a message. `persist("TYPE")` writes a record
+A slot is a position in the replicated log. `on_TYPE` handles a message. `persist("TYPE")` writes a record
 and calls `wrote_TYPE`, which a restart calls again. Messages wait until all earlier records are durable.
 """
 

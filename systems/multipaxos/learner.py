@@ -9,7 +9,7 @@ client that gets no answer retries, so one request may be chosen for two slots. 
 first.
 
 `persist("chosen")` writes a record and calls `wrote_chosen`, which a restart calls again. `on_TYPE` handles a
-message, and `end_step` runs after each event. A *note* reports an event to the harness. With `after=None`, a
+message, and `end_step` runs after each event. A note reports an event to the harness. With `after=None`, a
 message or a note doesn't wait for the disk.
 """
 

@@ -5,14 +5,14 @@ round of messages. Only progress depends on there being one leader: two leaders 
 violate safety.
 
 The paper leaves the election open. A leader stays for as long as it hears a majority, by two rules from
-Ongaro's thesis (2014). A server takes a new ballot only after a *pre-vote*, in which a majority says that it
+Ongaro's thesis (2014). A server takes a new ballot only after a pre-vote, in which a majority says that it
 hears no leader either (9.6). And a leader that hears no majority steps down (6.2).
 
 The life of a leader is: `when_no_leader` asks for pre-votes, `prepare` asks for promises, `take_over`
 proposes again what those report, and `serve_any` gives each new command a slot. A message with a higher
 ballot ends it (`before_message`).
 
-A *slot* is a position in the log, and a ballot is [round, server]. The base classes keep the acceptor's
+A slot is a position in the log, and a ballot is [round, server]. The base classes keep the acceptor's
 `promised` and `accepted`, and the learner's `chosen` commands. Slots up to `done` are applied, and those up
 to `compacted` are replaced by a snapshot. A leader proposes new commands at most `MAX_SLOTS_AHEAD` (the
 paper's alpha) beyond `done`. The setting `patience` is the shortest election timeout.

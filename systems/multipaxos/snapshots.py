@@ -9,7 +9,7 @@ newer ones, or a slow one would never end.
     `on_chunk` adds to its text <-    chunk {slot, offset, data, size}
     next_chunk {slot, offset}   ->    `on_next_chunk` sends the chunk at that offset
 
-With `size` characters, the receiver persists the snapshot, and `wrote_snapshot` installs it. A *slot* is a
+With `size` characters, the receiver persists the snapshot, and `wrote_snapshot` installs it. A slot is a
 position in the log. Slots up to `done` are applied, and those up to `compacted` are in the snapshot.
 
 A snapshot holds the last applied slot, the state machine's `state`, and the `answers` to each client's last

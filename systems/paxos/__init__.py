@@ -2,7 +2,7 @@
 
     splitbrain run paxos --bug own-value
 
-1. A proposer picks a new number, its *ballot*, and asks the acceptors to promise to accept nothing with a
+1. A proposer picks a new number, its ballot, and asks the acceptors to promise to accept nothing with a
    lower one. Each acceptor reports the newest proposal that it has accepted.
 2. With promises from a majority, the proposer proposes the newest reported value. If none was reported, it
    proposes its client's value.

@@ -1,6 +1,6 @@
 """A Paxos acceptor (Lamport 2001, section 2.2). It persists every promise and acceptance.
 
-A proposal's number, its *ballot*, is [round, proposer], so ballots are ordered and unique to a proposer.
+A proposal's number, its ballot, is [round, proposer], so ballots are ordered and unique to a proposer.
 
 `on_TYPE` handles a message. `persist("TYPE")` writes a record and calls `wrote_TYPE`, which a restart calls
 again for each record. A message is sent only once all earlier records are durable.

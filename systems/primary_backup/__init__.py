@@ -1,7 +1,7 @@
 """A store with a primary and a backup (Alsberg & Day 1976; Lamport, Malkhi & Zhou 2009).
 
-A separate node, the *view service*, decides which two servers have these roles. Each such decision is a
-*view*.
+A separate node, the view service, decides which two servers have these roles. Each such decision is a
+view.
 
     splitbrain run primary-backup --bug ignore-successor
 

@@ -6,7 +6,7 @@ client's retries. Each rule is a method that cites its section of the paper.
     splitbrain run raft --workload list-append --setting reads=lease
     splitbrain replay tests/replays/raft-figure-8.json --story
 
-1. A server that hears from no leader first asks whether the others would vote for it (the *pre-vote*), and
+1. A server that hears from no leader first asks whether the others would vote for it (the pre-vote), and
    then starts an election. Each server votes once in a term, and records its vote on disk. It votes only for
    a server whose log is at least as new as its own.
 2. An entry from the leader's own term is committed when a majority has it on disk. That also commits all

@@ -7,12 +7,12 @@ A leader sends its snapshot to a follower that lacks compacted entries. The text
 its offset, one in flight at a time. The follower answers with the length that it has, and sending resumes
 from there. Heartbeats continue meanwhile and detect a lost chunk, as they do for entries.
 
-A leader postpones a compaction while a follower is catching up, and keeps some *trailing* entries in memory.
+A leader postpones a compaction while a follower is catching up, and keeps some trailing entries in memory.
 Otherwise the entries that the follower needs next would be gone each time that it got to them.
 
 The leader's `Leadership` has a `Progress` for each follower: `next` is the next index to send, `heard` the
 time of its last answer, and `flight` the last index of the unanswered message. A *round* numbers the leader's
-broadcasts, and answers echo it. The log's *base* is the last entry that was discarded. A *digest* is a hash
+broadcasts, and answers echo it. The log's base is the last entry that was discarded. A digest is a hash
 of the log up to an entry. Notes report to the harness, and `after` names the record that they wait for.
 """
 

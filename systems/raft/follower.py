@@ -13,7 +13,7 @@ holds the snapshot's last entry. In that case the log is kept, since later entri
 `previous` is the index before a message's entries, and `match` is `previous` plus their number.
 Answers echo the leader's `round`, the number of its broadcast. A message or a note leaves once the record in
 its `after` is durable: `hard_state()` gives that of the term and vote, and `durability.covering(index)` also
-covers the log up to an index. The log's *base* is the last entry that a snapshot has replaced.
+covers the log up to an index. The log's base is the last entry that a snapshot has replaced.
 """
 
 from __future__ import annotations

@@ -11,11 +11,11 @@ candidate that missed the removal still counts that name towards its majorities.
 
 Three rules keep it:
 
-1. It follows no leader before one *admits* it. The leader first has a majority of the other members confirm
+1. It follows no leader before one admits it. The leader first has a majority of the other members confirm
    its leadership, in a round that began after it heard of this start of the server. So the server takes a
    term that is at least that of its own removal, and refuses every leader from before.
 2. It neither votes nor asks for votes before its log has what that leader had committed, which includes its
-   removal. So it refuses every candidate from before. It has then *joined*.
+   removal. So it refuses every candidate from before. It has then joined.
 3. It acknowledges that part of the log only when it has stored that it has joined, and a leader adds it only
    after this acknowledgement. A new member therefore needs no leader to begin voting.
 
@@ -30,7 +30,7 @@ founding a cluster with one server, whose log is given the first configuration (
 forbids using an ID again, even after its node was removed. Here names come from the deployment, as host names
 do, so the nonce of each start stands in for the new identity.
 
-The messages, where a *nonce* is a random number that names one start of a server, and a *round* is a numbered
+The messages, where a nonce is a random number that names one start of a server, and a *round* is a numbered
 broadcast of the leader:
 
     new cluster   the server repeats `is_log_empty`, and joins when two polls got the same `log_is_empty`s

@@ -8,7 +8,7 @@ A configuration, the set of servers in the cluster (Ongaro's thesis, chapter 4),
 in a server's log. So the log tracks the current one: the newest that it holds, or else its initial one.
 
 A prefix that a snapshot covers is discarded (section 7). The index, term and digest of its last entry, the
-*base*, are kept for the consistency check and the digest chain.
+base, are kept for the consistency check and the digest chain.
 
 An entry's digest covers the previous digest, its term and its command, so two logs with equal digests at an
 index are equal up to it. The Log Matching Property (Ongaro & Ousterhout 2014, section 5.3) can therefore be

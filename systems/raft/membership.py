@@ -15,7 +15,7 @@ derive a configuration from the same old one. These differ by two servers and ca
 The leader keeps the server that is catching up in `leadership.newcomer`, and the request that awaits its
 answer in `leadership.change`. `settle_change` runs after each event, and answers it. `leadership.start` is
 the first index of the leader's term. `leadership.round` is no catch-up round: it numbers the leader's
-broadcasts, and one is *confirmed* once a majority has answered it.
+broadcasts, and one is confirmed once a majority has answered it.
 """
 
 from __future__ import annotations

@@ -21,7 +21,7 @@ Messages between servers (figure 2). The sender is known, so they don't name the
     admit              {"term", "nonce", "commit"}  it may follow, and may vote once its log reaches "commit"
 
 A "round" numbers a leader's broadcasts within its term. The answer echoes it, so the leader knows that a
-follower still recognised it *after* that broadcast began (thesis 6.4).
+follower still recognised it after that broadcast began (thesis 6.4).
 
 Notes (kind, fields). A note about durable state waits for its record, so the invariant checker can trust it:
 

@@ -29,7 +29,7 @@ QUIET = frozenset(
 def message(body: Mapping[str, Any]) -> tuple[str, str]:
     """Return a message's family and description. Raise KeyError for an unknown message.
 
-    Messages of one *family* count as alike in a story, as all heartbeats of a term do.
+    A story treats messages of the same family as alike, such as all heartbeats of a term.
     """
     text = MESSAGES[body["type"]](body)
     if body["type"] == "append_entries" and not body["entries"]:

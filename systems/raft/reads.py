@@ -16,7 +16,7 @@ event.
 
 *Leases* (6.4.1), if enabled, replace the messages of step 3 by a clock. A server that heard from a leader
 denies votes for the minimum election timeout E (4.2.3). So once a majority has answered a broadcast, no other
-leader can be elected until E after the broadcast was *sent*, since each voter received it later. Until then
+leader can be elected until E after the broadcast was sent, since each voter received it later. Until then
 the leader may answer reads at once.
 
 Leader and voters measure E on their own clocks, whose rates may differ from true time by the fraction b

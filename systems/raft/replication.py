@@ -8,7 +8,7 @@ conflicting term, and the leader backs up over all of that term.
 The leader need not wait for its own disk (thesis, section 10.2.1). Like a follower, it counts towards a
 majority only for durable entries. A real process syncs once per turn, before its messages leave.
 
-A *turn* is one pass of the node's event loop. `await_flush` schedules `when_flush` for its end, so that all
+A turn is one pass of the node's event loop. `await_flush` schedules `when_flush` for its end, so that all
 entries of a turn share one write and one message. The leader keeps a `Progress` for each follower:
 
     match    the highest index that is known to be durable there

@@ -6,9 +6,9 @@ node builds it from the same entries. A session has one operation open at a time
 one answer is enough. A lower number is a late copy of an operation that its client has completed.
 
 `self.sessions` is that table: for each client, the `msg_id` and the answer of its last operation. On a
-leader, `leadership.clients` has the requests that wait for an answer, by their index in the log. A *note*
+leader, `leadership.clients` has the requests that wait for an answer, by their index in the log. A note
 reports an event to the harness. `after=None` lets a note or a reply leave without waiting for the disk. A
-*step* is the handling of one event, after which `end_step` calls `apply_committed`.
+step is the handling of one event, after which `end_step` calls `apply_committed`.
 """
 
 from __future__ import annotations

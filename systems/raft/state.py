@@ -4,11 +4,11 @@ The other modules add the rules of elections, replication, reads, client session
 `node.py` combines them. Each rule is one small method that cites its section, in Ongaro & Ousterhout 2014
 (sections 5.x, 7 and 8) or in Ongaro's thesis of the same year ("thesis").
 
-A *note* reports the server's state to the harness, which checks Raft's invariants with it. Every message and
+A note reports the server's state to the harness, which checks Raft's invariants with it. Every message and
 note names the record that must be durable before it leaves (`after`), because most need not wait at all.
 
 There are three timers. `election` fires when no leader was heard for a while, `tick` sends heartbeats and
-repeats vote requests, and `flush` sends a leader's new entries once the events at hand (a *turn*) are done.
+repeats vote requests, and `flush` sends a leader's new entries once the events at hand are done.
 `leadership` has the state that only a leader keeps, and is None on all other servers.
 """
 

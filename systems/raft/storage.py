@@ -11,7 +11,7 @@ After compaction the snapshot is the first record, and the entries begin where i
 
 `persist("TYPE")` writes a record and calls `wrote_TYPE`, which a restart calls again for each record.
 A write returns the number of its record, and becomes durable later. `Durability` tracks how far the disk has
-got, and tells which record a message has to wait for. Term and vote together are the *hard state*, as in
+got, and tells which record a message has to wait for. Term and vote together are the hard state, as in
 etcd.
 """
 

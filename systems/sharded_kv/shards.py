@@ -1,8 +1,8 @@
 """A group's replicated state machine: the shards that it serves, and those that it is handing over.
 
-A shard has at most one owner, like a token. A group stops serving a shard *at a position in its log*, so no
+A shard has at most one owner, like a token. A group stops serving a shard at a position in its log, so no
 later entry changes it, and keeps the data until the new owner has it. The new owner serves it from the
-position in *its* log where it took it. So safety does not depend on which map any member knows.
+position in its own log where it took it. So safety does not depend on which map any member knows.
 
 Each shard has a turn number that counts its moves. Handovers may be late or duplicated, so a group takes only
 one with a higher turn than it has seen. An old copy would bring back a shard that has since moved on.

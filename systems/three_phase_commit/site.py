@@ -1,7 +1,7 @@
 """The termination protocol of three-phase commit, shared by the coordinator and the participants.
 
 In two-phase commit a participant that voted yes can't know whether the others were told to commit.
-Three-phase commit adds a state between that vote and the commit, *committable*, and no site commits before
+Three-phase commit adds a state between that vote and the commit, committable, and no site commits before
 all are in it (Skeen 1981). A site can then decide from its own state: the leader moves all others into its
 state, and then commits if that is committable and aborts otherwise.
 

@@ -1,9 +1,9 @@
 """The liveness property of two-phase commit: participants block only while the coordinator is unavailable.
 
-A participant is *in doubt* from its yes vote until it learns the outcome. `doubts` finds those spans in the
+A participant is in doubt from its yes vote until it learns the outcome. `doubts` finds those spans in the
 nodes' notes. The property is broken if one has more than 3 s in which no fault disturbed either node.
 
-A *note* is a node's report of an event. A span begins at `voted`, unless that is only repeated by the replay
+A note is a node's report of an event. A span begins at `voted`, unless that is only repeated by the replay
 of the log after a crash (`again`). It ends at `decided`, or at a `restored` snapshot that no longer lists it.
 """
 
