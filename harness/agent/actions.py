@@ -5,7 +5,7 @@ outcome. An action that must wait (for a process to be reaped, stopped or ready)
 of its node, and is completed by a later event. Each event also completes the tickets whose condition has
 become impossible, so every ticket is completed exactly once.
 
-The *supervisor* runs on the nodes' host, as the parent of their processes. The *controller* is the process
+The supervisor runs on the nodes' host, as the parent of their processes. The *controller* is the process
 that drives the test. An *incarnation* is one process of a node, from its start until it is reaped, so
 `node.incarnation` is None while the node is down. An incarnation is `ready` once it has said so, and
 `stopped` while it is paused. Its `ending` says why it is about to die, if it was asked to.
@@ -204,7 +204,7 @@ class Actions:
             self._paused[node.name] = list(filter(process_tree.is_stopped, tree))
 
     def _check_still_paused(self, ticket: int, node: NodeProcess) -> None:
-        """Before a resume, record a *lapse* for the ticket if something else has ended the pause."""
+        """Before a resume, record that the fault ended early if something else has ended the pause."""
         paused = self._paused.pop(node.name, ())
         is_being_killed = node.incarnation is None or node.incarnation.ending is not None
         if not is_being_killed and any(map(process_tree.is_running, paused)):

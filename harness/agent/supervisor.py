@@ -24,7 +24,7 @@ exit of the node's own, reports it, and applies the node's restart policy. `acti
 commands. What differs between the protocols of nodes is in their subclass of `NodeProcess`.
 
 The *controller* is the process that runs the test. The *site* is what it sends with `open`: a *launch* for
-each node of this host, which says how to start it. The *guard* is a watchdog process. A node's `devices` are
+each node of this host, which says how to start it. The guard is a watchdog process. A node's `devices` are
 its faulty disk and its clock. The cluster is `_opened` once all nodes are up together. Before that, an exit
 that no restart policy covers refuses the whole start.
 

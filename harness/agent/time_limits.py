@@ -1,7 +1,7 @@
 """One factor for all time limits of setting a cluster up, for slow or distant hosts.
 
 The controller passes its own to each agent (`bootstrap.py`). The times by which a system is judged, such as
-that of its recovery, are never stretched.
+that of its recovery, are never extended.
 """
 
 from __future__ import annotations

@@ -6,9 +6,9 @@ The same runner and nemesis can therefore drive both real processes and a simula
 
 Times are integer nanoseconds since the run began.
 
-Each action is a frozen dataclass. Its *outcome* is the dict in its `ActionDone`, which faults use as
-evidence. The *controller* is the process that runs the test. A *server* is an unmodified program that is
-tested through its *adapter*, a class which says how to start it and talk to it.
+Each action is a frozen dataclass. Its outcome is the dict in its `ActionDone`, which faults use as
+evidence. The controller is the process that runs the test. A server is an unmodified program that is
+tested through its adapter, a class which says how to start it and talk to it.
 """
 
 from __future__ import annotations

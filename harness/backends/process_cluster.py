@@ -1,7 +1,7 @@
 """The `Backend` for real processes, made of a placement, launches and clients (`parts.py`).
 
-The *placement* says on which host each node runs, and starts an *agent* there, a process that supervises the
-host's nodes (`splitbrain.agent`). A *launch* says how one node is started. The *clients* hold the connections
+The placement says on which host each node runs, and starts an *agent* there, a process that supervises the
+host's nodes (`splitbrain.agent`). A *launch* says how one node is started. The clients hold the connections
 over which operations are sent.
 
 This class starts the roles in their order. Then `perform` turns each action into orders for the agents, and
@@ -94,7 +94,7 @@ def stepped(
 ) -> Setup:
     """Return the setup of sans-IO nodes, whose `step` method our runtime calls with each event.
 
-    `watch` lists the kinds of *notes*, the nodes' reports of their own state, that `poll` forwards.
+    `watch` lists the kinds of notes, the nodes' reports of their own state, that `poll` forwards.
     """
     launches: dict[str, Launch] = {
         name: {

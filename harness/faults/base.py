@@ -12,8 +12,8 @@ Parameters are the fields of a dataclass, each with a default:
         summary = "delay messages"
         delay: Annotated[float, Meta(gt=0)] = 0.1
 
-A *plan* lists the faults of a run, each as a `PlannedFault` with a time, a target such as "leader", and
-parameters. The *nemesis* carries the plan out, on a *backend* such as the simulator or SSH hosts. A fault's
+A plan lists the faults of a run, each as a `PlannedFault` with a time, a target such as "leader", and
+parameters. The nemesis carries the plan out, on a backend such as the simulator or SSH hosts. A fault's
 methods are called in this order: `draw` if the plan is random, `check` before the run, and `begin` when the
 entry is due.
 
@@ -143,7 +143,8 @@ class Fault(ABC):
     """The fault of which this registered one is a special case: whoever tolerates that, tolerates this."""
     acts_like: ClassVar[tuple[str, ...]] = ()
     """The plain faults whose place it can take, closest first: a power cut has `("power-cut", "kill")`.
-    A known finding that needs one of them is also excused under this fault. With `makes_outage`, searches
+    A known finding that needs one of them also counts as known under this fault. With `makes_outage`,
+    searches
     use it to take a node out wherever they would use the first."""
     search_weight: ClassVar[float] = 1.0
     """How often a simulated search draws it, compared with other faults."""

@@ -4,10 +4,10 @@
 
 A plan that is drawn beforehand seldom strikes a node that has just taken over, and that is where the bugs of
 leader changes are. A chase cuts the serving node off, and waits until the other side has served a few
-operations, for at most `for` seconds. It then *moves* the cut to the node that serves now, without a heal in
+operations, for at most `for` seconds. It then moves the cut to the node that serves now, without a heal in
 between. Another fault than a partition, such as a pause, moves from node to node in the same way.
 
-A chase knows no protocol. The *serving node* is the last one that answered an operation, or the leader of its
+A chase knows no protocol. The serving node is the last one that answered an operation, or the leader of its
 group if the system names one, since some followers pass requests on.
 
 An entry that waits for the effect `moved` is a *companion*, and strikes at a `share` of the moves:

@@ -3,7 +3,7 @@
 A plan entry whose trigger has `until` is a *series*. Its strikes are separate occurrences, named
 `power-cut-1.1`, `power-cut-1.2` and so on. The next strike is armed as soon as clients are served again, so
 their number depends on how fast the server restarts. Some strikes hit the recovery from the previous one, and
-some are *blind*: they wait for no crash point. The disk picks the points (`agent/disk/crash_points.py`).
+some are blind: they wait for no crash point. The disk picks the points (`agent/disk/crash_points.py`).
 
 When the server reaches the point, its disk freezes. The server runs on for 50 ms, in which it may acknowledge
 something that is not on disk, and then the fault strikes. About one strike in three comes while the server is

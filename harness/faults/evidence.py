@@ -1,8 +1,8 @@
 """Decides from observations whether a fault took effect, and whether it has ended.
 
-A fault names links to probe and counters to read, and the nemesis gathers the observations. A *judge* is a
-pure function over all observations of one occurrence. It returns True (confirmed), False (refuted) or None
-(undecided: keep observing). This module uses no clock or backend.
+A fault names links to probe and counters to read, and the nemesis gathers the observations. Each function
+that judges evidence is a pure function over all observations of one occurrence. It returns True (confirmed),
+False (refuted) or None (undecided: keep observing). This module uses no clock or backend.
 """
 
 from __future__ import annotations

@@ -2,7 +2,7 @@
 
 No random plan can have them, so the registry finds them by name but does not list them.
 
-A `Cluster` is the simulated cluster that such a test drives by hand, and the *plan* is the list of a run's
+A `Cluster` is the simulated cluster that such a test drives by hand, and the plan is the list of a run's
 faults. Like any fault, an intervention only describes what to do. Its `begin` resolves the entry's target to
 nodes, and returns an `Injection`: those nodes, the actions that begin it, and the actions that end it.
 

@@ -5,13 +5,13 @@ A plan is a sequence of slots with quiet gaps between them. A slot holds one fau
     quiet | AAAAAA | gap | BBBBBBBB     | gap | DDDDD | ... recovery
                              CCCCCCCC
 
-A slot's *window* is the time for which all its faults are on. A *round* has each kind of fault once, and a
-fault's *turn* is the number of its round. A `Room` holds the nodes of one role, and how many of them the
+A slot's window is the time for which all its faults are on. A round has each kind of fault once, and a
+fault's turn is the number of its round. A `Room` holds the nodes of one role, and how many of them the
 system can spare.
 
 `draw_plan` arranges the slots, spreads the remaining time over them, and then draws each fault's target.
 
-A system claims to serve again within `recovery` seconds of each change. A window or gap is *long* if it
+A system claims to serve again within `recovery` seconds of each change. A window or gap is long if it
 exceeds that time by some slack; only then can the claim be tested. Each fault is placed at least twice, in
 rounds, so that its occurrences lie apart. If not everything can be long, the first window of each fault is
 made long first, then the gaps, then the other windows, and the remaining time is spread at random. While
@@ -25,7 +25,7 @@ time goes to one long window of each fault, and the rest to many short ones.
 A fault whose nodes never come back has the last slot. There it takes one node after another, until the system
 can spare no more.
 
-A long plan is arranged in *periods* of about five minutes. So its last hour has as many faults, long windows
+A long plan is arranged in periods of about five minutes. So its last hour has as many faults, long windows
 and overlaps as its first.
 """
 

@@ -1,4 +1,4 @@
-"""Compose a workload from small *generators*, which say what the clients send next. The names are Jepsen's.
+"""Compose a workload from small generators, which say what the clients send next. The names are Jepsen's.
 
 To try a generator without a cluster, pass it to `simulate`, which answers each operation after ten
 nanoseconds. The examples below call it through two helpers. `invoked` returns the operations that were sent,
@@ -55,7 +55,7 @@ These functions decide when an operation comes. Their times are in seconds:
 >>> round(apart[-1].time / 1e9 / 1000, 1)
 0.5
 
-Each client is a *thread*, which has one operation in progress at a time. The following functions say which
+Each client is a thread, which has one operation in progress at a time. The following functions say which
 thread does what, and make threads wait for each other:
 
 >>> def by_process(generator, **options):

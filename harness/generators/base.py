@@ -11,14 +11,14 @@ generator. Both are pure: the same value in the same context gives the same answ
 choice among them come with the context. Any further randomness is a stream inside the value
 (`splitbrain.support.random_streams`).
 
-A *thread* is a client with at most one open operation. It appears in the history as a *process*, and gets a
+A thread is a client with at most one open operation. It appears in the history as a *process*, and gets a
 new process number after an operation with an unknown outcome. Of 5 threads, thread 2 is process 2, 7, 12, ...
 
 Plain values are generators too (`lift`): a dict is one operation, a list is its members in order, a function
 of the context is called for a new generator until it returns None, and None is the exhausted generator.
 
 The vocabulary is Jepsen's (`jepsen.generator`), with two differences. An operation never lies in the future:
-a generator that waits for the clock is pending *until* an instant, so a driver can sleep exactly as long as
+a generator that waits for the clock is pending until an instant, so a driver can sleep exactly as long as
 needed and never polls. And sets of threads are bit masks, so narrowing a context costs one `and`.
 """
 

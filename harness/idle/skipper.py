@@ -2,7 +2,7 @@
 
 A step is taken only when no thread can run and no timer is due. It goes to the earliest deadline that any
 thread has announced (`agent/clock/sleepers.c`). So timers fire in their order, and whatever one of them sets
-off runs to its end before the next. Clocks that simply run fast would let leases lapse under a busy holder.
+off runs to its end before the next. Clocks that simply run fast would let leases expire under a busy holder.
 
 Each step needs proof that no deadline is missing. The kernel says in which call each thread sleeps. Unless
 that is known to have no timeout (`sleeps.py`), the thread must have announced its deadline.

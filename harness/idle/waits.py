@@ -1,7 +1,8 @@
 """Decides when a run with `--skip-idle` skips time. `idle/` does the skipping.
 
 Time moves only while no operation is open, but only operations can show that a system is back. So a long
-wait alternates: clients are held back for a *leg* of skipped time, and then ask for a moment in true time.
+wait alternates: clients are held back for a part of the skipped time (a leg), and then ask for a moment in
+true time.
 """
 
 from __future__ import annotations

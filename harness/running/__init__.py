@@ -1,6 +1,6 @@
-"""Tests a *running system*, one that somebody else has started: `splitbrain run postgresql --at URL`.
+"""Tests a running system, one that somebody else has started: `splitbrain run postgresql --at URL`.
 
-Each URL is an *endpoint*, and stands in the run as one node. The runner, the clients and the judge are those
+Each URL is an endpoint, and stands in the run as one node. The runner, the clients and the judge are those
 of any other run of servers. In reading order:
 
     settings.py     the endpoints (urls.py) and the faults' commands, from the options to the run's settings

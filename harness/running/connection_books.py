@@ -2,7 +2,7 @@
 
 Such a server goes on with a statement whose client has hung up. A commit that waits for a standby thus keeps
 its connection, and what the server says of its sessions may be hidden, switched off or wrong. So we don't
-hang up. When a statement times out, its connection is *abandoned*: it stays open, and counts, until the
+hang up. When a statement times out, its connection is abandoned: it stays open, and counts, until the
 server answers or closes it. That also holds behind a pooler, which would hide the rest from us.
 
 `connection_limit.py` does the same for the calls of any adapter that never return.

@@ -1,4 +1,4 @@
-"""A run's *data name*: the random name with which all its tables and keys begin.
+"""The random name with which all tables and keys of a run begin, its `data_name`.
 
 By that name, leftovers are told from the owner's data.
 """

@@ -1,7 +1,7 @@
 """Where the roles and clients of a running system come from.
 
-A *running system* is one that somebody else has started. The user names its *endpoints* as URLs with `--at`,
-and an *adapter* (a subclass of `Servers`) knows how to talk to them. Every run asks a `RoleSource` for its
+A running system is one that somebody else has started. The user names its endpoints as URLs with `--at`,
+and an adapter (a subclass of `Servers`) knows how to talk to them. Every run asks a `RoleSource` for its
 nodes and clients. The usual one takes them from the adapter's own roles, and this one from the endpoints.
 
 The workload "load" is special: the user's own commands take the place of the adapter's operations.

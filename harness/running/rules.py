@@ -1,6 +1,6 @@
 """A fault that is the user's command counts only on evidence: its probe's answer changed, or clients saw it.
 
-A *fault* has a name, and several *occurrences* in a run. An occurrence took effect if its command succeeded,
+A fault has a name, and several occurrences in a run. An occurrence took effect if its command succeeded,
 and during it
 
     its probe gave another answer than just before (`running/commands.py` asks it), or
@@ -8,7 +8,7 @@ and during it
     operations worked that had been refused, as on a standby that is promoted, or
     operations hung, as on a server that is frozen.
 
-Each of these may happen once by chance, or be left over from another fault. So a fault was *tested* only if
+Each of these may happen once by chance, or be left over from another fault. So a fault was tested only if
 most of its occurrences took effect. The exception is one that can happen only once, such as a promotion: it
 has no ending command, and the change that its first occurrence made has lasted.
 """
@@ -133,12 +133,12 @@ def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
 
 
 def remarks_on_limits(
-    facts: Facts, checks: Sequence[CheckResult], gates: Sequence[SanityCheck]
+    facts: Facts, checks: Sequence[CheckResult], sanity_checks: Sequence[SanityCheck]
 ) -> Iterator[str]:
     """Say what can't be seen of a running system, and how to give it more time if it was late."""
     yield NOT_SEEN
     was_late = any(
-        sanity_check.gate.startswith("served-") and not sanity_check.held for sanity_check in gates
+        sanity_check.gate.startswith("served-") and not sanity_check.held for sanity_check in sanity_checks
     )
     if facts.had_faults and (was_late or any(check.checker == "recovery" for check in checks)):
         yield MORE_TIME.format(facts.system.recovery)

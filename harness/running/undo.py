@@ -1,6 +1,6 @@
 """What a run against a running system still has to undo, in a file that outlives a SIGKILL.
 
-An *undo record* is written before the run changes anything, and deleted when nothing of it is left. Its
+An undo record is written before the run changes anything, and deleted when nothing of it is left. Its
 process holds a lock on it, so a file without a lock is that of a run which has died.
 
 It is `$XDG_STATE_HOME/splitbrain/visits/NAME.json`, with these fields:

@@ -1,7 +1,7 @@
 """Checks that the nodes ran the program that the adapter built, by the digests of what they executed.
 
 A script can start any program, by a bare name or an absolute path, and we don't know what a build makes. So
-a file that a node executed is *another program* if
+a file that a node executed counts as a different program if
 
 - it lies in the project, and this machine has other contents at that path;
 - it is a remote host's own version of a library of the project; or, if the adapter builds,

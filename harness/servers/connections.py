@@ -1,14 +1,14 @@
 """Knows when an operation certainly sent nothing, although the client library connects lazily.
 
 Such a library opens its socket inside the first call, so a dead node looks like any other error: the outcome
-is unknown. Hundreds of those make a history hard to check, and excuse lost writes. An operation is recorded
+is unknown. Hundreds of those make a history hard to check, and hide lost writes. An operation is recorded
 as failed instead if all of this holds:
 
 - it made one attempt to connect, to its own node, and that was refused;
 - it wrote to no socket, whoever opened it;
-- no *foreign* thread wrote or connected meanwhile. A thread is foreign unless it is a session's own, or runs
+- no foreign thread wrote or connected meanwhile. A thread is foreign unless it is a session's own, or runs
   a session's event loop. Nothing tells for which operation such a thread, as that of a pool, is working;
-- its session had no open socket, and no *shared* socket was open, on which another thread may have sent the
+- its session had no open socket, and no shared socket was open, on which another thread may have sent the
   request. A socket is shared if it was opened outside of any session, or has outlived its session.
 
 splitbrain sees only what Python code writes to sockets. That matters if one operation uses two libraries: one

@@ -1,6 +1,6 @@
 """The address and the password of a running system.
 
-An *endpoint* is a URL that the user named. Its password is kept apart from it, so that printing or storing
+An endpoint is a URL that the user named. Its password is kept apart from it, so that printing or storing
 the endpoint is always safe.
 
 If the URL has a password, the command restarts itself at once, so that `ps` doesn't show it. An option of the

@@ -3,7 +3,7 @@
 A *hazard* is a way in which our tables, keys or connections would reach others, such as a publication that
 would include a new table. Each has a name, by which the system's owner can accept it.
 
-A *question* asks the server about one hazard, and its answer is `Present`, `Absent` or `Unknown`. Only a
+A question asks the server about one hazard, and its answer is `Present`, `Absent` or `Unknown`. Only a
 reply that proves it makes a hazard absent. So a question asks for something that an honest server always
 returns, such as a count, and an error or an empty reply is unknown.
 

@@ -4,7 +4,7 @@ Among other faults, a cluster may confirm a removal, refuse it, or not answer. N
 
     confirmed   the node's folder may be emptied, and the node is added again
     refused     the node is still a member, and keeps its data
-    no answer   it keeps its data too, but its membership is *in doubt* for the rest of the run
+    no answer   it keeps its data too, but its membership is in doubt for the rest of the run
 
 The judge excuses what a node in doubt may cause (`judging/rules/excuses.py`).
 """

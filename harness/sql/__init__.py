@@ -9,7 +9,8 @@ and run `splitbrain sql mine://ann@host/db --engine ./mine.py:Mine`:
         def connect(self, endpoint):
             return my_driver.connect(endpoint.host, endpoint.port)
 
-For maintainers: a *trial* is two or three small transactions and the order of their turns. The steps:
+For maintainers: a trial is, in this package, one `Schedule`: two or three small transactions and the order of
+their turns. The steps:
 
 1. `database` connects, looks for hazards, creates a scratch table, and learns which levels and statements the
    engine has. `calibration` measures how slow they are.

@@ -3,7 +3,7 @@
 The server is asked, if it can tell. Otherwise a statement counts as blocked once it has taken several times
 as long as the slowest kind of statement does alone.
 
-That time is the *patience*. The time limits:
+That time is called `patience` here. The time limits:
 
     patience           four times the slowest kind of statement, writes and commits included; at least 0.15 s,
                        or 0.01 s in the later trials

@@ -1,4 +1,4 @@
-"""Databases that are files. A *stand-in* is a new file of ours, which is tested in place of the owner's."""
+"""Databases that are files. A new file of ours is tested as a stand-in for the owner's."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Sends the statements of one trial in the order of its turns, and records what happened.
 
 A transaction whose statement is blocked (`blocking.py`) loses its turns until the answer comes. A trial ran
-*as planned* unless something other than its own locks changed its order:
+as planned unless something other than its own locks changed its order:
 
     a statement that was taken for blocked was answered, although no lock had just been released,
     a statement or a BEGIN got no answer, although no lock held it up, as behind a full pool of connections,
@@ -9,7 +9,7 @@ A transaction whose statement is blocked (`blocking.py`) loses its turns until t
     a reader began on a replica that lacked the commits before it.
 
 An anomaly counts in any trial, since it rests only on the results. Its absence counts only in one that ran as
-planned, and in which the server *refused* nothing: each error was a conflict with another transaction, or a
+planned, and in which the server refused nothing: each error was a conflict with another transaction, or a
 key that exists already.
 """
 

@@ -3,11 +3,11 @@
 Every excerpt of a span of time is made here: for the story of a failure, an outage, or a trial of a sweep.
 
 A line gets its time in one of two ways. Beside a node's log, a file `LOG_TIMES` records each size that the
-log had, and when; a line has *arrived* when the log first grew beyond its start. Without that file, the time
+log had, and when; a line has arrived when the log first grew beyond its start. Without that file, the time
 stamp in the line itself is used.
 
-The *kind* of a line (`kind_of`) is its text without what differs from one occurrence to the next. A
-*complaint* is a line with a word such as "error" or "failed". A caller's `closeness` says how closely a line
+The kind of a line (`kind_of`) is its text without what differs from one occurrence to the next. A
+complaint is a line with a word such as "error" or "failed". A caller's `closeness` says how closely a line
 belongs to the failure, from 0 up.
 """
 

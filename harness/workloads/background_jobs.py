@@ -1,6 +1,6 @@
 """Clients submit jobs while faults are injected, and workers note when each starts and ends.
 
-After the faults a final phase, the *drain*, waits for the accepted jobs.
+After the faults a final phase, called `drain`, waits for the accepted jobs.
 
 The drain goes on submitting meanwhile, for three reasons: many queues
 recover old jobs only when they are busy, each worker has to show that it works again, and a job is lost, and

@@ -24,8 +24,8 @@ during the faults and the recovery, and `final_generator` those after it. Then `
 give the operations that try each key once more. Last, the history is checked against `model` and
 `checked_properties`.
 
-A *function* is the name of an operation, such as "read". A *note* is a node's report of its own state. An
-*adapter* is the class that connects an unmodified server to the harness.
+A function is the name of an operation, such as "read". A note is a node's report of its own state. An
+adapter is the class that connects an unmodified server to the harness.
 """
 
 from __future__ import annotations

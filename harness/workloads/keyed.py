@@ -1,6 +1,6 @@
 """A generator of operations over a few live keys, each replaced before its history grows long.
 
-The cost of checking grows with the operations *of one key*, so a key retires after a fixed number of them. A
+The cost of checking grows with the operations of one key, so a key retires after a fixed number of them. A
 retired key is still read occasionally. Otherwise an acknowledged write that was lost after the load had moved
 on would never be noticed.
 

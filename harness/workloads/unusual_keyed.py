@@ -1,6 +1,6 @@
 """The unusual operations of registers and key-value stores.
 
-A *burst* takes a few operations in a row to a key other than the live ones: a retired key, one that was never
+A burst takes a few operations in a row to a key other than the live ones: a retired key, one that was never
 used, one that begins with a live key, or one that gets the same few values again and again, as in Jepsen's
 register test. Values are overwritten by equal ones only there, so the long histories of the live keys stay
 quick to check.

@@ -70,7 +70,7 @@ class PacketQueue:
         self.firewall = Iptables(name, journal, queue=self._number)
         self._socket = socket.socket(socket.AF_NETLINK, socket.SOCK_RAW, NETLINK_NETFILTER)
         self._bind()
-        self.firewall.replace([SAMPLE[0]._replace(loss=1.0, action="queue")])  # a trial
+        self.firewall.replace([SAMPLE[0]._replace(loss=1.0, action="queue")])  # to see whether it works
         self.firewall.replace([])
         self._socket.setblocking(False)
         selector.register(self._socket, selectors.EVENT_READ, self._read)

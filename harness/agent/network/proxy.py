@@ -12,9 +12,9 @@ sender's socket fill up, as without a proxy.
 Bytes from j to i on i's connection have no meaning in the protocol (j sends on its own connection). They are
 read to detect EOF, and dropped.
 
-Each connection of i gets a `_Relay`, whose *upstream* is i and whose *downstream* is j. The policies are in
-the `LinkState`, which all relays of the link share. `admit` gives it a line and a *sink*, the function that
-delivers that line. `take` returns the lines that are due, each with its sink. While the link is `plain`, it
+Each connection of i gets a `_Relay`, whose upstream is i and whose downstream is j. The policies are in
+the `LinkState`, which all relays of the link share. `admit` gives it a line and the function that delivers
+that line, `sink`. `take` returns the lines that are due, each with its sink. While the link is `plain`, it
 has no policy and no backlog, and lines bypass it.
 """
 

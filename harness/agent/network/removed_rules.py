@@ -1,6 +1,6 @@
 """Notices when a network fault ends early because another program removed its rules from the kernel.
 
-Such a fault has *lapsed*. A reload of the host's firewall does that, for example.
+Such a fault has ended early. A reload of the host's firewall does that, for example.
 
 Whatever installs rules in the kernel checks, before each change, that its former rules are still there. The
 end of a fault is such a change, so no loss goes unseen.

@@ -30,7 +30,7 @@ HANDLES = range(0x1000, 0x8000)
 """Each run draws its own, so that it never deletes another run's discipline. The kernel's begin at 0x8000."""
 
 TRIAL_ADDRESS = "192.0.2.1"
-"""Reserved for documentation, so a trial slows nothing down."""
+"""Reserved for documentation, so a test with it slows nothing down."""
 
 DEFAULT = "0:"
 """The handle of one that the kernel chose itself."""
@@ -69,7 +69,7 @@ class TrafficControl:
         """Keep other runs from using `tc` until this process ends, and try to delay packets with it.
 
         Raises:
-            OSError: another run was first, or the trial failed.
+            OSError: another run was first, or a test of the rules failed.
         """
         if problem := netem_problem():
             raise OSError(problem)

@@ -9,7 +9,7 @@ A process of its own copies from the terminal into the log, and does nothing els
 for the agent (the harness's process on this host) nor for its launcher, and no fault hits the copying process
 while it has a line in hand.
 
-The agent talks to the copying process over a *control* socket. A byte on it asks for a flush, and is sent
+The agent talks to the copying process over a control socket. A byte on it asks for a flush, and is sent
 back when that is done. Closing the socket asks for a last flush and the end of the process.
 """
 

@@ -1,7 +1,7 @@
 """The uploaded files on a host.
 
-The *cache* has each file once, under the digest of its contents, so an unchanged file is not sent again. A
-file gets there only by a rename, once it is whole. A run's *bundle* is a new folder with copies of its files,
+The cache has each file once, under the digest of its contents, so an unchanged file is not sent again. A
+file gets there only by a rename, once it is whole. A run's bundle is a new folder with copies of its files,
 each below the path that it has on the controller. Every copy is checked against its digest. So nothing that
 an earlier run, a broken upload or another controller has done can reach the nodes, and no lock is needed.
 

@@ -206,5 +206,5 @@ def _failure(
         )
     if "faults" not in examined:
         advice = f"If the host is only slow, set {VARIABLE}."
-        return HostFailure("faults", "their trial did not end in time", advice, passing=True)
+        return HostFailure("faults", "their test did not end in time", advice, passing=True)
     return None

@@ -1,9 +1,9 @@
 """Chooses the user's files that go to remote hosts, and points commands at their copies there.
 
-Nothing goes that was not named. A path is named if it lies in the *project*, which is the Git repository or
-else the folder of the system's file, and stands anywhere in a command, a variable or a configuration file. A
-file elsewhere is named if it is a whole word of a command, unless it is part of this machine's installation.
-So is all that the system lists in `ship`. A path that doesn't exist here is the host's own.
+Nothing goes that was not named. A path is named if it lies in the Git repository, or else in the folder of
+the system's file, and stands anywhere in a command, a variable or a configuration file. A file elsewhere is
+named if it is a whole word of a command, unless it is part of this machine's installation. So is all that the
+system lists in `ship`. A path that doesn't exist here is the host's own.
 
 - A Python file goes with its package, and with the modules that it imports from its folder.
 - A folder goes whole, without hidden files, environments, caches and stored runs. But of a folder that holds

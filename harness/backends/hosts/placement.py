@@ -4,7 +4,7 @@
 (`logins.py`, `remote.py`). The agents reserve ports and report them, so that each node can be told the
 addresses of all. Nodes and clients then communicate over the hosts' own network.
 
-Each second the controller renews a *lease* with every agent. The answer shows that the host is alive, and has
+Each second the controller renews a lease with every agent. The answer shows that the host is alive, and has
 a reading of its clock, by which the times of its notes are converted. A host that stays silent is lost.
 
 Nodes work in a temporary folder on their host. At the end the agent sends their notes and logs in chunks, and

@@ -3,7 +3,7 @@
 First it looks at all hosts, so that one message can say all that is missing. Then it installs packages, if
 the user has asked for that, and last it uploads the files that a host doesn't have yet.
 
-Each step is a *dialogue* with one agent: a generator that yields orders, and is sent their answers. The
+Each step is a generator that yields orders for one agent, and is sent their answers. The
 dialogues of all hosts go on at once. What goes wrong becomes the `failure` of the host's `Remote`.
 """
 

@@ -4,7 +4,7 @@ Each shape is a pure function from nodes to the set of directed links that are c
 itself uses no link, so "sees a majority" counts the node itself.
 
 `draw` picks a shape for a random plan, and `check` validates a plan's entry. When its time has come, `begin`
-returns the actions that cut and restore the links, and the evidence to look for: test messages (*probes*)
+returns the actions that cut and restore the links, and the evidence to look for: test messages, or probes,
 must vanish on cut links, and arrive again afterwards.
 
 The `Room` limits a draw. `spare` nodes may be lost while the system must serve, unless the draw is `wild`.

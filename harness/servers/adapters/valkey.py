@@ -135,7 +135,7 @@ class Redis(Valkey):
 
 
 class ValkeyCluster(Valkey):
-    """Three Valkey primaries. They have no replicas, so no failover excuses a lost write."""
+    """Three Valkey primaries. They have no replicas, so no failover explains a lost write."""
 
     name = "valkey-cluster"
     nodes = 3

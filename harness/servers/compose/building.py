@@ -1,6 +1,6 @@
 """Builds the images of a compose project with buildah, and reuses those whose inputs have not changed.
 
-A *build* is the `build` section of a service, and its *recipe* is the text of its Dockerfile. A *context* is
+A build is the `build` section of a service, and its recipe is the text of its Dockerfile. A context is
 a folder whose files the recipe may copy. An additional context may also be the image of another service.
 
 1. Services are ordered so that each is built after those whose images it uses as contexts.

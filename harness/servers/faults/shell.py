@@ -1,8 +1,8 @@
 """The faults of a system that is already running: the user's own commands (`running/`).
 
 splitbrain has not started such a system, so it can't kill or partition its nodes by itself. The user gives a
-command that begins a fault, and may give one that ends it and a *probe*, whose output shows whether the fault
-is on. The nodes are the system's *endpoints*, the URLs that the user has named.
+command that begins a fault, and may give one that ends it and a probe, whose output shows whether the fault
+is on. The nodes are the system's endpoints, the URLs that the user has named.
 
 Like any fault, a `ShellFault` only describes what to do. `draw` chooses its target for a random plan, and
 `begin` returns the actions that begin and end it.

@@ -3,7 +3,7 @@
 Each timeout brings a new session. Without a bound, a server that hangs would get a new connection from each
 client every few seconds, until its owner's application is refused.
 
-A *session* is one client's connection. Two rules apply to a new one:
+A session is one client's connection. Two rules apply to a new one:
 
 - It is refused while as many calls hang beyond their deadlines as the endpoint has clients. So there are
   about `CONNECTIONS_PER_CLIENT` for each client at most.

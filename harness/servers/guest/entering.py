@@ -1,8 +1,8 @@
 """What the client process does on a running system before the clients begin: connect, inspect, set up.
 
-A *running system* is one that somebody else has started, so we are its *guest*. Its *endpoints* are the URLs
+A running system is one that somebody else has started, so we are its guest. Its endpoints are the URLs
 that the user has named, and there is a `Session` for each. `session.db()` returns the client library's
-connection, and opens it at first use. `call` runs a method of the *adapter*, the class that knows this kind
+connection, and opens it at first use. `call` runs a method of the adapter, the class that knows this kind
 of server, with a timeout. A *hazard* is a way in which our data or connections would harm other users of the
 system.
 """
