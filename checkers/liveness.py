@@ -5,7 +5,7 @@ nodes were up, running, mutually connected and reachable by clients. Some operat
 interval of length `bound` during whose second half a client is always waiting. The first half is the time to
 notice that a fault has ended and to elect a leader; the second is the time to serve a client that asks then.
 
-A violation is a *stall*, from a to b inside the span:
+A violation is a stall, from a to b inside the span:
 
 - a is the span's start, or an operation completed ok at a. None did between a and b, which is at least
   `bound` later. An operation invoked before the span that completes ok within half the bound is ignored,

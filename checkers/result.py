@@ -61,13 +61,13 @@ class CheckResult:
     seconds: float = 0.0
     """Time spent deciding, without reading the file, in seconds."""
     cause: str = ""
-    """Why it is unknown, as a value of `splitbrain.verdict.Cause`, where that was recorded."""
+    """Why the result is unknown, as a value of `splitbrain.verdict.Cause`, where that was recorded."""
     offers: Sequence[Offer] = ()
-    """If its reason asks a question, the answers that it offers."""
+    """If `reason` asks the user a question, the answers from which the user can choose."""
     advice: str = ""
-    """The sentence of an unknown result's reason that stays useful if another method can't decide either."""
+    """For an unknown result, the advice in `reason` that still applies if another method fails as well."""
     is_overruled: bool = False
-    """Whether it is unknown because a second check disproved its violation."""
+    """Whether the result is unknown because a second check disproved the violation that was found."""
 
     def __bool__(self) -> bool:
         return truth_of(self.valid, "result.valid", self.reason)

@@ -1,7 +1,7 @@
 """Decides whether histories are linearizable, and proves the answer.
 
 A history is linearizable if its operations have an order that respects real time, and in which the model
-allows each of them. Keys are decided one by one. A *call* is an operation on one key, and a *kind* is what it
+allows each of them. Keys are decided one by one. A *call* is an operation on one key, and a kind is what it
 asked and was told, which many calls share. A call without an answer has *crashed*: it may take effect at any
 later time, or never.
 

@@ -1,6 +1,6 @@
 """A history as the algorithms see it: the calls of each key, in columns of integers.
 
-A *call* is an operation on one key. Calls that a model can't distinguish share a *kind*: they have the same
+A *call* is an operation on one key. Calls that a model can't distinguish share a kind: they have the same
 function, value, result and outcome, and the same process and key if the model uses them. Kinds are small
 integers, so transitions can be memoised, and crashed calls of one kind are interchangeable.
 
@@ -84,9 +84,10 @@ class Calls(NamedTuple):
         return plain(picked(invokes, column(order)))
 
     def restricted(self, members: Sequence[int], crashed: Container[int] = (), shift: int = 0) -> Calls:
-        """Return some calls. The crashed ones lose their return, and `shift` is added to their kind.
+        """Return only the calls in `members`, and treat those in `crashed` as if they had never returned.
 
-        That is for a table whose second half has the crashed form of each kind of its first half.
+        `shift` is added to the kind of each crashed call. That is for a table of kinds whose second half has
+        the crashed form of each kind of its first half.
         """
         return Calls(
             self.key,
@@ -118,7 +119,7 @@ class Normalised(NamedTuple):
     kinds: Kinds
     keys: Sequence[Calls]
     completed: int
-    """How many operations completed with an observation."""
+    """How many operations completed with a result that the model can check."""
 
 
 class KindTable:

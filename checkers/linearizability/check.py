@@ -8,11 +8,11 @@ A check has three steps:
 
 1. `normalise` turns the history into the calls of each key (`normalising.py`).
 2. `_KeyScheduler` has each key decided. Its outcome is a linearization, a refutation, or undecided.
-3. `_conclude` makes the verdict. A refuted key gets a *witness*: a few of its calls that no order explains.
+3. `_conclude` makes the verdict. A refuted key gets a witness: a few of its calls that no order explains.
    What a fast algorithm has refuted is confirmed by a general search (`explain/second_opinion.py`).
 
 A call is an operation of one key, and calls that the model can't tell apart share a kind. The budget is
-the limit on time and memory. The *certificate* is the proof that `splitbrain verify` checks: an order for
+the limit on time and memory. The certificate is the proof that `splitbrain verify` checks: an order for
 each key, or the first witness. "zones" and "necessary-conditions" are the fast algorithms for registers. The
 `GENERAL` searches fit any model, and need no confirmation. A view is what transactions over several keys do
 to a single key, which may be enough to refute them.
@@ -59,7 +59,7 @@ class _Unset:
 UNSET = _Unset()
 """Default of `initial`: use the model's initial state."""
 WALK = "configurations"
-"""The method that uses only the general searches."""
+"""The value of `method` that skips the fast algorithms, and uses only the searches that fit any model."""
 KIND = "LIN"
 """The kind of this checker's violations."""
 LARGE_HISTORY_MIN_OPERATIONS = 20_000
@@ -71,14 +71,14 @@ MAX_REPORTED_KEYS = 10
 FIRST_TURN_SECONDS = 1.0
 """How long a key may take before the others get their turn."""
 TURN_SECONDS_PER_CALL = 1e-4
-"""Each turn is this much longer for each call, so that a long but easy key needs only one."""
+"""A key gets this much more time for each of its calls, so that a long but easy key is not put off."""
 TURN_GROWTH = 4
-"""The factor by which a key's turn grows in each round.
+"""The factor by which the time for an undecided key grows with each attempt.
 
 A key begins anew in its next turn, so the time changes the order of the work, and not a key's outcome.
 """
 EASY_MAX_CALLS = 12
-"""A key of so few calls is never put off."""
+"""A key with at most this many calls is decided at once, and never postponed in favour of others."""
 UNCONFIRMED = "The proof involves too many operations to be confirmed by a second algorithm."
 OVERRULED = (
     "The algorithm {} reported a violation that a second algorithm disproved. The verdict is that of the "
@@ -189,7 +189,7 @@ def _examine(
 
 
 class _KeyScheduler:
-    """Shares the budget among the keys. Each has a short turn, and the hard ones then get longer turns."""
+    """Shares the time among the keys: each gets a short turn, and undecided keys then get longer turns."""
 
     def __init__(
         self, columns: Normalised, openings: Openings, model: Model, budget: Budget, method: str
@@ -230,7 +230,7 @@ class _KeyScheduler:
         return outcomes
 
     def _first_round(self) -> Iterator[KeyOutcome]:
-        """Give each key its first turn, unless its batch has linearized it already."""
+        """Try each key for a short time. Short keys are first tried in batches, which is faster."""
         for first in range(0, len(self._keys), KEYS_PER_BATCH):
             batch = self._keys[first : first + KEYS_PER_BATCH]
             orders = self._orders_of_short_keys(batch)
@@ -378,7 +378,7 @@ def _assumptions(question: Question, openings: Openings) -> dict[str, Any]:
 def _earliest_first(
     refuted: Sequence[KeyOutcome], examined: _Examined, model: Model, budget: Budget
 ) -> list[KeyOutcome]:
-    """Return each key with its first violation, in the order in which these showed."""
+    """Return the refuted keys, each with its earliest violation, sorted by when those became visible."""
     from .explain.earliest import earlier_refutation, end_of
     from .explain.second_opinion import GENERAL
 

@@ -27,7 +27,11 @@ class Linearization(NamedTuple):
 
 
 class Passed(NamedTuple):
-    """A return that the walk passed: the object's possible states, and the crashed calls needed for any."""
+    """What the search knew just after a call had returned.
+
+    `states` are the object's possible states, and `needed` the calls without an answer that must have taken
+    effect by then.
+    """
 
     call: int
     states: Sequence[Any]
@@ -42,7 +46,7 @@ class Known(NamedTuple):
 
 
 class Cut(NamedTuple):
-    """The end of the configuration graph: the walk reached no state in which `stuck` could have returned.
+    """The point at which the search failed: it reached no state in which the call `stuck` could return.
 
     `states` are the possible states just before, and `open` the calls running then. `passed` are the earlier
     returns, if the history is small enough to narrate. `order` is one order that reaches the cut. `known` is
@@ -58,7 +62,10 @@ class Cut(NamedTuple):
 
 
 class Within(NamedTuple):
-    """A window that is refuted by itself: its start, the state after that call, and its last position."""
+    """A part of a key's history that is not linearizable by itself.
+
+    It begins after the call `start`, which leaves the object in `state`, and ends at the position `end`.
+    """
 
     start: int
     state: Any
@@ -136,6 +143,6 @@ class KeyOutcome(NamedTuple):
     view: View | None = None
     """The projection of the calls onto one key, if that refuted a history of multi-key transactions."""
     is_put_off: bool = False
-    """Whether its turn ended before it was decided, so that it gets a longer one after the other keys."""
+    """Whether the key's share of time ran out, so that it gets a longer one after the other keys."""
     passed: int = 0
     """How many of the key's returns an order is known to explain, if the key is undecided."""

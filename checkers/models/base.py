@@ -18,7 +18,7 @@ States are any hashable or JSON values and are never changed in place. All other
 only make checking faster or its messages better. They can't change a verdict as long as they are accurate.
 The configuration graph raises `ModelError` if `observers` is not.
 
-A call has crashed if it never returned. An *observer* is a call that changes no state. The optional members
+A call has crashed if it never returned. An observer is a call that changes no state. The optional members
 serve these purposes:
 
     complaint                      refuses a malformed call before the check
@@ -58,7 +58,10 @@ ILLEGAL: Final = _Sentinel("ILLEGAL")
 """Returned by `step` if the call's result is impossible in that state."""
 
 NOTHING: Final = _Sentinel("NOTHING")
-"""Marks an unused field of an `Access`."""
+"""The default of an `Access`'s fields: the call doesn't read, write or exclude a value.
+
+None can't say that, since a register may hold None. `Model.state_after` returns it for "not known".
+"""
 
 
 BUILT_IN_PREFIX: Final = f"{__name__.rpartition('.')[0]}."
@@ -113,11 +116,11 @@ class Merging(Protocol):
         """Return the representative of all states that no call of the key distinguishes from this one."""
 
     def call(self, call: Call) -> Hashable:
-        """Return an identity; calls with equal ones lead from each state to states that look the same."""
+        """Return a value that is equal for calls which lead from each state to indistinguishable states."""
 
 
 class Lens(Merging, Protocol):
-    """A merging of states that also knows which calls are never seen."""
+    """A `Merging` of states that can also tell which calls have an effect that no other call sees."""
 
     def hides(self, calls: Sequence[Call], origins: Iterable[Any]) -> Sequence[bool]:
         """Return, for each call that isn't one of the key's, whether it can be dropped from a history.
@@ -147,13 +150,16 @@ class Model:
     ignores_results: ClassVar[tuple[str, ...]] = ()
     """Names of operations whose results are not judged. If they have any, the verdict says so."""
     takes_conventions: ClassVar[bool] = False
-    """Whether it wants a foreign file's values converted as for built-in models, rather than untouched."""
+    """Whether values from another tool's history are converted as for built-in models, or left as written."""
     by_key: ClassVar[bool] = True
     """Whether each key is a separate object, so that keys can be checked one by one."""
     keys_within: ClassVar[bool] = False
-    """Whether keys are parts of the one object when they aren't separate objects (`keyed=False`)."""
+    """Whether, with `keyed=False`, an operation's key names a part of the single object that is checked."""
     by_process: ClassVar[bool] = False
-    """Whether the calling process matters, as it does for a lock."""
+    """Whether the model needs to know which client made a call, as a lock does to know its holder.
+
+    If this is true, `Call.process` has the client's number. Otherwise it is None.
+    """
     symmetric: ClassVar[bool] = False
     """Whether all values are treated alike (`linearizability/patterns.py`). Subclasses must set it again."""
     fast: ClassVar[str] = ""
@@ -166,7 +172,7 @@ class Model:
     dependencies: ClassVar[str] = ""
     """Infers dependencies between transactions, as "module:function"; see `isolation/inference.py`."""
     preference: ClassVar[int] = 0
-    """Of several models that fit a history, the greatest preference is guessed; never one below 0."""
+    """If the user names no model, the fitting one with the greatest preference is chosen, unless below 0."""
     alike: ClassVar[tuple[str, ...]] = ()
     """Names of other models that the history may be meant for, if this one was only guessed.
 
@@ -248,7 +254,7 @@ class Model:
         return None
 
     def lens(self, calls: Iterable[Call]) -> Lens | None:
-        """Return a `Lens` for the distinct calls of a key, or None."""
+        """Return a `Lens`, which merges the states that a key's distinct calls can't tell apart, or None."""
         del calls
         return None
 
@@ -380,16 +386,19 @@ class WorkloadModel(Model):
     spans_keys: ClassVar[bool] = False
     """Whether some operations are about all keys, so that the history can't be checked key by key."""
     as_written: ClassVar[bool] = False
-    """Whether it needs the results that the reader's conventions drop, such as the row that an add made."""
+    """Whether the model needs results that are usually dropped on reading, such as the row of an add."""
     is_ambiguous: ClassVar[bool] = False
-    """Whether programs that promise more may log the same shapes, so that it passes only if it is named."""
+    """Whether a history that fits this model may come from a system with stronger guarantees.
+
+    If so, the history passes only if the user has named this model, and not if it was guessed.
+    """
 
     def starting(self, initial: Any) -> NoReturn:
-        """Refuse: only the search for a linearization asks for an initial state."""
+        """Raise `ModelMismatch`, since only the search for a linearization needs an initial state."""
         self.step(initial, Call(""))
 
     def step(self, state: Any, call: Call) -> NoReturn:
-        """Refuse: there is no sequential behaviour."""
+        """Raise `ModelMismatch`, since this model doesn't describe operations one at a time."""
         del state, call
         raise ModelMismatch(
             f"The model {self.name} is not checked for linearizability, so it takes no initial state and"

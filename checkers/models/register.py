@@ -12,7 +12,7 @@ an `Access`, which `apply` carries out and the fast algorithms read:
     the same, unapplied   Access(differs=1)           legal only if the cell holds anything else
 
 A call that never returned is not `known`, and has no result. The result `ANYTHING` matches every value.
-A complaint is a text that says why a call is malformed, and an *observer* is a call that changes nothing.
+A complaint is a text that says why a call is malformed, and an observer is a call that changes nothing.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _WRITES = ("write", "w")
 
 
 class Register(Model):
-    """One cell: `read` returns what was written last."""
+    """A register, which holds one value: `read` returns what was written last."""
 
     name: ClassVar[str] = "register"
     summary: ClassVar[str] = "one cell (per key): read, write v"
@@ -66,7 +66,7 @@ class Register(Model):
 
 
 class CasRegister(Register):
-    """One cell with `cas [old, new]`."""
+    """A register that also has compare-and-set: `cas [old, new]`."""
 
     name: ClassVar[str] = "cas-register"
     summary: ClassVar[str] = "one cell (per key): read, write v, cas [old, new]"
@@ -98,7 +98,7 @@ def cas_changes_nothing(call: Call) -> bool:
 
 
 def cas_access(call: Call) -> Access:
-    """Describe a cas; one that compared unequal found anything but its first value."""
+    """Return a cas as an `Access`. If it was not applied, the register held anything but its old value."""
     old, new = call.value
     return Access(reads=old, writes=new) if call.applied else Access(differs=old)
 
@@ -126,7 +126,7 @@ class MultiRegister(Model):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise any transaction: models of a greater preference were asked before."""
+        """Accept any history of transactions, since the more specific models have been asked already."""
         del calls
         return True
 
@@ -185,7 +185,7 @@ _UNREAD = _Unread("unread")
 
 
 class _UnreadValues:
-    """Merges the values of each cell that no transaction reads."""
+    """Treats all values of a cell that no transaction reads as one, so that a search has fewer states."""
 
     def __init__(self, read: set[tuple[Any, Hashable]]) -> None:
         self._read = read

@@ -20,7 +20,7 @@ class Verification:
     reason: str
     checked: int = 0
     limited: bool = False
-    """Whether more time or memory might have decided it."""
+    """Whether more time or memory might have decided whether the certificate is correct."""
 
     def __bool__(self) -> bool:
         return truth_of(self.holds, "verification.holds", self.reason)

@@ -185,7 +185,7 @@ class _Progress(NamedTuple):
 class Database:
     """Executes some transactions of a group under some rules.
 
-    The others are *outsiders*: a statement may see any of their writes at any time. That only allows more,
+    The others are outsiders: a statement may see any of their writes at any time. That only allows more,
     so transactions that have no order among outsiders have none in the whole group.
     """
 

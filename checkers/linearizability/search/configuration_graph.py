@@ -1,7 +1,7 @@
 """Searches the configuration graph of any model, linearizing just in time.
 
 Wing & Gong (1993) search the orders of a history; Lowe (2016) linearizes just in time. A call is open from
-its invocation to its return, and *crashed* if it never returns. A *configuration* summarises a prefix of a
+its invocation to its return, and crashed if it never returns. A *configuration* summarises a prefix of a
 linearization by three things: the model's state, the open calls that it contains, and the crashed calls that
 it contains (its *use*).
 
@@ -101,7 +101,7 @@ class StateAndUse(NamedTuple):
 
 
 class Walk:
-    """One walk over the returns of one key.
+    """The search for a linearization of one key, which advances from one call's return to the next.
 
     A configuration is one integer: node << width | mask. A node is an interned pair of state and use
     (the state itself where nothing crashed); the mask has the bits of open calls that are linearized.
@@ -130,7 +130,10 @@ class Walk:
         self._known: Known | None = None
         self.alive: dict[int, Trail] = {0: None}
         self.passed: list[tuple[int, Iterable[int]] | Passed] = []
-        """Each return, if the key is small enough to explain. Most become `Passed` only on refutation."""
+        """The configurations after each return, kept if the key is small enough to explain step by step.
+
+        Most are turned into `Passed` only if the key is refuted.
+        """
 
     def resume(self, configurations: Iterable[Configuration], position: int) -> None:
         """Begin with the configurations that were alive at a position."""
@@ -157,7 +160,7 @@ class Walk:
             yield Configuration(self.transitions.states[state], taken, self._crashed_calls_in(used))
 
     def _invoke_until(self, position: int) -> None:
-        """Open the calls that were invoked before a position. Crashed ones join the supply instead."""
+        """Mark the calls invoked before a position as open, or as available if they never returned."""
         invokes = self.calls.invokes
         returns = self.calls.returns
         kinds = self.calls.kinds
@@ -283,7 +286,7 @@ class Walk:
         returning_bit: int,
         survivors: dict[int, Trail],
     ) -> None:
-        """Like `_extend`, but useful crashed calls may precede a call, fewest first."""
+        """Like `_extend`, but also try calls that never returned before each open call, the fewest first."""
         runs_by_node: dict[int, list[CrashedInARow]] = {}
         visited: dict[tuple[int, int], list[int]] = {}
         by_crashed_count: dict[int, list[tuple[int, Trail]]] = {}
@@ -321,7 +324,7 @@ class Walk:
                     by_crashed_count.setdefault(use.bit_count(), []).append((extended, longer_trail))
 
     def absorb(self, state: int, mask: int, trail: Trail) -> tuple[int, Trail]:
-        """Linearize every open observer that is legal in the state (pruning 1)."""
+        """Linearize every open call that changes no state and is legal in this one (pruning 1)."""
         untried = self.open.observers & ~mask
         while untried:
             bit = untried & -untried
@@ -335,7 +338,10 @@ class Walk:
     def successors(
         self, state: int, used: int, mask: int, runs: Sequence[CrashedInARow]
     ) -> Iterable[tuple[int, int, int, tuple[int, ...]]]:
-        """Yield (state, use, bit, calls) for each open call alone, and after each run that it demands."""
+        """Yield each way to linearize one more open call: alone, or after crashed calls that matter to it.
+
+        Each is the new state, the bits of the crashed calls used, the open call's bit, and the calls taken.
+        """
         step = self.transitions.step
         untried = (self.open.observers | self.open.mutators) & ~mask
         while untried:
@@ -359,7 +365,7 @@ class Walk:
         return node
 
     def _keep_undominated(self, survivors: dict[int, Trail]) -> None:
-        """Drop the configurations that use a superset of what another, otherwise equal one uses."""
+        """Drop each configuration that differs from another only by having used more crashed calls."""
         nodes = self.nodes
         width = self.width
         full = self.full
@@ -374,7 +380,7 @@ class Walk:
                 uses.append(used)
 
     def _refutation(self, stuck: int, invoked: int) -> Refutation:
-        """Describe the cut: `invoked` calls had begun, and no living configuration lets `stuck` return."""
+        """Return the proof that no order lets the call `stuck` return, after `invoked` calls had begun."""
         cut = Cut(
             stuck=stuck,
             states=self._states(self.alive),
@@ -418,7 +424,7 @@ class Walk:
 
 
 def unwind(trail: Trail) -> list[int]:
-    """Return the calls of a trail, the earliest first."""
+    """Return the calls of a linked list that has the latest first, as a list with the earliest first."""
     order = []
     while trail is not None:
         call, trail = trail

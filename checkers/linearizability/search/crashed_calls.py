@@ -2,10 +2,10 @@
 
 A crashed call never returned, so it may take effect at any time after its invocation, or never. To try every
 subset of them in every order would be hopeless. `Supply` narrows that down in two steps. `useful` picks the
-kinds that can matter to an open call. `runs` then searches breadth-first for sequences of those (*runs*), and
-keeps one only if no other reaches the same state with a subset of its calls.
+kinds that can matter to an open call. `runs` then searches breadth-first for sequences of such calls, and
+keeps a sequence only if no other reaches the same state with a subset of its calls.
 
-Calls of one *kind* have the same function and arguments, so they are interchangeable and form a `Group`. For
+Calls of one kind have the same function and arguments, so they are interchangeable and form a `Group`. For
 example, a register holds 0, `read -> 2` is open, and `write 1`, `cas [1, 2]` and `write 3` have crashed. The
 cas is useful because it writes 2, and `write 1` because the cas needs 1. The runs are [write 1] and
 [write 1, cas].
@@ -27,7 +27,10 @@ if TYPE_CHECKING:
 
 
 class Group(NamedTuple):
-    """The crashed calls of one kind, by invocation; the i-th is bit `offset + i` of a use."""
+    """Interchangeable calls that never returned, in the order of their invocations.
+
+    In a bit mask of the crashed calls that were used, the i-th of them is bit `offset + i`.
+    """
 
     kind: int
     calls: tuple[int, ...]
@@ -35,7 +38,7 @@ class Group(NamedTuple):
 
 
 class CrashedInARow(NamedTuple):
-    """Crashed calls in a row: the state they lead to, the use after them, and the calls."""
+    """A sequence of `calls` that never returned, the `state` after them, and the mask of all calls `used`."""
 
     state: int
     used: int
@@ -122,7 +125,10 @@ class Supply:
     def runs(
         self, state: int, used: int, useful: Sequence[int], transitions: Transitions, budget: Budget
     ) -> list[CrashedInARow]:
-        """Return the undominated runs of useful crashed calls that leave another state, shortest first."""
+        """Return the sequences of `useful` crashed calls that lead to another state, shortest first.
+
+        A sequence is left out if another reaches the same state with a subset of its calls.
+        """
         uses_by_state: dict[int, list[int]] = {}
         runs: list[CrashedInARow] = []
         current_runs = [CrashedInARow(state, used, ())]
@@ -150,13 +156,13 @@ class Supply:
 
 
 def dominated(used: int, others: Iterable[int]) -> bool:
-    """Return whether one of the other uses is a subset of `used`."""
+    """Return whether one of the `others` is a subset of `used`. All are bit masks of crashed calls."""
     return any(other & ~used == 0 for other in others)
 
 
 def demanded(alone: int, after_run: int) -> bool:
-    """Return whether a run before a call makes that call legal, or changes the state that it leaves.
+    """Return whether taking crashed calls before a call makes it legal, or changes the state after it.
 
-    `alone` is the state after the call without the run, and `after_run` the state with it.
+    `alone` is the state after the call without the crashed calls, and `after_run` the state with them.
     """
     return after_run not in (IMPOSSIBLE, alone)
