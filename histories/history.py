@@ -6,7 +6,7 @@ without touching Python objects. An `Operation` is built on demand, which costs 
 `Draft` is a history that is still being read. Functions and keys are interned: stored once and numbered in
 order of first appearance.
 
-A *position* counts all entries of the file from 0, an index only the operations, and a line is a line of
+A position counts all entries of the file from 0, an index only the operations, and a line is a line of
 the file, from 1. For example:
 
     position 0   process 0 invokes write 1      the operation with index 0: invoke 0, complete 3
@@ -118,7 +118,7 @@ class Actions(NamedTuple):
     elements: Any
     keys: Sequence[tuple[Any, Any]]
     made_from: tuple[object, ...] = ()
-    """The value of `History.told` when the actions were extracted."""
+    """The history's columns from which the actions were extracted (`History.told`), to notice changes."""
 
 
 class Tested(NamedTuple):
@@ -164,7 +164,7 @@ class Tested(NamedTuple):
 
 
 WITHOUT_CLOCK = Tested(consistency="strong-session-serializable", source="the format", real_time=False)
-"""For a file that has only the order of each session."""
+"""What is checked of a file that records the order of each client's operations, but no real time."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -225,7 +225,7 @@ class History(Sequence[Operation]):
     written: Mapping[int, Written] = field(default_factory=dict, kw_only=True, repr=False)
     """By index, the original of each operation that the reader adapted to the built-in models."""
     log: Log | None = field(default=None, kw_only=True, repr=False)
-    """The records and their reading, if the file has a layout of its own."""
+    """For a log in a format of its own: its records, and what their fields were taken to mean."""
     has_nanoseconds: bool = field(default=False, kw_only=True, repr=False)
     """Whether the reader knew the unit of the file's time stamps, and converted them."""
 

@@ -1,7 +1,7 @@
 """Reads logs that have names and a layout of their own.
 
 A record is one object or row of a log, and a field is a part of it, named by its path: `Input.Key`. A
-*reading* says what each field means. Guesses fill in a reading and do nothing else, and the translation
+reading says what each field means. Guesses fill in a reading and do nothing else, and the translation
 follows the reading and guesses nothing.
 
 A field gets its meaning from its name, its shape or the user, so that the log of a broken store is read like

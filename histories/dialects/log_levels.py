@@ -4,7 +4,7 @@ A level is harmless by its name, and mostly is. But some recorders log a failure
 another level. So where nothing else tells how an operation ended, an alarming level is a possible outcome.
 That can only remove a violation: a pass is not withheld for it.
 
-This is one step in guessing the *reading* of a foreign log: what its fields mean. `Guess` holds the log's
+This is one step in guessing the reading of a foreign log: what its fields mean. `Guess` holds the log's
 `table` and the reading so far. A field is named by its `path`, and `table.words(path)` is its value in each
 record, as text. A `GuessedCall` is one operation, whose `answer` is the number of the record that completes
 it.

@@ -3,7 +3,7 @@
 An option is offered only if the field has the shape for it. If none is left, the user can still ignore the
 field, or convert the log. Whether its values agree with the writes only orders the offers.
 
-This is part of guessing the *reading* of a foreign log: the role of each field, such as the client or the
+This is part of guessing the reading of a foreign log: the role of each field, such as the client or the
 result, and the meaning of each word that tells an outcome (`PREDICATES`). The terms are:
 
     Guess         the log's `table` of records, its `calls` by function, and the `reading` so far

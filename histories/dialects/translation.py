@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from .reading import Reading
     from .records import LogRecord, Table
 
-Said: TypeAlias = tuple[str, str, str]
+StatedMeaning: TypeAlias = tuple[str, str, str]
 """A meaning, with the field and the word that have it."""
 PRECEDENCE = ("invoke", SKIP, "info", "fail", "absent", "mismatch", "error", "ok")
 """Of the meanings that the fields of one record have, the first holds."""
@@ -50,13 +50,13 @@ class Outcomes:
     def __init__(self, table: Table, reading: Reading) -> None:
         self._reading = reading
         self._columns = {path: table.words(path) for path in reading.outcomes if path in table.paths}
-        self._known: dict[tuple[str, ...], tuple[Said, ...]] = {}
+        self._known: dict[tuple[str, ...], tuple[StatedMeaning, ...]] = {}
 
-    def decisive(self, number: int | None, function: str) -> Said:
+    def decisive(self, number: int | None, function: str) -> StatedMeaning:
         """Return the meaning of a record, and the field and the word that gave it."""
         return ("info", "", "") if number is None else self.by_field(number, function)[0]
 
-    def by_field(self, number: int, function: str) -> tuple[Said, ...]:
+    def by_field(self, number: int, function: str) -> tuple[StatedMeaning, ...]:
         """Return what each field of a record says, beginning with what holds."""
         words = (function, *(column[number] for column in self._columns.values()))
         if words not in self._known:
@@ -70,7 +70,7 @@ class Outcomes:
         return self._known[words]
 
 
-def _rank(outcome_word: Said) -> tuple[float, bool]:
+def _rank(outcome_word: StatedMeaning) -> tuple[float, bool]:
     meaning, _, word = outcome_word
     yields = meaning in ("absent", "mismatch") and word in ZERO_WORDS
     return PRECEDENCE.index("error") + 0.5 if yields else PRECEDENCE.index(meaning), word in ZERO_WORDS

@@ -39,7 +39,10 @@ class Names(NamedTuple):
         return self.words.get(text, told)
 
     def settles(self, choice: Choice) -> bool:
-        """Return whether all options of a choice are among these, or one would replace a mapped field."""
+        """Return whether the user has settled a question's `Choice` already, by making it or ruling it out.
+
+        That is so if these names have all of its options, or if one of those would replace a mapped field.
+        """
         chosen = self.choosing(choice)
         if any(not chosen.fields[role].startswith(field) for role, field in self.fields.items()):
             return True
