@@ -37,7 +37,10 @@ SECOND = 1_000_000_000
 
 
 class Now(NamedTuple):
-    """The two readings of a node's clock, in nanoseconds. Clock faults move them apart."""
+    """The readings of a node's monotonic (`steady`) clock and of its wall clock, in nanoseconds.
+
+    Clock faults move the two readings apart.
+    """
 
     steady: int
     wall: int
@@ -46,7 +49,8 @@ class Now(NamedTuple):
 class Member(NamedTuple):
     """One node of a deployed system: its name, role, group and settings.
 
-    A group is a set of nodes that decides independently, such as a shard. It is "" if the role has only one.
+    A group is a set of nodes that decides independently, such as a shard. `group` is "" if the role has only
+    one group.
     """
 
     name: str
@@ -72,7 +76,7 @@ class Started(NamedTuple):
 
 
 class Received(NamedTuple):
-    """A message from a peer or a client. `src` is its name."""
+    """The event that a message has arrived from the peer or client named `src`."""
 
     src: str
     body: Body
@@ -192,7 +196,7 @@ class BaseNode(ABC):
 
 
 class Invoke(NamedTuple):
-    """Begin one operation. It must be completed by `deadline` (steady nanoseconds)."""
+    """Tells a client to begin an operation, which must complete by `deadline` (steady nanoseconds)."""
 
     f: str
     key: Json
@@ -245,7 +249,7 @@ class Client(ABC):
     """
 
     def __init__(self, name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Json]) -> None:
-        """Name the session, the nodes it may talk to and the one it tries first."""
+        """Store the session's name, the nodes that it may talk to, and the node that it tries first."""
         self.name = name
         self.nodes = tuple(nodes)
         self.preferred = preferred

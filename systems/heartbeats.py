@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class Heartbeats:
-    """Tracks heartbeats. A member is alive if its last one is at most `patience` seconds old."""
+    """A failure detector: a member is alive if its last heartbeat is at most `patience` seconds old."""
 
     def __init__(self, patience: float) -> None:
         self.patience = patience

@@ -70,13 +70,13 @@ if TYPE_CHECKING:
 
 
 class _Newest:
-    """Sentinel for `after`: wait for the most recently written record."""
+    """The default of the argument `after`: wait for the most recently written record."""
 
 
 NEWEST = _Newest()
 
 _new = tuple.__new__
-"""Creates an effect at half the cost of calling its class, thousands of times per run."""
+"""Creates a named tuple at half the cost of calling its class. A run creates thousands of effects."""
 
 
 class Request(NamedTuple):
@@ -112,7 +112,7 @@ ADMINISTRATOR = "admin"
 
 
 class Node(contract.BaseNode):
-    """A node made of handlers."""
+    """The base class of a protocol's nodes, whose methods handle messages, requests, timers and records."""
 
     administration: Collection[str] = ()
     """The request types that only administrators may send."""
@@ -121,7 +121,7 @@ class Node(contract.BaseNode):
     """Whether a retried request gets the cached answer instead of being served again."""
 
     checked_invariants: ClassVar[Sequence[type[Invariant]]] = ()
-    """The rules on what its messages vouch for, which the simulator checks. See `Invariant`."""
+    """The rules that the node's messages must obey, which the simulator checks. See `Invariant`."""
     kept_words: ClassVar[Any] = EarlierName("checked_invariants")
 
     def __init__(self, me: Member, members: Sequence[Member]) -> None:
@@ -131,7 +131,7 @@ class Node(contract.BaseNode):
         self.effects: list[Effect] = []
         self.random = Random(0)
         self.newest: int | None = None
-        """The number of the last record written in this incarnation."""
+        """The number of the last record that the node has written since it last started."""
         self.dropped: dict[str, int] = {}
         """The number of dropped peer messages, by type."""
         self._replaying = False
@@ -169,10 +169,10 @@ class Node(contract.BaseNode):
         """Run at each start, after all records were replayed."""
 
     def synced(self, record: int) -> None:
-        """Run when this record and all earlier ones have become durable."""
+        """Override this to act once the record with this number, and all earlier ones, are durable."""
 
     def end_step(self) -> None:
-        """Run after each event."""
+        """Override this to act after the handler of each event has run."""
 
     def before_message(self, src: str, body: Body) -> None:
         """Inspect a peer's message before its handler runs."""
@@ -182,11 +182,17 @@ class Node(contract.BaseNode):
         self.refuse(request, NOT_SUPPORTED, f"there is no operation {operation['type']!r}", after=None)
 
     def may_answer(self) -> bool:
-        """Return whether a cached answer may be sent again. It may come from another node's log."""
+        """Return whether the node may answer a client's retry with the answer that it has cached.
+
+        A cached answer may have come from another node's log.
+        """
         return True
 
     def surviving(self, started: Started) -> Sequence[Json]:
-        """Return the records to replay: the complete ones. No effect depends on a torn, unsynced record."""
+        """Return the records to replay at a start, by default all that were written completely.
+
+        A torn record can be left out, because it was never synced, and so no message depends on it.
+        """
         return started.records
 
     def compact_state(self) -> Sequence[tuple[str, Mapping[str, Json]]] | None:
@@ -200,7 +206,10 @@ class Node(contract.BaseNode):
 
     @classmethod
     def has_fitting_compaction(cls) -> bool:
-        """Return whether `compact_state` fits this class, so that it can inherit the claim `bounded_log`."""
+        """Return whether `compact_state` was written for the `wrote_` methods that this class has.
+
+        Only then can a system with these nodes inherit the claim `bounded_log`.
+        """
         return compacts_its_log(cls)
 
     # Actions for handlers to call.
@@ -303,7 +312,10 @@ class Node(contract.BaseNode):
         self.effects.append(_new(Note, (kind, checked, wait, self._replaying)))
 
     def note_transfer(self, snapshot: int, received: int) -> None:
-        """Report how many bytes have arrived of the snapshot up to a position (see `System.catches_up`)."""
+        """Report that the node has `received` so many bytes of a snapshot that it is being sent.
+
+        `snapshot` is the position in the log up to which that snapshot reaches. See `System.catches_up`.
+        """
         if self._transfer_clock.is_worth_a_note(snapshot, self.clock.steady):
             self.note(catching_up.NOTE, after=None, snapshot=snapshot, received=received)
 
@@ -367,11 +379,14 @@ class Node(contract.BaseNode):
         return f"{self.name}.{self._incarnation}.{self._ids_issued}"
 
     def wrote_life(self, number: int) -> None:
-        """Count the incarnations that issued ids. An id leaves the node only after this record is durable."""
+        """Record how many of the node's processes have called `new_id`, so that no restart repeats an id.
+
+        An id leaves the node only after this record is durable.
+        """
         self._incarnation = number
 
     def wrote_cached_answers(self, answers: list[tuple[str, int, Body | None]]) -> None:
-        """Restore the newest request of each client, which the records before a compaction had told."""
+        """Restore each client's newest request and its answer, which a compaction of the log has saved."""
         for client, msg_id, answer in answers:
             # A request that another record names is still being served, unless it has an answer.
             latest = self._latest_requests.get(client)

@@ -49,7 +49,11 @@ def spawn(command: Sequence[str], folder: Path, **options: Any) -> subprocess.Po
 
 
 class Program(BaseNode):
-    """A node that is a separate program. It passes messages to that program, and sends on what it prints."""
+    """The base class for testing a program in any language that speaks Maelstrom's protocol.
+
+    Subclass it and set `command`. Each node then runs that program, which reads its messages as lines of JSON
+    from standard input, and sends messages by printing such lines.
+    """
 
     command: ClassVar[tuple[str, ...]]
     """The program, as an absolute path or a name on each host's PATH, and its arguments."""
@@ -67,7 +71,7 @@ class Program(BaseNode):
         assert self._process.stdout is not None
         self._output = self._process.stdout.fileno()
         self._partial = b""
-        self._names = [each.name for each in self.members]
+        self._names = [member.name for member in self.members]
         self._asked: dict[str, Json] = {}
         """The `msg_id` of each client's last request to this node."""
         self._input: SimpleQueue[bytes] = SimpleQueue()
@@ -134,4 +138,4 @@ class Program(BaseNode):
 def _is_plain(body: Body) -> bool:
     """Return whether peer links accept a body unwrapped (`runtime/wire.py`)."""
     numbers = (body.get("msg_id", 0), body.get("in_reply_to", 0))
-    return type(body.get("type")) is str and all(type(each) is int for each in numbers)
+    return type(body.get("type")) is str and all(type(number) is int for number in numbers)

@@ -89,19 +89,19 @@ class ClientOperation(Protocol):
 
     @property
     def f(self) -> str:
-        """The function, such as "read"."""
+        """The name of the operation, such as "read"."""
 
     @property
     def key(self) -> Json:
-        """The key."""
+        """The key on which the operation acts."""
 
     @property
     def value(self) -> Json:
-        """The argument."""
+        """The argument of the operation, such as the value to write."""
 
     @property
     def result(self) -> Json:
-        """The returned value."""
+        """The value that the operation returned."""
 
     @property
     def status(self) -> str:
@@ -117,11 +117,11 @@ class ClientOperation(Protocol):
 
     @property
     def time(self) -> int | None:
-        """When it was invoked."""
+        """When the operation was invoked, in nanoseconds since the run began."""
 
     @property
     def end_time(self) -> int | None:
-        """When it completed."""
+        """When the operation completed, in nanoseconds since the run began."""
 
 
 class FaultSpan(NamedTuple):
@@ -151,7 +151,7 @@ class Disturbance(NamedTuple):
 
 @dataclass(frozen=True)
 class Run:
-    """Everything that a run recorded."""
+    """Everything that a run recorded, which `Property.check` gets to inspect."""
 
     members: Sequence[Member]
     operations: Sequence[ClientOperation]
@@ -184,7 +184,7 @@ class Run:
         return one.time + self.margins.get(one.node, 0) < earliest
 
     def undisturbed(self, start: int, end: int, *names: str) -> int:
-        """Return how long, between two times, these members were all running and able to communicate."""
+        """Return for how many nanoseconds between two times the named members all ran and were connected."""
         total = 0
         since = start
         free = True
@@ -219,12 +219,15 @@ class Property(ABC):
     name: ClassVar[str]
     summary: ClassVar[str]
     reads: ClassVar[Reads] = {}
-    """The note kinds that it reads, with their fields.
+    """The kinds of note that the property reads, with their fields.
 
     A run without the first kind did not test the property. A malformed note leaves the property undecided.
     """
     method: ClassVar[str] = "notes"
-    """The evidence that it uses: "notes", or "operations". Never looking at the notes says so too."""
+    """The evidence that the property uses: "notes" or "operations".
+
+    A property that never looks at the notes counts as using "operations", whatever this says.
+    """
 
     @abstractmethod
     def check(self, run: Run) -> Iterable[Broken]:

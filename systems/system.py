@@ -31,7 +31,7 @@ NodeClass = TypeVar("NodeClass", bound="type[BaseNode]")
 
 @dataclass(frozen=True)
 class NotePattern:
-    """Matches notes by kind and by the values of some of their fields."""
+    """Selects notes, the reports that nodes make with `note`, by their kind and the values of some fields."""
 
     kind: str
     where: Mapping[str, Json] = field(default_factory=dict)
@@ -84,21 +84,24 @@ class Bug:
     plan: str = ""
     options: Mapping[str, Json] = field(default_factory=dict)
     needs: tuple[str, ...] = ()
-    """Names of the bugs without which this one can't be exposed (they form one target)."""
+    """The names of other bugs that have to be switched on too, or else this bug can't be exposed."""
 
 
 class SeededBugs(list[Bug]):
     """The seeded bugs of a reference system, each declared on the class that has it."""
 
     def __init__(self, roles: Mapping[str, type[BaseNode]], **options: Json) -> None:
-        """`roles` has the correct nodes from which the bugs derive, and `options` what all bugs share."""
+        """Take the correct node class of each role, and the `options` of `run` that all the bugs share."""
         self._roles = roles
         self._options = options
 
     def seed(
         self, number: str, verdicts: str, source: str, *, plan: str = "", **options: Json
     ) -> Callable[[NodeClass], NodeClass]:
-        """Return a decorator that adds a `Bug`. `verdicts` has spaces between them; `needs` is no option.
+        """Return a class decorator that adds a faulty subclass of a node to this list, as a `Bug`.
+
+        `verdicts` are the expected codes of violations, separated by spaces. `options` become the bug's
+        `options`, except for `needs`, which becomes its field of that name.
 
         The class `NoFencing` is the bug `no-fencing`, whose plan is `no-fencing.json` unless `plan` names
         another. The first line of its docstring is the bug's summary.
@@ -126,28 +129,36 @@ class System:
     name: ClassVar[str]
     summary: ClassVar[str]
     roles: ClassVar[Mapping[str, Role]]
-    """The kinds of members, fixed at deployment. For elected positions, see `leaders`."""
+    """The kinds of node, by name. A node never changes its role; for elected positions, see `leaders`."""
     client: ClassVar[Requests | type[Client]] = KeyValueRequests()
     workloads: ClassVar[tuple[str, ...]] = ("register", "kv")
-    """The workloads that its client supports, the default first."""
+    """The workloads that the system's client supports, the default first."""
     takes: ClassVar[str | tuple[str, ...]] = ()
-    """The unusual values that workloads may send it, such as `("int64", "unicode")`, or "all"."""
+    """The unusual values that workloads may send to the system, such as `("int64", "unicode")`, or "all"."""
     settings: ClassVar[Mapping[str, Json]] = {}
     """Defaults of the nodes' and clients' settings, such as timeouts."""
     checked_properties: ClassVar[tuple[str | type[Property], ...]] = ("linearizable",)
-    """The properties that it claims: their names, their classes, or `./promises.py:Class` next to it."""
+    """The properties that the system claims to have, which each run checks.
+
+    Give each as a name, as a class, or as `./file.py:Class`, relative to the system's file.
+    """
     promises: ClassVar[Any] = EarlierName("checked_properties")
     recovery: ClassVar[float] = 3.0
-    """Seconds within which it claims to serve again after a fault began or ended."""
+    """Seconds within which the system claims to serve again after a fault began or ended."""
     tolerates_outsiders: ClassVar[bool] = False
     """Whether a quorum keeps serving while it receives messages from members that it can't reach."""
     redirects_clients: ClassVar[bool] = False
-    """Whether followers only name their leader. Then it need not serve while clients can't reach a member
-    that may lead."""
+    """Whether followers redirect clients to the leader, instead of forwarding their requests.
+
+    If so, the system need not serve while clients can't reach a member that may be the leader.
+    """
     bounded_log: ClassVar[bool] = False
-    """Whether it claims that no node's log grows beyond three times the setting `compact_after`, plus 100
-    records, and also beyond three times the bytes of its state. A subclass inherits the claim if its nodes
-    derive from these, and can still compact their logs."""
+    """Whether the system claims that the log of each node stays short.
+
+    A log is too long if it exceeds both three times the setting `compact_after` plus 100 records, and three
+    times the bytes of the node's state. A subclass inherits the claim if its node classes derive from this
+    system's, and can still compact their logs.
+    """
     catches_up: ClassVar[Mapping[str, str]] = {}
     """The claim that a member which is behind its peers catches up. Name the notes that show how far a node
     is, each with its field, as in `{"applied": "slot"}`. Call `note_transfer` for each chunk of a snapshot. A
@@ -171,22 +182,28 @@ class System:
         *("partition", "kill", "pause", "power-cut"),
         *("slow", "lossy", "duplicate"),
     )
-    """The faults under which it claims to keep its properties; exploration draws from them."""
+    """The faults under which the system claims to keep its properties, and from which searches draw."""
     clock_bound: ClassVar[float] = 0.0
-    """The maximum clock drift that it tolerates, as a fraction of true time (0.05 is 5 %)."""
+    """The maximum clock drift that the system tolerates, as a fraction of true time (0.05 is 5 %)."""
     membership: ClassVar[bool] = False
-    """Whether it accepts `{"type": "remove_server" | "add_server", "server": name}`, answered `..._ok`."""
+    """Whether the system lets an administrator remove and add servers.
+
+    It must then accept `{"type": "remove_server" | "add_server", "server": name}`, and answer `..._ok`.
+    """
     placement: ClassVar[bool] = False
-    """Whether it accepts `{"type": "leave" | "join", "group": name}`, answered `..._ok`, to move shards."""
+    """Whether the system moves shards between groups when an administrator asks.
+
+    It must then accept `{"type": "leave" | "join", "group": name}`, and answer `..._ok`.
+    """
     bugs: ClassVar[tuple[Bug, ...]] = ()
     defaults: ClassVar[Mapping[str, Json]] = {}
     """Defaults of `run`: `faults`, `time_limit`, `rate`, `concurrency`, `operation_timeout` and the like."""
     skipped_gates: ClassVar[tuple[str, ...]] = ()
     """The sanity checks that don't apply to this system."""
     skipped_invariants: ClassVar[Sequence[str]] = ()
-    """The rules that its nodes have inherited and that don't apply, by the names that a verdict gives them.
+    """The inherited invariants that don't apply to this system's nodes, named as in a verdict.
 
-    No rule of a built-in system applies unless `tolerates` has `power-cut`."""
+    No invariant of a built-in system applies unless `tolerates` has `power-cut`."""
 
     def __init_subclass__(cls) -> None:
         roles = vars(cls).get("roles")

@@ -80,8 +80,8 @@ class Part:
 
     def __init__(self, members: Sequence[Member], up: Collection[str]) -> None:
         self.settings = members[0].settings
-        self._total = Counter((each.role, each.group) for each in members)
-        self._up = Counter((each.role, each.group) for each in members if each.name in up)
+        self._total = Counter((member.role, member.group) for member in members)
+        self._up = Counter((member.role, member.group) for member in members if member.name in up)
 
     def __bool__(self) -> bool:
         return bool(self._up)
@@ -121,7 +121,7 @@ class Up:
     """
 
     def __init__(self, members: Sequence[Member], names: Collection[str]) -> None:
-        self._roles = {each.role for each in members}
+        self._roles = {member.role for member in members}
         self._by_role = members
         self.names = frozenset(names)
         self.members = Part(members, self.names)
@@ -130,7 +130,7 @@ class Up:
         if role.startswith("_") or role not in self._roles:
             known = ", ".join(sorted(self._roles))
             raise AttributeError(f"there is no role {role!r}; the roles are: {known}")
-        return Part([each for each in self._by_role if each.role == role], self.names)
+        return Part([member for member in self._by_role if member.role == role], self.names)
 
 
 def is_majority(some: Sized, of: Sized) -> bool:
@@ -150,7 +150,7 @@ def changed(node: type[BaseNode], changes: Sequence[tuple[str, type[BaseNode]]])
             if owners.setdefault(name, bug) != bug:
                 both = f"{owners[name]} and {bug}"
                 raise ValueError(f"{both} can't be combined: both bugs change {node.__name__}.{name}")
-    bases = tuple(dict.fromkeys(each for _, each in changes))
+    bases = tuple(dict.fromkeys(subclass for _, subclass in changes))
     if not bases:
         return node
     return bases[0] if len(bases) == 1 else type("_".join(base.__name__ for base in bases), bases, {})
@@ -160,4 +160,4 @@ def _overridden(changed_class: type[Any], node: type[Any]) -> set[str]:
     """Return the names that a subclass, or a class between it and the node, defines itself."""
     line = changed_class.__mro__
     between = line[: line.index(node)] if node in line else ()
-    return {name for each in between for name in vars(each) if not name.startswith(("__", "_abc_"))}
+    return {name for ancestor in between for name in vars(ancestor) if not name.startswith(("__", "_abc_"))}

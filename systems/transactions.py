@@ -84,7 +84,7 @@ def _actions(command: Body) -> list[tuple[str, Json, Json]]:
     actions = command.get("value")
     if "key" not in command or not isinstance(actions, list):
         return []
-    fit = (isinstance(each, list) and len(each) == 3 and each[0] in ACTIONS for each in actions)
+    fit = (isinstance(action, list) and len(action) == 3 and action[0] in ACTIONS for action in actions)
     return actions if all(fit) else []
 
 

@@ -56,7 +56,7 @@ class Acceptor(Node):
             self.refuse_ballot(src, key)
 
     def refuse_ballot(self, src: str, key: str) -> None:
-        """Inform a proposer that it was outbid, so that it can go higher (2.3)."""
+        """Tell a proposer that a higher ballot was promised, so that it can retry above that (2.3)."""
         self.note("outbid", key=key, proposer=src)
         self.send(src, "outbid", key=key, ballot=self.promised[key])
 

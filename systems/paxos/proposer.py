@@ -15,7 +15,7 @@ from .acceptor import NOTHING, Proposal
 from .learner import Learner
 
 MAX_BACKOFF = 10
-"""The most by which the timeout of the first round is multiplied."""
+"""A proposer's timeout grows with each round, up to this multiple of the first round's timeout."""
 
 
 class Preparation(NamedTuple):
@@ -92,7 +92,10 @@ class Proposer(Learner):
             self.send(list(promises), "accept", key=key, ballot=current, value=value)
 
     def is_for(self, ballot: list[Json], current: list[Json] | None) -> bool:
-        """Count a promise only for its own ballot: other values may have been accepted since."""
+        """Return whether a promise is for the proposer's current ballot.
+
+        A promise for an earlier ballot must not count, since other values may have been accepted after it.
+        """
         return ballot == current
 
     def value_to_propose(self, own: Json, accepted: list[list[Json]]) -> Json:
@@ -101,7 +104,7 @@ class Proposer(Learner):
         return newest.value if newest.ballot > NOTHING.ballot else own
 
     def on_outbid(self, src: str, key: str, ballot: list[Json]) -> None:
-        """Go above that ballot next time."""
+        """Remember the higher ballot that an acceptor has promised, so that the next ballot exceeds it."""
         round_number, _ = ballot
         self.rounds[key] = max(self.rounds.get(key, 0), round_number)
 
@@ -111,7 +114,7 @@ class Proposer(Learner):
             self.prepare(key)
 
     def learn(self, key: str, value: Json) -> None:
-        """Also answer the waiting clients."""
+        """Record the chosen value, and answer the clients that wait for it."""
         super().learn(key, value)
         for request in self.waiting.pop(key, []):
             self.answer(request, value=value)

@@ -31,7 +31,7 @@ class Proposals(Requests):
 
 
 class Paxos(System):
-    """Decides while a majority of the acceptors and any proposer are up."""
+    """Single-decree Paxos, which decides while a majority of the acceptors and any proposer are up."""
 
     name = "paxos"
     summary = "single-decree Paxos (Lamport 2001), a decision for each key"

@@ -11,7 +11,7 @@ A leader postpones a compaction while a follower is catching up, and keeps some 
 Otherwise the entries that the follower needs next would be gone each time that it got to them.
 
 The leader's `Leadership` has a `Progress` for each follower: `next` is the next index to send, `heard` the
-time of its last answer, and `flight` the last index of the unanswered message. A *round* numbers the leader's
+time of its last answer, and `flight` the last index of the unanswered message. A round numbers the leader's
 broadcasts, and answers echo it. The log's base is the last entry that was discarded. A digest is a hash
 of the log up to an entry. Notes report to the harness, and `after` names the record that they wait for.
 """

@@ -30,7 +30,7 @@ founding a cluster with one server, whose log is given the first configuration (
 forbids using an ID again, even after its node was removed. Here names come from the deployment, as host names
 do, so the nonce of each start stands in for the new identity.
 
-The messages, where a nonce is a random number that names one start of a server, and a *round* is a numbered
+The messages, where a nonce is a random number that names one start of a server, and a round is a numbered
 broadcast of the leader:
 
     new cluster   the server repeats `is_log_empty`, and joins when two polls got the same `log_is_empty`s

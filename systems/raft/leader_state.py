@@ -3,7 +3,7 @@
 The paper keeps `nextIndex` and `matchIndex` for each server (Ongaro & Ousterhout 2014, figure 2). The rest
 supports ReadIndex (thesis, section 6.4) and the answers to clients.
 
-A *round* is a numbered broadcast of the leader, and answers echo the number. It is confirmed once a
+A round is a numbered broadcast of the leader, and answers echo the number. It is confirmed once a
 majority has answered it, which shows that no newer leader had been elected when it began. Only a `Newcomer`
 has rounds of another kind: the passes in which a server that is being added is sent the log so far.
 """

@@ -5,7 +5,7 @@ committed. A server is added only after it has caught up; otherwise it would cou
 it can acknowledge anything. Changes are not queued: while one is in progress, or before a change is safe, the
 next gets a definite refusal.
 
-A new server catches up in *rounds*. Each sends it the log as it was when the round began. The server is added
+A new server catches up in rounds. Each sends it the log as it was when the round began. The server is added
 after a round that took less than an election timeout, and given up after ten that took longer.
 
 A leader changes nothing before an entry of its own term is committed. The thesis lacks this rule; its author

@@ -10,7 +10,7 @@ at first which of its entries are committed. Hence a read
 4. waits until its index is applied, and is answered from the state machine.
 
 Step 1 is implemented by making a read's index at least that of the leader's first entry, a no-op at
-`leadership.start`. For step 3, broadcasts are numbered as *rounds*: a read that arrives in round 7 waits
+`leadership.start`. For step 3, broadcasts are numbered as rounds: a read that arrives in round 7 waits
 until a majority has answered round 8. `await_flush` schedules a broadcast, and `serve_reads` runs after each
 event.
 

@@ -1,7 +1,7 @@
 """The leader's side of log replication (Ongaro & Ousterhout 2014, section 5.3) and commitment (5.4.2).
 
 Each follower has at most one message of entries in flight. Entries that arrive meanwhile form the next batch.
-Each heartbeat begins a numbered *round*, which the answers echo. A batch counts as lost, and is resent, once
+Each heartbeat begins a numbered round, which the answers echo. A batch counts as lost, and is resent, once
 a later round is answered: that shows that the link works. A follower that rejects a batch names its
 conflicting term, and the leader backs up over all of that term.
 
