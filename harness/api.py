@@ -75,7 +75,7 @@ def run(
 
 
 def _reference(system: type) -> str:
-    """Return the name by which other processes find a class."""
+    """Return the reference, `module:Class` or `path:Class`, by which other processes load a system."""
     module = inspect.getmodule(system)
     file = getattr(module, "__file__", None)
     if module is None or file is None or system not in vars(module).values():
@@ -93,7 +93,8 @@ def execute_run(
 ) -> tuple[Verdict, RunDirectory]:
     """Carry out a prepared run on its backend. `watch` is called as the run goes on.
 
-    If a host can't have one of the default faults, the run begins again without that, and `say` is told.
+    If a host doesn't support one of the default faults, the run begins again without that fault, and `say` is
+    called with a sentence that explains this.
     """
     lacks: set[str] = set()
     while True:
@@ -124,7 +125,10 @@ def _execute(
 
 
 def check_not_loading(system: str) -> None:
-    """Raise `UsageError` if a system's file is being loaded. Each process of its run would start another."""
+    """Raise `UsageError` if a system's file starts a run while that file is being imported.
+
+    Each process of the run imports the file too, and so would start yet another run.
+    """
     file = Path(system.rpartition(":")[0])
     if file in LOADING:
         raise UsageError(

@@ -1,12 +1,12 @@
 """The supervisor's implementation of actions on nodes and links. Each action is idempotent.
 
-The controller sends each action with a *ticket*, a number that comes back in the `done` message with its
+The controller sends each action with a ticket, a number that comes back in the `done` message with its
 outcome. An action that must wait (for a process to be reaped, stopped or ready) leaves its ticket in a list
 of its node, and is completed by a later event. Each event also completes the tickets whose condition has
 become impossible, so every ticket is completed exactly once.
 
-The supervisor runs on the nodes' host, as the parent of their processes. The *controller* is the process
-that drives the test. An *incarnation* is one process of a node, from its start until it is reaped, so
+The supervisor runs on the nodes' host, as the parent of their processes. The controller is the process
+that drives the test. An incarnation is one process of a node, from its start until it is reaped, so
 `node.incarnation` is None while the node is down. An incarnation is `ready` once it has said so, and
 `stopped` while it is paused. Its `ending` says why it is about to die, if it was asked to.
 
@@ -43,7 +43,7 @@ class _PauseOrResume(NamedTuple):
 
 
 class Actions:
-    """Tickets in progress."""
+    """Carries out the controller's actions on one host, and tracks those that have not finished yet."""
 
     def __init__(self, supervisor: Supervisor) -> None:
         self._supervisor = supervisor
@@ -59,7 +59,7 @@ class Actions:
         self._paused: dict[str, list[int]] = {}
         """The processes of each paused node that were seen stopped."""
         self._early_ends: dict[int, str] = {}
-        """By ticket: why the fault that this action ends had ended already."""
+        """For each action (by ticket) that ends a fault which had ended early, the reason why it had."""
         self._hostile: dict[str, HostileClient] = {}
         self.clocks = ClockReadings(supervisor.loop, self._complete)
 
@@ -158,7 +158,7 @@ class Actions:
         node.signal(signal.SIGKILL)
 
     def died(self, node: NodeProcess, incarnation: Incarnation) -> None:
-        """Handle a reaped incarnation: update its disk, then complete the waiting tickets."""
+        """Update a node's disk after its process was reaped, and complete the actions that waited."""
         outcome: dict[str, Any] = {"pid": incarnation.pid, **node.evidence()}
         error = None
         try:
@@ -244,7 +244,7 @@ class Actions:
         self.clocks.confirm(ticket, node, rate, offset)
 
     def _harass(self, node: NodeProcess, bodies: list[dict[str, Any]]) -> dict[str, int]:
-        """Start or stop a hostile client on a node, and return the counts of the one before."""
+        """Start or stop a hostile client on a node, and return the counts of the previous client."""
         former = self._hostile.pop(node.name, None)
         if former is not None:
             former.stop()

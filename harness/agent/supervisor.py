@@ -14,17 +14,17 @@ It reads commands as JSON lines from its standard input and writes events to its
     end of file                         the controller is gone: everything is killed at once
 
 and without being asked: {"started": {node, pid}}, {"up": {node, pid, client}}, {"down": {node}},
-{"ended": {node, fields of `backends.lives.IncarnationRecord`}}, {"noted": {node, kind, fields}},
+{"ended": {node, fields of `backends.incarnations.IncarnationRecord`}}, {"noted": {node, kind, fields}},
 {"triggered": {node, trigger, effect}}, {"points": {node, seen}},
 {"program": {node, path, image, version}}, {"aborted": {sentence, log}}.
 
-An *incarnation* is one process of a node. The main loop waits for commands, for the nodes' messages and for
+An incarnation is one process of a node. The main loop waits for commands, for the nodes' messages and for
 timers, and reaps children. When a process ends, `_handle_state_change` tells a kill that was ordered from an
 exit of the node's own, reports it, and applies the node's restart policy. `actions.py` carries out the `do`
 commands. What differs between the protocols of nodes is in their subclass of `NodeProcess`.
 
-The *controller* is the process that runs the test. The *site* is what it sends with `open`: a *launch* for
-each node of this host, which says how to start it. The guard is a watchdog process. A node's `devices` are
+The controller is the process that runs the test. With `open` it sends a `Site`, which has a `Launch` for each
+node of this host. That says how to start the node. The guard is a watchdog process. A node's `devices` are
 its faulty disk and its clock. The cluster is `_opened` once all nodes are up together. Before that, an exit
 that no restart policy covers refuses the whole start.
 
@@ -63,7 +63,10 @@ if TYPE_CHECKING:
     from .network.links import Links
 
 PROTOCOLS = {"steps": ".node_process", "maelstrom": ".programs.process", "own": ".servers.process"}
-"""The module whose `deploy` makes the links and the nodes of a site. Only one is imported, to start fast."""
+"""For each protocol that nodes speak, the module whose `deploy` makes a host's links and nodes.
+
+Only the module that is needed is imported, to start fast.
+"""
 RESTART_SECONDS = 0.5
 """The pause before a restart policy starts a node again, so that a crash loop leaves the others some CPU."""
 OPEN_FILE_LIMIT = 10_240
@@ -73,7 +76,7 @@ GRACE_SECONDS = 0.5
 
 
 class Supervisor:
-    """One cluster, from its `open` command to its end.
+    """Runs the nodes that one cluster has on this host, from the command `open` to the end.
 
     A node has at most one process, and keeps it as its `incarnation` until that is reaped. The guard knows
     each such process, so it can kill them if the supervisor dies. Once `_closing` is set, no node is started.
@@ -94,7 +97,7 @@ class Supervisor:
         self._closing = False
         self._refused = False
         self._disk_failure = ""
-        """Why one of our disks has aborted the run. No exit is held against a node after that."""
+        """Why a disk that splitbrain provides has failed. After that, no exit is held against a node."""
         self._site: Site | None = None
 
     def run(self) -> None:
@@ -161,9 +164,9 @@ class Supervisor:
         self._kill_all_and_close()
 
     def start(self, node: NodeProcess) -> None:
-        """Start a node. `up` follows, or else `ended`; either completes the tickets that wait for it.
+        """Start a node, and later report `up` or `ended`. Either completes the restarts that wait for it.
 
-        Once the cluster is closing, nothing is started, and those tickets fail.
+        Once the cluster is closing, nothing is started, and those restarts fail.
         """
         if self._closing:
             self._actions.started(

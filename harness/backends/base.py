@@ -56,14 +56,14 @@ class ClearLinks:
 
 @dataclass(frozen=True)
 class Kill:
-    """SIGKILL; unsynced writes survive, as they do in a page cache. Outcome: {"pid": old}."""
+    """Kill a node with SIGKILL. Unsynced writes survive, as in a page cache. Outcome: {"pid": old}."""
 
     node: str
 
 
 @dataclass(frozen=True)
 class PowerCut:
-    """SIGKILL, and of the unsynced bytes only a seeded prefix survives.
+    """Kill a node with SIGKILL, and keep only a random prefix of the bytes that it had not synced.
 
     `tear` asks that the kept prefix end inside a record where there is one to tear. Outcome:
     {"pid": old, "unsynced": bytes, "kept": bytes, "torn": bool}. With `names`, unsynced creations, renames
@@ -109,14 +109,14 @@ class ChangeBuild:
 
 @dataclass(frozen=True)
 class Pause:
-    """SIGSTOP, and wait until the process is seen stopped. Outcome: {"pid": pid, "stopped": true}."""
+    """Send a node SIGSTOP, and wait until it has stopped. Outcome: {"pid": pid, "stopped": true}."""
 
     node: str
 
 
 @dataclass(frozen=True)
 class Resume:
-    """SIGCONT, and wait until the process runs. Outcome: {"pid": pid, "stopped": false}."""
+    """Send a node SIGCONT, and wait until it runs. Outcome: {"pid": pid, "stopped": false}."""
 
     node: str
 
@@ -153,7 +153,7 @@ class Release:
 
 @dataclass(frozen=True)
 class Probe:
-    """Send one probe line over the directed link. Outcome: {"arrived": bool, "seconds": s or null}.
+    """Send a test message from one node to another. Outcome: {"arrived": bool, "seconds": s or null}.
 
     The probe passes the same policies as a protocol message, and counts as lost after `within` seconds.
     Between hosts, the controller's estimated latency to them is subtracted and reported as "margin": the
@@ -167,7 +167,7 @@ class Probe:
 
 @dataclass(frozen=True)
 class LinkCounters:
-    """Count whole lines over all links so far.
+    """Count the messages that all links have carried so far, and what faults did to them.
 
     Outcome: {"lines", "dropped", "lost", "duplicated", "delayed", "held", "reordered"}.
     """
@@ -303,9 +303,10 @@ class ChangeMembers:
 
 @dataclass(frozen=True)
 class RunCommand:
-    """Run the command that a server's launch has to "begin" or "end" (`step`) the user's fault `name`.
+    """Run the command that begins or ends the user's own fault `name` on a server.
 
-    `fault` is the occurrence. Outcome: {"status": how it ended, "output": the end of what it printed}.
+    `step` is "begin" or "end", and `fault` is the ID of this occurrence of the fault. Outcome: {"status": how
+    it ended, "output": the end of what it printed}.
     """
 
     node: str
@@ -345,7 +346,7 @@ Action: TypeAlias = (
 
 
 class Backend(Protocol):
-    """A deployed cluster."""
+    """The interface by which the runner drives a cluster, whether of real processes or simulated."""
 
     nodes: Sequence[str]
     origin: int
@@ -373,7 +374,7 @@ class Backend(Protocol):
         """Close the connections of a client session that has ended."""
 
     def perform(self, action: Action) -> int:
-        """Begin an action and return its ticket. Never blocks."""
+        """Begin an action without blocking, and return the number (ticket) of its later `ActionDone`."""
 
     def poll(self, until: int) -> list[BackendEvent]:
         """Wait until something happened or `now() >= until`, and return what happened, in order."""

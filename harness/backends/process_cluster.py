@@ -1,19 +1,19 @@
-"""The `Backend` for real processes, made of a placement, launches and clients (`parts.py`).
+"""The `Backend` that runs nodes as real processes. `parts.py` defines the parts that it is made of.
 
-The placement says on which host each node runs, and starts an *agent* there, a process that supervises the
-host's nodes (`splitbrain.agent`). A *launch* says how one node is started. The clients hold the connections
+The placement says on which host each node runs, and starts an agent there, a process that supervises the
+host's nodes (`splitbrain.agent`). A `Launch` says how one node is started. The clients hold the connections
 over which operations are sent.
 
 This class starts the roles in their order. Then `perform` turns each action into orders for the agents, and
 `heard` turns their messages into events, which `poll` hands to the runner. All pipes and sockets share one
 selector, which `turn` serves. Only `open`, `poll` and `close` block.
 
-For example, `perform(Kill("n1"))` returns a *ticket*, a number, and sends an order with it to the agent of
+For example, `perform(Kill("n1"))` returns a number, the ticket, and sends an order with it to the agent of
 n1. The agent's `done` comes to `heard`. Once every host that got a part of the order has reported, `Orders`
 queues an `ActionDone` with that ticket, which the next `poll` returns.
 
-The optional `skipper` moves the nodes' clocks ahead while all of them sleep (`--skip-idle`). A *tap* holds a
-server's single messages until the controller decides on them.
+The optional `skipper` moves the nodes' clocks ahead while all of them sleep (`--skip-idle`). In a sweep, an
+agent holds back each message of a server until the controller decides on it (`on_tap`, `answer_tap`).
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ if TYPE_CHECKING:
     from ..plugins.registry import Shipment
 
 SILENCE_SECONDS = 30.0
-"""How long past a node's `startup` its agent may take to say that it did not come up."""
+"""How long after a node's `startup` timeout its agent may take to report that the node did not come up."""
 START_POLL_SECONDS = 0.05
 """How often the conditions for starting further nodes are looked at."""
 ABORT_LOG_LINES = 4
@@ -176,15 +176,15 @@ class ProcessCluster:
         self.needs = sorted({*needs, IDLE_TIME} if skippable else needs)
         self._came_up: set[str] = set()
         self._failure: Exception | None = None
-        """Why an agent has given up."""
+        """The first error with which an agent has refused to start its nodes, or has aborted the run."""
         self._closed = False
         self._tickets = count(1)
         self._disk_points: dict[str, list[DiskPoint]] = {}
         self._links_by_fault: dict[str, Collection[tuple[str, str]]] = {}
         self.on_note: Callable[[str, str, Mapping[str, Any]], None] = lambda _node, _kind, _fields: None
-        """Gets each watched note as it comes."""
+        """Called with each note that a node reports, if the run watches notes of that kind."""
         self.on_tap: Callable[[Mapping[str, Any]], None] = lambda _tapped: None
-        """Gets what the taps report (`agent/network/tap.py`). Data waits until `answer_tap`."""
+        """Called for each message that an agent holds back until `answer_tap` (`agent/network/tap.py`)."""
         self._notes: dict[str, list[_TimedNote]] = defaultdict(list)
         self.send = self.clients.send
         self.retire = self.clients.retire
@@ -299,7 +299,7 @@ class ProcessCluster:
         self._notes[node].append(_TimedNote(self.origin + self.now(), Note(kind, fields)))
 
     def _write_notes(self) -> None:
-        """Add those notes to each node's `notes.jsonl`, dated by the clock of its host."""
+        """Add the notes made on behalf of each node to its `notes.jsonl`, dated by its host's clock."""
         ahead = {node: clock.origin - self.origin for clock in self.clocks for node in clock.nodes}
         for node, notes in self._notes.items():
             (self.directory / node).mkdir(exist_ok=True)
@@ -318,11 +318,11 @@ class ProcessCluster:
 
     @property
     def crash_points(self) -> Sequence[DiskPoint]:
-        """The points that the faulty disks have seen, node after node."""
+        """The kinds of disk call at which a power cut could be aimed, as seen so far on each node's disk."""
         return [point for points in self._disk_points.values() for point in points]
 
     def now(self) -> int:
-        """Return nanoseconds since `open` returned, as the nodes count them: with what was skipped."""
+        """Return nanoseconds since `open` returned, including the idle time that was skipped."""
         return self.clock() - self.origin + (0 if self.skipper is None else self.skipper.skipped)
 
     def poll(self, until: int) -> list[BackendEvent]:
@@ -361,7 +361,7 @@ class ProcessCluster:
     # Actions
 
     def perform(self, action: Action) -> int:
-        """Begin an action and return its ticket. Never blocks."""
+        """Begin an action without blocking, and return the number (ticket) of its later `ActionDone`."""
         ticket = next(self._tickets)
         problem = self._find_problem(action)
         if problem is not None:
@@ -381,7 +381,7 @@ class ProcessCluster:
         return ticket
 
     def answer_tap(self, node: str, connection: int, *, is_reply: bool, passes: bool) -> None:
-        """Let tapped data go on, or else drop it and reset its connection."""
+        """Let a message that an agent holds back go on, or else drop it and reset its connection."""
         if agent := self.placement.agents.get(self.placement.homes[node]):
             agent.write({"tap": {"connection": connection, "is_reply": is_reply, "passes": passes}})
 
@@ -484,7 +484,7 @@ class ProcessCluster:
                 self._handle_process_message(host, kind, fields)
 
     def _handle_process_message(self, host: str, kind: str, fields: Any) -> None:
-        """Record a step in the life of a node's process: `started`, `up`, `down`, and then how it `ended`."""
+        """Record a change of a node's process: `started`, `up`, `down`, and then how it `ended`."""
         match kind:
             case "up":
                 self._came_up.add(fields["node"])

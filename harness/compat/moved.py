@@ -268,6 +268,7 @@ MOVED = {
     "histories.dialects.effects": "histories.dialects.records",
     "histories.dialects.guess:Call": "histories.dialects.guess:GuessedCall",
     "histories.dialects.records:Record": "histories.dialects.records:LogRecord",
+    "histories.dialects.translation:Said": "histories.dialects.translation:StatedMeaning",
     "histories.joined_runs": "analysis.interpretations.joined_runs",
     "histories.kernels": "kernels.runtime",
     "histories.limits": "limits",

@@ -56,9 +56,9 @@ class Injection:
     `stops_at_error` too, the actions that begin the fault are left out after one that has failed. List the
     nodes that the fault kills and never starts again in `dead`.
 
-    For maintainers: a kill, power cut or pause holds its node until a later `Restart` or `Resume` releases
-    it. An `Ask` is retried until the cluster confirms it. Clock and disk settings of several faults add up;
-    `end` resets this fault's share to neutral values.
+    For maintainers: a kill, power cut or pause keeps its node down until a later `Restart` or `Resume`. An
+    `Ask` is retried until the cluster confirms it. Clock and disk settings of several faults add up; `end`
+    resets this fault's share to neutral values.
     """
 
     nodes: tuple[str, ...]
@@ -80,9 +80,9 @@ class Room(NamedTuple):
     """The limits within which a fault draws its target and parameters for a random plan.
 
     `aim` is the role to target this time ("" if there is only one), and `nodes` are its members. At most
-    `spare` of them may be lost while the system is expected to serve; a `wild` occurrence may take more.
-    `turn` counts the occurrences of this fault in the plan, so that targets can alternate. `clock_bound`
-    is the drift that the system tolerates, as a fraction.
+    `spare` of them may be lost while the system is expected to serve; if `wild` is true, the fault may take
+    more. `turn` counts the occurrences of this fault in the plan, so that targets can alternate.
+    `clock_bound` is the drift that the system tolerates, as a fraction.
     """
 
     cluster: Cluster
@@ -94,7 +94,7 @@ class Room(NamedTuple):
     wild: bool = False
 
     def target(self, quantity: str) -> str:
-        """Return the target for a quantity ("one", "all") of nodes in the role `aim`."""
+        """Return a plan's target for a quantity of nodes in the role `aim`, such as "one of worker"."""
         return f"{quantity} of {self.aim}" if self.aim else quantity
 
 
@@ -112,44 +112,51 @@ class Fault(ABC):
     summary: ClassVar[str]
     minimum_nodes: ClassVar[int] = 1
     stops_nodes: ClassVar[bool] = False
-    """Whether the nodes it hits don't answer while it lasts, so that no other fault is observed on them."""
+    """Whether the fault keeps its nodes from answering, so that no other fault can be observed on them."""
     overlaps: ClassVar[bool] = True
-    """Whether random schedules let other faults overlap it: one that stops its nodes may hide it."""
+    """Whether a random plan may let other faults overlap this one. A fault that stops nodes may hide it."""
     is_final: ClassVar[bool] = False
-    """Whether its nodes never come back, so that a random plan has it after all other faults."""
+    """Whether the nodes that the fault hits never come back, so that a random plan puts the fault last."""
     is_slow_to_begin: ClassVar[bool] = False
-    """Whether its injection may take long, so that its time counts from the end of that."""
+    """Whether injecting the fault may take long, so that its duration counts from when it is in place."""
     is_maintenance: ClassVar[bool] = False
-    """Whether it is a task of an operator, such as a compaction, which goes on beside other faults."""
+    """Whether the fault is an operator's task, such as a compaction, which goes on beside other faults."""
     cuts_power: ClassVar[bool] = False
-    """Whether its nodes lose what they have not synced."""
+    """Whether the nodes that the fault hits lose the data that they have not synced."""
     makes_outage: ClassVar[bool] = False
-    """Whether it only keeps its nodes away from the others, so that they fall behind."""
+    """Whether the fault only keeps its nodes away from the others, so that they fall behind."""
     strikes_connections: ClassVar[bool] = False
-    """Whether it breaks single connections again and again, instead of being on throughout."""
+    """Whether the fault breaks single connections again and again, instead of being on throughout."""
     changes_version: ClassVar[bool] = False
-    """Whether its nodes run another program afterwards, so that repeating it tests nothing new."""
+    """Whether the nodes run another version after the fault, so that repeating it tests nothing new."""
     stall_parameter: ClassVar[str] = ""
     """The parameter that turns a slowdown into a stall, if it is set to the fault's whole length."""
     needs_true_time: ClassVar[bool] = True
-    """Whether `--skip-idle` must not skip time while it is on, as during a delay of packets."""
+    """Whether `--skip-idle` must not skip time while the fault is on, as during a delay of packets."""
     by_hand: ClassVar[tuple[str, ...]] = ()
-    """How to begin and end it, for a bug report: `("freeze {nodes} with SIGSTOP", "send SIGCONT")`."""
+    """How a person begins and ends the fault, in words for a bug report.
+
+    An example is `("freeze {nodes} with SIGSTOP", "send SIGCONT")`.
+    """
     asks: ClassVar[tuple[str, ...]] = ()
-    """The capabilities that it requires of a backend (`backends/capabilities.py`)."""
+    """The capabilities that the fault requires of a backend (`backends/capabilities.py`)."""
     needs: ClassVar[str | None] = None
-    """An attribute of `System` that has to be true, such as "membership"."""
+    """The attribute of `System` that must be true for the fault to be usable, such as "membership"."""
     implied_by: ClassVar[str | None] = None
-    """The fault of which this registered one is a special case: whoever tolerates that, tolerates this."""
+    """The name of a more general fault. A system that tolerates that fault must tolerate this one too.
+
+    This applies only to faults that are registered as entry points.
+    """
     acts_like: ClassVar[tuple[str, ...]] = ()
-    """The plain faults whose place it can take, closest first: a power cut has `("power-cut", "kill")`.
-    A known finding that needs one of them also counts as known under this fault. With `makes_outage`,
-    searches
-    use it to take a node out wherever they would use the first."""
+    """The basic faults that this fault can replace, closest first: a power cut has `("power-cut", "kill")`.
+
+    A known finding that needs one of those faults also counts as known under this fault. If `makes_outage` is
+    set, a search may use this fault to take a node out wherever it would use the first in the list.
+    """
     search_weight: ClassVar[float] = 1.0
-    """How often a simulated search draws it, compared with other faults."""
+    """How often a simulated search draws this fault, compared with other faults."""
     adds_up: ClassVar[bool] = False
-    """Whether repeating it could exceed what the system tolerates, so that a simulated case has it once."""
+    """Whether repeating the fault could exceed what the system tolerates, so a simulated case has it once."""
 
     @abstractmethod
     def draw(self, random: Random, room: Room) -> Draw:
@@ -189,10 +196,10 @@ class Fault(ABC):
 
 
 def faults_like(faults: Mapping[str, Fault], *plain_names: str) -> list[str]:
-    """Return the names of the `faults` that are one of some plain faults, or take a node out as one does.
+    """Return the names of the `faults` that are in `plain_names`, or take a node out as one of those does.
 
-    They come in the order of `plain_names`. A fault with an aim, such as `kill@worker`, can't hit any node,
-    so it is left out.
+    They come in the order of `plain_names`. A fault that is aimed at a role, such as `kill@worker`, can't hit
+    an arbitrary node, so it is left out.
     """
     names = []
     for plain in plain_names:
@@ -247,14 +254,17 @@ def capabilities_for(plan: Plan, faults: Mapping[str, Fault]) -> frozenset[str]:
 
 
 ALWAYS_TOLERATED = ("administration", "hostile-clients", "upgrade")
-"""Faults that every system implicitly promises to survive."""
+"""The faults that every system must survive, even if its `tolerates` doesn't list them."""
 
 CONNECTION_FAULTS = ("lost-reply", "connection-reset")
-"""The names of the built-in faults with `strikes_connections`."""
+"""The names of the built-in faults that break single connections again and again."""
 
 
 BEYOND_THE_MODEL = "The test went beyond the fault model of"
-"""Stored verdicts have this only as the last sentence of their reason, where an issue's report finds it."""
+"""How the sentence begins which says that a test used faults that the system doesn't claim to tolerate.
+
+Bug reports search for this text, since stored verdicts have it only as the last sentence of their reason.
+"""
 
 
 def not_promised(system: type[System], faults: Collection[str]) -> str:

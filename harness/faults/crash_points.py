@@ -1,6 +1,6 @@
 """Aims a plan's kills, power cuts and disk errors at a server's crash points, and repeats their strikes.
 
-A plan entry whose trigger has `until` is a *series*. Its strikes are separate occurrences, named
+A plan entry whose trigger has `until` is a `Series`. Its strikes are separate occurrences, named
 `power-cut-1.1`, `power-cut-1.2` and so on. The next strike is armed as soon as clients are served again, so
 their number depends on how fast the server restarts. Some strikes hit the recovery from the previous one, and
 some are blind: they wait for no crash point. The disk picks the points (`agent/disk/crash_points.py`).

@@ -17,20 +17,20 @@ phases of `occurrence.Phase`:
 the nemesis looks for evidence of that. Each action goes to the `Executor`, which merges those of overlapping
 faults, and then to the `Performer`, which hands those of one node to the backend in order.
 
-An `Occurrence` is one such fault with its phase. A *trigger* is set in a node, which stops right after a
-chosen effect, such as sending a vote, until the fault has struck. Two kinds of entry make new occurrences as
-the run goes on, each of which is a *strike*: a *series* crashes a server at one disk call after another
-(`crash_points.py`), and a *chase* follows the node that serves the clients (`chase.py`). A *companion* is a
-further fault that strikes when a chase moves.
+An `Occurrence` is one such fault with its phase. A trigger is set in a node, which stops right after a chosen
+effect, such as sending a vote, until the fault has begun. Two kinds of entry make new occurrences ("strikes")
+as the run goes on. A `Series` crashes a server at one disk call after another (`crash_points.py`), and a
+`Chase` follows the node that serves the clients (`chase.py`). A chase may have companions: further faults
+that begin when it moves to another node.
 
 Three rules make it safe. Every action is journaled before it is performed. A fault that failed to begin, in
 part or altogether, is ended like any other. `EndAll` ends every fault in any phase, so the cluster is intact
 once the nemesis has settled, but for the nodes that a fault has left dead on purpose.
 
-Evidence is gathered during a fault and after its end (`observation.Watch`), as by *probes*: test messages
-over the links that it cuts. Whether it took effect is judged once more at the very end, since some evidence
-appears only then, such as the new pid of a killed process.
-The actions that end a fault also report whether it was still in place (`FaultRecord.ended_early`).
+Evidence is gathered during a fault and after its end (`observation.Watch`), as by probes, which are test
+messages over the links that it cuts. Whether it took effect is judged once more at the very end, since some
+evidence appears only then, such as the new pid of a killed process. The actions that end a fault also report
+whether it was still in place (`FaultRecord.ended_early`).
 """
 
 from __future__ import annotations
@@ -82,39 +82,46 @@ NEVER = 1 << 63
 
 @dataclass(frozen=True)
 class AddFault:
-    """The order to plan another fault, which begins in the future. Paced plans and trials give it."""
+    """Tells the nemesis to add a fault, which begins in the future, to the running plan.
+
+    It is used by a sweep, and by plans whose next fault waits until the system has recovered.
+    """
 
     entry: PlannedFault
 
 
 @dataclass(frozen=True)
 class EndFault:
-    """The order to end a fault that is on at another time than planned. A test that drives a run gives it."""
+    """Tells the nemesis to end an active fault at another time than planned. A scenario uses it."""
 
     id: str
     at: int
 
 
 class Served(NamedTuple):
-    """The news that a node has answered an operation with success. A chase waits for it (`chase.py`)."""
+    """Tells the nemesis that a node has answered an operation successfully.
+
+    A fault that follows the serving node waits for this (`chase.py`).
+    """
 
     node: str
 
 
 @dataclass(frozen=True)
 class EndAll:
-    """The order to end every fault and to begin no more. It may be repeated."""
+    """Tells the nemesis to end every fault and to begin no more. It may be repeated."""
 
 
 class Nemesis:
-    """Runs one plan.
+    """Injects the faults of one plan at their times, ends them, and records whether they took effect.
 
     `faults` maps the plan's names to faults. `journal` appends a line to `faults.jsonl`, and `record(f,
     value, now)` appends one to the history. `clock_bound` is the drift that the system tolerates, as a
-    fraction. `served` counts successful operations, and paces series of strikes. Times are nanoseconds since
-    the run began. Without `probes`, a fault of links counts if it was applied and met a message.
-    With `repeats_lost_probes`, a link that lost a probe after its fault is probed again before any other. A
-    simulation does without that, because its probes are part of the trace that stored runs have to repeat.
+    fraction. `served` counts successful operations, by which repeated crashes are paced. Times are
+    nanoseconds since the run began. Without `probes`, a fault of links counts if it was applied and met a
+    message. With `repeats_lost_probes`, a link that lost a probe after its fault is probed again before any
+    other. A simulation does without that, because its probes are part of the trace that stored runs have to
+    repeat.
 
     A node that has stopped at a trigger is released as soon as that fault is on, or is given up.
 
@@ -198,7 +205,7 @@ class Nemesis:
         self._refresh()
 
     def _advance_occurrence(self, occurrence: Occurrence, now: int) -> None:
-        """Do what time alone causes. The phases that are not named here wait for an event."""
+        """Move a fault on to its next phase if the time has come. Other phases wait for an event instead."""
         watch = occurrence.watch
         if occurrence.phase is Phase.WAITING and occurrence.wake <= now:
             self._begin_or_arm(occurrence, now)
@@ -240,7 +247,7 @@ class Nemesis:
     # The plan.
 
     def _plan_entry(self, entry: PlannedFault) -> None:
-        """Plan an entry as one fault. If its trigger repeats, it is a chase, a companion or a series."""
+        """Schedule a plan's entry as a single fault, or as a repeating one if its trigger has `until`."""
         if entry.when is None or entry.when.until is UNSET:
             self._add(entry)
         elif entry.when.effect == SERVED:
@@ -265,13 +272,13 @@ class Nemesis:
         return occurrence
 
     def _leaders(self) -> tuple[str, ...]:
-        """Return the leaders of the system's first kind."""
+        """Return the nodes that hold the first elected position in the system's `leaders`."""
         return next(iter(self._nodes.leading().values()), ())
 
     def _end_all(self, now: int) -> None:
         """End the faults that are on, and give up those that have not begun.
 
-        One that is still beginning is ended by `_enter_on`, which sees `_closing`.
+        A fault that is still beginning is ended by `_enter_on`, which sees `_closing`.
         """
         self._executor.close(now)
         self._closing = True
@@ -296,7 +303,7 @@ class Nemesis:
                 self._wake = now
 
     def _plan_strikes(self, now: int) -> None:
-        """Make the faults that are due `current`, also those that series and chases plan right now."""
+        """Move the faults that are due into `status.current`, including new ones of repeating entries."""
         self.status.take_up(now)
         for series in self.status.series:
             self._advance_series(series, now)
@@ -305,7 +312,7 @@ class Nemesis:
         self.status.take_up(now)
 
     def _advance_series(self, series: Series, now: int) -> None:
-        """Start the next strike of a series if it is due, and withdraw one that is no longer wanted."""
+        """Start a series' next crash if that is due, and disarm the previous one if it is not wanted."""
         wake = series.next_wake()
         last = series.last
         due = wake is not None and wake <= now
@@ -386,7 +393,10 @@ class Nemesis:
         self._begin(occurrence, now)
 
     def _is_waiting_for_another_leader(self, when: Trigger, node: str) -> bool:
-        """Return whether a trigger is for a leader, and `node` is none now. It is armed on all candidates."""
+        """Return whether a trigger is meant for a leader, but has fired on a node that doesn't lead now.
+
+        That can happen, because such a trigger is armed on every node that may become the leader.
+        """
         aim = read_aim(when.node, self._cluster)
         if aim is None or not aim.kind:
             return False
@@ -547,7 +557,10 @@ class Nemesis:
     def _execute_first(
         self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int
     ) -> None:
-        """Execute the first action. The later ones are in no queue yet, so they hold up no other fault."""
+        """Execute the first of a fault's actions, and the next only when that is done.
+
+        The later actions are in no queue meanwhile, so they hold up no other fault.
+        """
         acted = partial(self._record_outcome, occurrence, actions[1:])
         self._executor.act(occurrence.entry.id, stage, actions[0], acted, now, until=occurrence.ends(now))
 

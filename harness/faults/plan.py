@@ -13,9 +13,9 @@ write`, `persist commit`. The node stops right after the effect, so a power cut 
 wide. `target` is one of the forms in `targets.py`, or null to let the fault choose.
 
 A server's triggers wait for calls on its disk instead, such as `fsync wal/*.log` (`crash_points.py`).
-A fault that waits for `served` is a *chase*: it moves to whichever node serves the clients (`chase.py`). One
-that waits for `moved` is its *companion*, and strikes when the chase moves. Faults at single messages stand
-in `trials` (`trials.py`).
+A fault that waits for `served` moves to whichever node serves the clients, and is called a chase
+(`chase.py`). A fault that waits for `moved`, a companion, begins when the chase moves. Faults at single
+messages stand in `trials` (`trials.py`).
 
 The same plan runs on every backend. Real backends replay the plan, not the schedule.
 """
@@ -47,15 +47,15 @@ Target: TypeAlias = str | tuple[str, ...] | None
 TOO_MANY_FAULTS = "shorten the run with --time-limit, or let a campaign make several runs"
 
 SERVED, MOVED = "served", "moved"
-"""What a chase waits for, and what its companions do (`chase.py`)."""
+"""Two triggers of a fault: a node has served a client, and a fault has moved to that node (`chase.py`)."""
 
 
 class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
     """The effect that a triggered fault waits for: its name, and what its fields must hold.
 
     `node` is "any", a member, a role, a group or a kind of leader; `skip` matching effects (counted on each
-    node) pass first; it is armed `after` seconds into the run. With `until`, a trigger on the disk or of a
-    chase strikes again and again until that second of the run.
+    node) pass first; it is armed `after` seconds into the run. With `until`, a trigger on the disk, `served`
+    or `moved` fires again and again until that second of the run.
     """
 
     effect: str
@@ -67,17 +67,20 @@ class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def on_disk(self) -> bool:
-        """Whether it waits for a call on the faulty disk."""
+        """Whether the trigger waits for a call on the faulty disk."""
         return is_disk_effect(self.effect)
 
     @property
     def is_of_chase(self) -> bool:
-        """Whether its fault is a chase, or the companion of one."""
+        """Whether the trigger's fault follows the node that serves the clients, or begins when one moves."""
         return self.effect in (SERVED, MOVED)
 
 
 class ChaseConditions(Struct, forbid_unknown_fields=True):
-    """What `where` may hold in the trigger `served`. Each is a share of the moves."""
+    """The options (`where`) of a fault that follows the serving node, with the trigger `served`.
+
+    Each option is the share of the fault's moves to which it applies.
+    """
 
     majority: Share = 0.0
     """The serving node keeps a majority, so that others fall behind."""
@@ -88,7 +91,7 @@ class ChaseConditions(Struct, forbid_unknown_fields=True):
 
 
 class CompanionConditions(Struct, forbid_unknown_fields=True):
-    """What `where` may hold in the trigger `moved`: the share of the moves at which it strikes."""
+    """The option (`where`) of the trigger `moved`: at what share of another fault's moves it fires."""
 
     share: Share = 1.0
 
@@ -133,14 +136,17 @@ class PlannedFault(Struct, frozen=True, forbid_unknown_fields=True, rename={"las
 
     @property
     def instant(self) -> float:
-        """Seconds into the run at which it begins or is armed."""
+        """Seconds into the run at which the fault begins, or its trigger is armed."""
         if self.at is not None:
             return self.at
         return self.when.after if self.when else 0.0
 
     @property
     def planned_end(self) -> float:
-        """Seconds into the run at which it ends, or its series does. A single trigger may fire later."""
+        """Seconds into the run at which the fault ends or stops repeating.
+
+        A fault with a single trigger may end later, since it is not known when that fires.
+        """
         until = UNSET if self.when is None else self.when.until
         return self.instant + self.lasts if until is UNSET else until
 
@@ -171,9 +177,12 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     dense: bool | UnsetType = UNSET
     safety_only: bool | UnsetType = UNSET
     unclaimed: tuple[str, ...] | UnsetType = UNSET
-    """The faults that neither the user nor the system named. If one has no effect, it was just not tested."""
+    """The faults that neither the user nor the system asked for.
+
+    If such a fault has no effect, it merely counts as not tested.
+    """
     known_to_start: bool | UnsetType = UNSET
-    """Whether other runs have come up, so that a crash while the cluster forms is no mistake of set-up."""
+    """Whether the cluster has started in other runs, so that a crash at the start is no mistake of setup."""
 
     def __post_init__(self) -> None:
         if self.trials and self.faults:
@@ -202,7 +211,7 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def fault_names(self) -> set[str]:
-        """The faults that the nemesis carries out. Of those at messages, that is the kill."""
+        """The names of the faults that the nemesis injects. Of a sweep's faults, it injects only kills."""
         at_messages = {fault.fault for trial in self.trials or () for fault in trial.faults}
         return {entry.fault for entry in self.faults} | (at_messages & {KILL})
 

@@ -19,7 +19,7 @@ availability is expected, the faults of a slot together take no more nodes than 
 occurrence may be *wild* and take a majority. Occurrences rotate through the system's roles, so that each is
 hit.
 
-A *paced* plan needs no long gaps, since the run waits by itself until clients are served. Up to half of its
+A `paced` plan needs no long gaps, since the run waits by itself until clients are served. Up to half of its
 time goes to one long window of each fault, and the rest to many short ones.
 
 A fault whose nodes never come back has the last slot. There it takes one node after another, until the system

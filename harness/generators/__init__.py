@@ -9,10 +9,10 @@ and `ops` lists them as text:
 >>> from splitbrain.generators.dry_run import crashing, simulate
 >>> def invoked(generator, *how, **options):
 ...     events = simulate(generator, *how, **options)
-...     return [each for each in events if isinstance(each, gen.Invocation)]
+...     return [event for event in events if isinstance(event, gen.Invocation)]
 >>> def ops(generator, *how, **options):
 ...     sent = invoked(generator, *how, **options)
-...     return " ".join(f"{each.f}{each.value or ''}" for each in sent)
+...     return " ".join(f"{op.f}{op.value or ''}" for op in sent)
 
 Ordinary Python values are generators. A dictionary gives one operation: `f` is its name, and it may have a
 `key` and a `value`. A list gives the operations of its members in turn. A function is called again and again,
@@ -49,7 +49,7 @@ These functions choose among several generators:
 
 These functions decide when an operation comes. Their times are in seconds:
 
->>> [each.time / 1e9 for each in invoked(gen.time_limit(1, gen.delay(0.3, reads)))]
+>>> [op.time / 1e9 for op in invoked(gen.time_limit(1, gen.delay(0.3, reads)))]
 [0.0, 0.3, 0.6, 0.9]
 >>> apart = invoked(gen.limit(1000, gen.stagger(0.5, reads, Random(1))))
 >>> round(apart[-1].time / 1e9 / 1000, 1)
@@ -58,24 +58,24 @@ These functions decide when an operation comes. Their times are in seconds:
 Each client is a thread, which has one operation in progress at a time. The following functions say which
 thread does what, and make threads wait for each other:
 
->>> def by_process(generator, **options):
-...     return sorted((each.process, each.f) for each in invoked(generator, **options))
+>>> def by_process(generator, **options):  # only for these examples: which process sends what
+...     return sorted((op.process, op.f) for op in invoked(generator, **options))
 >>> by_process(gen.limit(6, gen.reserve(2, reads, write)), concurrency=3)
 [(0, 'r'), (0, 'r'), (1, 'r'), (1, 'r'), (2, 'w'), (2, 'w')]
 >>> by_process(gen.each_thread([{"f": "hello"}, {"f": "bye"}]))
 [(0, 'bye'), (0, 'hello'), (1, 'bye'), (1, 'hello')]
 >>> set(by_process(gen.on_threads([0, 2], gen.limit(9, reads)), concurrency=4)) == {(0, "r"), (2, "r")}
 True
->>> [(each.time, each.f) for each in invoked(gen.phases(write[:3], {"f": "last"}))]
+>>> [(op.time, op.f) for op in invoked(gen.phases(write[:3], {"f": "last"}))]
 [(0, 'w'), (0, 'w'), (10, 'w'), (20, 'last')]
 >>> ops(gen.then(write[:3], {"f": "last"})) == ops([write[:3], gen.synchronize({"f": "last"})])
 True
 
 These functions change operations, or leave some out:
 
->>> ops(gen.map_operations(lambda each: each._replace(value=10 * each.value), write[:3]))
+>>> ops(gen.map_operations(lambda op: op._replace(value=10 * op.value), write[:3]))
 'w10 w20 w30'
->>> ops(gen.filter_operations(lambda each: each.value % 2, write))
+>>> ops(gen.filter_operations(lambda op: op.value % 2, write))
 'w1 w3 w5 w7 w9'
 
 If the next operation depends on earlier answers, write a class. A generator never changes, so each of its

@@ -11,7 +11,7 @@ generator. Both are pure: the same value in the same context gives the same answ
 choice among them come with the context. Any further randomness is a stream inside the value
 (`splitbrain.support.random_streams`).
 
-A thread is a client with at most one open operation. It appears in the history as a *process*, and gets a
+A thread is a client with at most one open operation. It appears in the history as a process, and gets a
 new process number after an operation with an unknown outcome. Of 5 threads, thread 2 is process 2, 7, 12, ...
 
 Plain values are generators too (`lift`): a dict is one operation, a list is its members in order, a function
@@ -58,7 +58,7 @@ class Completion(NamedTuple):
 
     @property
     def process(self) -> int:
-        """The process that invoked it."""
+        """The process that invoked the operation."""
         return self.invocation.process
 
 
@@ -76,6 +76,7 @@ class Pending(NamedTuple):
 
 
 PENDING = Pending()
+"""A generator's answer if it wants to be asked again when an operation begins or ends."""
 
 
 class Context(NamedTuple):
@@ -88,8 +89,8 @@ class Context(NamedTuple):
     `draw` is a random 64-bit number, which is new in every call. If your function needs randomness, seed
     `random.Random` with it.
 
-    `wanted` names one of the workload's `functions` if the run still lacks it since a fault began or ended.
-    A generator that is free to choose should send that one.
+    `wanted` names a kind of operation, one of the workload's `functions`, that the run has still been lacking
+    since a fault began or ended. A generator that is free to choose should send that kind.
     """
 
     time: int
@@ -130,7 +131,7 @@ class Context(NamedTuple):
         return Invocation(f, key, value, self.processes[self.free_thread()], self.time)
 
     def thread_of(self, process: int) -> int:
-        """Return the thread that is, or was, that process."""
+        """Return the client thread that has, or once had, this process number."""
         return process % len(self.processes)
 
     def only(self, mask: int) -> Context:
@@ -148,10 +149,10 @@ class Generator(ABC):
 
     @abstractmethod
     def op(self, context: Context) -> Answer:
-        """Return the next answer, and the generator to use from then on."""
+        """Return an `Invocation`, a `Pending` or None (exhausted), and the generator to use from then on."""
 
     def update(self, context: Context, event: Event) -> Generator:
-        """Return this generator after `event`. The default ignores it."""
+        """Return the generator to use after an operation began or ended. By default nothing changes."""
         del context, event
         return self
 
@@ -162,7 +163,7 @@ Liftable: TypeAlias = "Generator | Mapping[str, Any] | Sequence[Any] | Callable[
 
 @dataclass(frozen=True, slots=True)
 class Nothing(Generator):
-    """Exhausted from the beginning."""
+    """A generator that has no operations."""
 
     def op(self, context: Context) -> Answer:
         del context
@@ -170,7 +171,9 @@ class Nothing(Generator):
 
 
 NOTHING = Nothing()
+"""The generator that has no operations. Return it as the next generator once yours is exhausted."""
 EXHAUSTED: Answer = (None, NOTHING)
+"""What `Generator.op` returns if the generator will never have another operation."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -186,20 +189,20 @@ class Wrapper(Generator):
         return EXHAUSTED if answer is None else (answer, self.around(inner))
 
     def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
-        """Return the answer when `inner` has an operation."""
+        """Return the result of `op` when `inner` has produced an operation. By default it is passed on."""
         return invocation, self.around(inner)
 
     def update(self, context: Context, event: Event) -> Generator:
         return self.around(self.inner.update(context, event))
 
     def around(self, inner: Generator) -> Generator:
-        """Return this generator around another."""
+        """Return a copy of this wrapper with another `inner`, or the wrapper itself if that is unchanged."""
         return self if inner is self.inner else replace(self, inner=inner)
 
 
 @dataclass(frozen=True, slots=True)
 class OneOperation(Generator):
-    """One operation, in any free process, or in `process` once that is free."""
+    """A generator of a single operation, which goes to any free process, or waits for `process`."""
 
     f: str
     key: Any
@@ -223,7 +226,7 @@ class OneOperation(Generator):
 
 @dataclass(frozen=True, slots=True)
 class InOrder(Wrapper):
-    """The members of `items`, each when the one before is exhausted. `inner` is that at `position`."""
+    """Runs the generators in `items` one after another. `inner` is the current one, at `position`."""
 
     items: tuple[Any, ...]
     position: int
@@ -249,7 +252,7 @@ _MAX_EMPTY_GENERATORS = 1000
 
 @dataclass(frozen=True, slots=True)
 class FromFunction(Wrapper):
-    """Whatever `function(context)` returns, then what it returns next, until it returns None."""
+    """Runs the generator that `function(context)` returns, and repeats until the function returns None."""
 
     function: Callable[[Context], Any]
 

@@ -100,7 +100,7 @@ def limit(count: int, generator: Liftable) -> Generator:
 
 
 def once(generator: Liftable) -> Generator:
-    """Take one operation of the generator."""
+    """End the generator after its first operation."""
     return limit(1, generator)
 
 
@@ -115,7 +115,7 @@ def repeat(generator: Liftable, count: int | None = None) -> Generator:
 
 
 def cycle(generator: Liftable, count: int | None = None) -> Generator:
-    """Run the generator through `count` times (None: for ever)."""
+    """Run all the generator's operations `count` times over, or for ever if `count` is None."""
     lifted = lift(generator)
     return Cycle(lifted, count, lifted) if count is None or count > 0 else lift(None)
 

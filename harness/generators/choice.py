@@ -119,12 +119,14 @@ def mix(generators: Sequence[Liftable], random: Random, weights: Sequence[int] |
         raise GeneratorError(f"mix needs one weight of at least 1 for each of {len(generators)} generators.")
     if not generators:
         return lift(None)
-    return Mix(tuple(lift(each) for each in generators), tuple(accumulate(shares)), new_stream(random))
+    return Mix(
+        tuple(lift(generator) for generator in generators), tuple(accumulate(shares)), new_stream(random)
+    )
 
 
 def any_of(*generators: Liftable) -> Generator:
     """Take operations from whichever of the generators has one, until all are exhausted."""
-    return AnyOf(tuple(lift(each) for each in generators), 0) if generators else lift(None)
+    return AnyOf(tuple(lift(generator) for generator in generators), 0) if generators else lift(None)
 
 
 def flip_flop(one: Liftable, other: Liftable) -> Generator:

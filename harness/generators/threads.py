@@ -144,7 +144,7 @@ class Synchronize(Wrapper):
 
 
 def on_threads(threads: Threads, generator: Liftable) -> Generator:
-    """Run the generator on the given threads (numbers, or a predicate of one) only."""
+    """Run the generator only on some client threads, given as numbers or as a test of a thread's number."""
     if callable(threads):
         return OnThreads(threads, lift(generator), None)
     chosen = frozenset(threads)
@@ -152,7 +152,10 @@ def on_threads(threads: Threads, generator: Liftable) -> Generator:
 
 
 def reserve(*arguments: int | Liftable) -> Generator:
-    """Run `reserve(5, writes, 2, cas, reads)`: five threads, two threads, and all the others.
+    """Divide the client threads among several generators.
+
+    `reserve(5, writes, 2, cas, reads)` runs `writes` on five threads, `cas` on two, and `reads` on all
+    others.
 
     Raises:
         GeneratorError: the arguments are not pairs of a number and a generator with a last
@@ -191,4 +194,4 @@ def then(first: Liftable, second: Liftable) -> Generator:
 
 def phases(*generators: Liftable) -> Generator:
     """Run the generators one after the other. Each begins when all earlier operations have ended."""
-    return lift([synchronize(each) for each in generators])
+    return lift([synchronize(generator) for generator in generators])

@@ -131,7 +131,7 @@ def time_limit(seconds: float, generator: Liftable) -> Generator:
 
 
 def sleep(seconds: float) -> Generator:
-    """Do nothing for `seconds` in a list of generators."""
+    """Return a generator that only waits for `seconds`. Put it into a list, between other generators."""
     return Sleep(round(seconds * NANOSECONDS), None)
 
 

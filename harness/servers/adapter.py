@@ -63,22 +63,22 @@ class ServerNode:
     name: str
     role: str
     number: int
-    """Its position within its role, from 1."""
+    """The node's position within its role, from 1."""
     address: str
     port: int
-    """0 if its role has none."""
+    """The TCP port for clients, or 0 if the node's role has none."""
     folder: NodePath
-    """For its data: empty at first, its working directory, and the disk that faults hit."""
+    """The folder for the server's data, and its working directory. It begins empty; disk faults hit it."""
     home: NodePath
-    """For configuration files and sockets. No fault touches it."""
+    """The folder for configuration files and sockets. No fault touches it."""
     first_incarnation: bool = field(default=True, compare=False)
-    """False when it is restarted."""
+    """True at the server's first start, and False when it is restarted."""
     cluster: Sequence[ServerNode] = field(default=(), repr=False, compare=False)
     """All nodes, this one included."""
     upgraded: bool = field(default=False, compare=False)
-    """True when it is started on the build that the fault `upgrade` moves it to."""
+    """True when the server is started on the newer build, to which the fault `upgrade` moves it."""
     endpoint: Endpoint | None = field(default=None, compare=False)
-    """With `--at`, its URL taken apart: `scheme`, `user`, `password`, `database` and `options`."""
+    """With `--at`, the parts of the node's URL: `scheme`, `user`, `password`, `database` and `options`."""
 
 
 class MaintenanceTask(NamedTuple):
@@ -88,7 +88,7 @@ class MaintenanceTask(NamedTuple):
     summary: str
     on_leader: bool
     role: str = ""
-    """The role that it runs on, if not that of the clients."""
+    """The role on whose nodes the task runs. If this is "", it is the role that clients talk to."""
 
 
 @overload
@@ -117,7 +117,7 @@ def maintenance(method: Any = None, /, *, on: str = "any", role: str = "") -> An
 
 
 class Handover(Client):
-    """The interpreter's side of a session: passes each operation to the client process, once."""
+    """The `Client` of all adapters, which passes each operation once to the process that runs the adapter."""
 
     def step(self, event: ClientEvent, now: int) -> list[ClientEffect]:
         """Send an invocation, or complete it with the result."""
@@ -161,13 +161,13 @@ class Servers(System):
     upgrade_to: ClassVar[str | None] = None
     """The default of `--upgrade-to`: an image, or the path of a program or of its folder."""
     build_command: ClassVar[str | None] = None
-    """A shell command that builds its programs in the adapter's folder, before the first run of a command."""
+    """A shell command that builds the server, run in the adapter's folder before a command's first run."""
     ship: ClassVar[Sequence[str]] = ()
     """Files, folders or patterns to upload to SSH hosts besides those that the commands name."""
     user: ClassVar[str | None] = None
     """The user to run as instead of root."""
     startup: ClassVar[float] = 30.0
-    """Seconds that a port may take to open, and then the cluster to serve."""
+    """Seconds that a server may take to open its port, and that the cluster may then take to serve."""
 
     maintenance_tasks: ClassVar[Mapping[str, MaintenanceTask]] = {}
     """The methods marked with `@maintenance`, by the name of their fault."""
@@ -183,14 +183,14 @@ class Servers(System):
     guest_prefix: str = ""
     """With `--at`, the random beginning of every key. Let the names of tables begin with it too."""
     guest_accepts: tuple[str, ...] = ()
-    """The hazards that `--accept` names."""
+    """With `--at`, the risks to the system's other users that were accepted with `--accept`."""
     known_keys: Sequence[str] | None = None
-    """While our data is removed, the whole names of the keys that the run has used, if they are known."""
+    """During `remove_guest`, the full names of the keys that the run has used, if they are known."""
     schemes: ClassVar[tuple[str, ...]] = ()
-    """How the URLs of `--at` may begin, if that matters."""
+    """The URL schemes that `--at` accepts for this adapter. If this is empty, any scheme will do."""
 
     def __init_subclass__(cls) -> None:
-        """Derive what the rest of the harness reads of a `System`."""
+        """Derive the attributes of a `System`, such as `roles`, from what the adapter declares."""
         declared = vars(cls)
         if "name" not in declared:
             cls.name = cls.__name__.lower()
@@ -293,10 +293,11 @@ class Servers(System):
         """
 
     def inspect_as_guest(self, db: Any, inspection: Inspection) -> Any:
-        """With `--at`, look at each endpoint before the first write. `inspection.found` refuses the run.
+        """With `--at`, check at each URL, before the first write, that the test would harm no other user.
 
-        So does `inspection.rule_out(name, what, question)`, unless `question()` returns `Absent()`. The other
-        answers in `splitbrain.servers.hazards` are `Present(harm)` and `Unknown(reason)`.
+        Call `inspection.found` to refuse the run. `inspection.rule_out(name, what, question)` refuses it too,
+        unless `question()` returns `Absent()`. The other answers in `splitbrain.servers.hazards` are
+        `Present(harm)` and `Unknown(reason)`.
         """
 
     def remove_guest(self, db: Any) -> Any:
@@ -310,7 +311,10 @@ class Servers(System):
         """Return the keys or tables that begin with "splitbrain_", for `splitbrain clean`."""
 
     def write_guest_heartbeat(self, db: Any, number: int) -> Any:
-        """Store a number that shows that the run is alive. By default `write` or `put` does."""
+        """With `--at`, store a changing number, which shows that the run still uses its data.
+
+        By default the adapter's `write` or `put` stores it.
+        """
         write = getattr(self, "write" if hasattr(self, "write") else "put")
         return write(db, self.guest_prefix + HEARTBEAT_KEY, number)
 
@@ -330,7 +334,7 @@ class Servers(System):
 
     @classmethod
     def tolerated(cls) -> tuple[str, ...]:
-        """Return what any role tolerates, and the adapter's own faults: it has to survive its own upkeep."""
+        """Return the faults that any role tolerates, and those that the adapter itself defines."""
         upkeep = (*cls.maintenance_tasks, *command_faults(cls), *(["membership"] if cls.membership else []))
         of_roles = [name for role in roles_of(cls).values() for name in role.tolerates or ()]
         gentler = ["stop"] if "kill" in of_roles else []  # it may end in a kill, and is no worse
@@ -338,7 +342,7 @@ class Servers(System):
 
     @classmethod
     def finds_the_leader(cls) -> bool:
-        """Return whether the operations of a usual session may go to another node than its own."""
+        """Return whether a client from `connect` may send operations to another node than it was given."""
         return cls.connect_directly is not Servers.connect_directly
 
     @classmethod

@@ -31,32 +31,35 @@ class ServerRole:
     count: int = 1
     _: KW_ONLY
     port: int | None = None
-    """Without one, a node is up when its process runs. Only the clients' role takes the adapter's."""
+    """The TCP port on which the role's nodes listen. Without a port, a node is up when its process runs.
+
+    Only the role that clients use inherits the adapter's `port`.
+    """
     after: str | tuple[str, ...] | Mapping[str, Literal["started", "ready"]] = ()
     """The roles that have to be ready, or only started, before this one starts."""
     restart: bool | Literal["on-failure"] = False
     """Whether a node that exits by itself is started again, and the exit counted. Otherwise it is a crash."""
     once: bool = False
-    """Whether it is a job, such as a migration, that is ready when it has exited with status 0."""
+    """Whether a node is a job, such as a migration, that is ready when it has exited with status 0."""
     user: str | None = None
     image: str | None = None
     startup: float | None = None
     tolerates: tuple[str, ...] | None = None
     stop_signal: str | None = None
-    """By default that of its image, or SIGTERM."""
+    """The signal that asks a node to stop. By default it is that of the node's image, or else SIGTERM."""
     stop_grace: float = 10.0
     """Seconds between `stop_signal` and SIGKILL. The default is that of `docker stop`."""
     # The rest is for the sources of roles that are part of splitbrain.
     address: str | None = None
-    """The address that its one node must have."""
+    """A fixed address for the node, if the role has only one."""
     keeps_data: bool = True
-    """Whether it has files that disk faults can hit."""
+    """Whether the role's nodes have files that disk faults can hit."""
     launch: Callable[[ServerNode], Mapping[str, Any]] = field(default=lambda _node: {}, repr=False)
     """Returns further fields of a node's `Launch`."""
 
     @property
     def waits_for(self) -> dict[str, Literal["started", "ready"]]:
-        """`after`, in its longest form."""
+        """`after` as a mapping from each awaited role to the state that it has to reach."""
         if isinstance(self.after, Mapping):
             return dict(self.after)
         return dict.fromkeys([self.after] if isinstance(self.after, str) else self.after, "ready")

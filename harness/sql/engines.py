@@ -62,9 +62,12 @@ class Engine:
     tables: ClassVar[str] = "SELECT table_name FROM information_schema.tables"
     """A query for the names of the tables, among which `--clean` looks for ours."""
     documented: ClassVar[Mapping[str, Sequence[str]]] = {}
-    """By level, the anomalies that its makers describe as intended. They are shown, and fail no verdict."""
+    """For each isolation level, the anomalies that the database's documentation describes as intended.
+
+    They are shown, but don't make the verdict INVALID.
+    """
     documented_by_default: ClassVar[Mapping[str, Sequence[str]]] = {}
-    """The same, where its makers say that a level is another definition than its name suggests.
+    """Like `documented`, for a level that is documented to mean something else than its name suggests.
 
     These anomalies still fail a definition that the user asks for with `--consistency`.
     """
@@ -76,7 +79,7 @@ class Engine:
     grant: ClassVar[str] = ""
     """A statement that lets the owner's backups read `{table}`. It is sent in one string with `create`."""
     reuses_table: ClassVar[bool] = False
-    """Whether witnesses are repeated in the first table, since each new one could fail a backup."""
+    """Whether an anomaly is reproduced in the existing table, since a new table could make a backup fail."""
 
     def connect(self, endpoint: Endpoint) -> Any:
         """Return a DB-API connection, best in autocommit mode: transactions are begun and ended in SQL."""
@@ -89,7 +92,10 @@ class Engine:
         return list(cursor.fetchall()) if cursor.description else int(cursor.rowcount)
 
     def is_conflict(self, error: Exception) -> bool:
-        """Return whether another transaction caused a driver's error. Any other error spoils its trial."""
+        """Return whether a driver's error was caused by a conflict with another transaction.
+
+        After any other error, the interleaving that was being tried doesn't count as tested.
+        """
         state = getattr(error, "sqlstate", None)
         if isinstance(state, str) and state not in ("HY000", "XX000"):  # those two stand for any error
             return state.startswith(CONFLICT_STATES)
@@ -109,23 +115,30 @@ class Engine:
                 return
 
     def inspect(self, ask: Ask, inspection: Inspection) -> Sequence[str]:
-        """Look for hazards before the first write. Return `create`, or a variant that avoids them."""
+        """Before the first write, look for ways in which the test could harm the database's other users.
+
+        Return the statements that create a table: `create`, or a variant that avoids the harm.
+        """
         del ask, inspection
         return self.create
 
     def inspect_role(self, ask: Ask, inspection: Inspection) -> None:
-        """Rule out that this is a replica that takes our writes. It is asked again and again."""
+        """Check that the server is not a replica that would accept the test's writes. This is repeated."""
 
     def inspect_replica(self, ask: Ask, inspection: Inspection) -> None:
-        """Look for hazards at `--replica`, where we only read."""
+        """Look for ways in which the test could harm the server at `--replica`, where it only reads."""
 
     def can_stand_in(self, file: Path) -> bool:
-        """Return whether a new file behaves like this one, so that its owner need not meet our locks."""
+        """Return whether a new, empty database file can be tested in place of the user's `file`.
+
+        That is so if the engine treats both files alike. The test's locks then don't block the programs that
+        use `file`. See `make_stand_in`.
+        """
         del file
         return False
 
     def make_stand_in(self, file: Path, stand_in: Path) -> None:
-        """Give a new file those settings of the owner's that matter to isolation."""
+        """Copy the settings that matter to isolation from the user's `file` to the new file `stand_in`."""
 
 
 def _driver(module: str, package: str) -> Any:
@@ -160,7 +173,7 @@ class PostgreSQL(Engine):
 
     def inspect(self, ask: Ask, inspection: Inspection) -> Sequence[str]:
         kind = "UNLOGGED TABLE" if postgresql.inspect(ask, inspection) else "TABLE"
-        return [each.replace("CREATE TABLE", f"CREATE {kind}") for each in self.create]
+        return [statement.replace("CREATE TABLE", f"CREATE {kind}") for statement in self.create]
 
     def inspect_replica(self, ask: Ask, inspection: Inspection) -> None:
         postgresql.inspect_limits(ask, inspection)

@@ -62,21 +62,21 @@ WITHOUT_SESSIONS = frozenset(
         "transfer",
     }
 )
-"""The functions of built-in models that leave nothing in a client's connection."""
+"""The operations of built-in models that leave no state, such as a lock, in a client's connection."""
 
 
 class Workload(ABC):
-    """Operations to run, described by class attributes and made by `generator`.
+    """The base class of workloads, which say what operations the clients send and how those are checked.
 
-    List the kinds of operation that it sends in `functions`. A run is UNKNOWN if one of them met no fault,
-    unless chance explains that. `options` has the names and the defaults of what users can change with
-    `--workload-option`.
+    `generator` makes the operations. List the kinds of operation that it sends in `functions`. A run is
+    UNKNOWN if one of them met no fault, unless chance explains that. `options` has the names and the defaults
+    of what users can change with `--workload-option`.
     """
 
     name: ClassVar[str]
     summary: ClassVar[str]
     model: ClassVar[str] = ""
-    """The model that checks its history. Without one it can't be checked for linearizability."""
+    """The name of the model that checks the history. Without a model, linearizability is not checked."""
     initial: ClassVar[Any] = None
     """The initial value of each key, if it differs from the model's."""
     assume: ClassVar[str | None] = None
@@ -85,29 +85,32 @@ class Workload(ABC):
     other_functions: ClassVar[tuple[str, ...]] = ()
     """Operations that come only at the end or after certain replies. No sanity check requires them."""
     optional_functions: ClassVar[tuple[str, ...]] = ()
-    """Operations that it sends only to an adapter that has a method for them."""
+    """Operations that the workload sends only to an adapter that has a method for them."""
     checked_properties: ClassVar[tuple[str, ...]] = ()
     """The properties checked in every run. Without a `model` they replace linearizability."""
     promises: ClassVar[Any] = EarlierName("checked_properties")
     usual_promises: ClassVar[tuple[str, ...]] = ()
-    """Those that are also checked if the system claims nothing but a level of consistency."""
+    """Further properties to check if the system claims nothing but a level of consistency."""
     awaited_notes: ClassVar[tuple[str, ...]] = ()
     """The kinds of notes that `take_note` gets during a run."""
     options: ClassVar[Mapping[str, Any]] = {}
     wide_options: ClassVar[Mapping[str, Any]] = {}
-    """The defaults that replace those in `options` if the run has the newer, wider mix (`mix.py`)."""
+    """Defaults that override `options` if the run draws from the wider choice of operations in `mix.py`."""
     cannot_show: ClassVar[str] = ""
-    """The kinds of bugs that a user might expect it to find, and that it doesn't."""
+    """The kinds of bugs that a user might expect this workload to find, but that it can't."""
     same_operations_as: ClassVar[str] = ""
-    """A workload with the same operations. A system that lists that one can be asked to run this one."""
+    """The name of another workload that sends the same operations.
+
+    A system that supports that workload can also be tested with this one.
+    """
     slow_functions: ClassVar[tuple[str, ...]] = ()
     """Final operations whose work grows with the run, such as reading a whole set. They get more time."""
     longest_silence: ClassVar[float] = 30.0
     """Seconds for which the final operations may go on without a new result, before they are cut short."""
     most_operations: ClassVar[int] = 240
-    """Approximate operations in an explored run. A longer history costs more and rarely finds more."""
+    """Roughly how many operations a searched run has. A longer history costs more and rarely finds more."""
     needs_every_answer: ClassVar[bool] = False
-    """Whether its model holds an error or a timeout against the system, unless there was a fault."""
+    """Whether the workload's model counts an error or a timeout as a violation in a run without faults."""
     run_mix: Mix = Mix()
     """Which operations a built-in workload draws. A run sets it."""
     supported: Collection[str] = ()
@@ -115,16 +118,19 @@ class Workload(ABC):
     expects_refusals: bool = False
     """Whether some nodes will refuse the final operations, as followers may. The run sets it."""
     standbys: Collection[int] = ()
-    """The threads whose nodes refuse writes while others take them. A scenario sets it before its end."""
+    """The client threads whose nodes refuse writes while other nodes accept them.
+
+    A scenario in pytest sets this before the final operations.
+    """
     catch_up_seconds: float = 0.0
     """How long `final_generator` may wait for replicas. A run sets it to the system's `recovery`."""
 
     @abstractmethod
     def generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
-        """Return the endless stream of operations; `options` are those of `settle`."""
+        """Return an endless generator of operations. `options` are the user's, completed by the defaults."""
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
-        """Return what to do once no fault is on and all is quiet; by default nothing."""
+        """Return the operations to send at the end, after all faults have healed; by default none."""
         return None
 
     @classmethod
@@ -133,17 +139,17 @@ class Workload(ABC):
         return cls.final_generator is not Workload.final_generator
 
     def until_ready(self, options: Mapping[str, Any]) -> Liftable:
-        """Return checks that repeat until the system is back. Idle time may be skipped between them."""
+        """Return operations that repeat until the system is back. Idle time may be skipped between them."""
         return None
 
     def take_note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:  # noqa: B027  few need it
-        """Hear one of the `awaited_notes`, so that the generators can wait for what nodes do."""
+        """Receive a note of a kind in `awaited_notes`, so that generators can wait for what nodes do."""
 
     def take_completion(self, done: Completion) -> None:  # noqa: B027  as above
-        """Hear of an operation that a test has sent in place of `generator`, before `final_generator`."""
+        """Receive the completion of an operation that a test sent itself, before `final_generator` runs."""
 
     def wait_at_least_until(self, time: int) -> None:  # noqa: B027  as above
-        """Hear that the system has until this time of the run to recover, as `--skip-idle` allows."""
+        """Tell the workload that the system has until this time of the run to recover, with `--skip-idle`."""
 
     def may_reconnect(self) -> bool:
         """Return whether a run may close a client's connection between two of its operations.
@@ -158,7 +164,10 @@ class Workload(ABC):
         return {"f": f, "key": key} if f in self.functions else None
 
     def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any] | None:
-        """Return the operation with which a built-in workload then writes it. No two have one `number`."""
+        """Return the operation that writes a key once more after `read_back`, or None.
+
+        Only built-in workloads are asked. `number` is different in each call, and so makes the value unique.
+        """
         if self.model in ("register", "cas-register") and "write" in self.functions:
             return {"f": "write", "key": key, "value": number}
         if self.model == "kv" and "put" in self.functions:
@@ -166,12 +175,18 @@ class Workload(ABC):
         return None
 
     def other_writes(self, number: int) -> Mapping[str, Any]:
-        """Return the further functions that change a key, each with a value that no other `number` gives."""
+        """Return the operations besides `write_back` that change a key, each name with a value to send.
+
+        Different values of `number` must give different values.
+        """
         return {}
 
     @classmethod
     def name_among(cls, listed: Collection[str]) -> str:
-        """Return the name by which an adapter knows it, which may list only one with the same operations."""
+        """Return the name under which an adapter with the `listed` workloads knows this workload.
+
+        That is `same_operations_as`, if it is set and the adapter doesn't list this workload's own name.
+        """
         return cls.name if cls.name in listed else cls.same_operations_as or cls.name
 
     def settle(self, options: Mapping[str, Any]) -> dict[str, Any]:
@@ -204,7 +219,7 @@ class Operations(Generator):
 
     @abstractmethod
     def next(self, context: Context) -> Answer:
-        """Return the answer when a thread is free."""
+        """Return the next operation and generator, as `op` does. This is called only if a thread is free."""
 
     def update(self, context: Context, event: Event) -> Generator:
         return self.after(event) if isinstance(event, Completion) else self

@@ -55,7 +55,7 @@ LEAST_LATENESS, USUAL_LATENESS = 0.002, 0.05
 """In seconds: the least by which a line is late, and the most if a policy doesn't say."""
 
 Sink: TypeAlias = "Callable[[bytes], None]"
-"""Takes whole lines where they leave the link."""
+"""A function that delivers messages, as whole lines, at the receiving end of a link."""
 
 
 @dataclass(frozen=True)
@@ -91,18 +91,21 @@ class LinkPolicy:
 
     @property
     def capabilities(self) -> tuple[str, ...]:
-        """What a backend has to support to apply it."""
+        """The capabilities that a backend needs in order to apply this policy."""
         asked = {**vars(self), "delay": self.delay or self.jitter or self.rate, "strike": self.strikes}
         return tuple(sorted(name for name in LINK_CAPABILITIES if asked[name]))
 
     @property
     def waits(self) -> bool:
-        """Whether it holds or slows lines."""
+        """Whether the policy makes messages arrive late: it has `hold`, `delay`, `jitter` or `rate`."""
         return bool(self.hold or self.delay or self.jitter or self.rate)
 
     @property
     def impairs(self) -> bool:
-        """Whether it loses, holds or slows lines. Every protocol must tolerate the other effects."""
+        """Whether the policy loses, holds back or slows messages.
+
+        Duplicating and reordering don't count, since every protocol must tolerate them.
+        """
         return bool(self.cut or self.loss or self.strikes or self.waits)
 
 

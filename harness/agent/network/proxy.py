@@ -54,7 +54,7 @@ class Proxy:
         selector.register(self._listener, READ, self._accept)
 
     def pump(self, now: int) -> None:
-        """Deliver what is due on the link."""
+        """Deliver the delayed messages whose time has come."""
         for sink, lines in self.link.take(now):
             sink(lines)
 
@@ -80,7 +80,7 @@ class Proxy:
 
 
 class _Relay:
-    """One connection of i, and the one to j that carries it on."""
+    """A connection from the sending node to the proxy, with its continuation to the receiving node."""
 
     _downstream: Stream
     _upstream: Stream

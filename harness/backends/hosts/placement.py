@@ -1,6 +1,6 @@
 """Places nodes on several hosts, with an agent on each.
 
-`Hosts` logs in to each host, and uploads and starts the *agent*, the process that supervises the host's nodes
+`Hosts` logs in to each host, and uploads and starts the agent, the process that supervises the host's nodes
 (`logins.py`, `remote.py`). The agents reserve ports and report them, so that each node can be told the
 addresses of all. Nodes and clients then communicate over the hosts' own network.
 
@@ -10,9 +10,10 @@ a reading of its clock, by which the times of its notes are converted. A host th
 Nodes work in a temporary folder on their host. At the end the agent sends their notes and logs in chunks, and
 deletes the folder.
 
-The *controller* is this process. Its `cluster` calls `start_agents` once, `pump` and `check` while it polls,
-and `close` at the end. `homes` maps each node to its host, and `agents` has the pipe to each host that is not
-lost. `stretched` multiplies a timeout by the user's factor for slow hosts.
+The controller is the process that runs the test, and this code. Its `cluster` calls `start_agents` once,
+`pump` and `check` while it polls, and `close` at the end. `homes` maps each node to its host, and `agents`
+has the pipe to each host that is not lost. `stretched` multiplies a timeout by the user's factor for slow
+hosts.
 """
 
 from __future__ import annotations
@@ -53,7 +54,7 @@ RENEW = SECOND
 HOST_TIMEOUT_NS = 10 * SECOND
 """A host that is silent for this long is considered lost. Its lease has expired by then."""
 LATENCY_SAMPLES = 10
-"""A host's latency is the minimum over this many recent round trips."""
+"""A host's latency is estimated from the fastest of this many recent round trips."""
 RECORDED_CLOCK_READINGS = 20
 """How many readings of each host's clock are recorded."""
 NEED_PRIVILEGES = frozenset({"disks", "full-disk", "delay", "hold", "strike", "messages"})
@@ -87,7 +88,7 @@ class Hosts(Placement):
         self._ports: dict[str, tuple[int, int]] = {}
         """By node, the ports that its agent has reserved: for clients, and for peers."""
         self._answers: dict[str, list[Answer]] = {name: [] for name in self._hosts}
-        """By host, its answers to renewals. Each has a reading of its clocks."""
+        """Each host's answers to the renewals of its lease. Each includes a reading of the host's clocks."""
         self._closing: set[str] = set()
         """The hosts whose agents were told to end, and have not said that they are done."""
         self._deploying: set[str] = set()
@@ -227,7 +228,7 @@ class Hosts(Placement):
             pipe.write({"lease": {"sent": now}})
 
     def _note_stall(self, now: int) -> None:
-        """Remember if the controller itself was held up, so that no host is blamed for its silence."""
+        """Remember if the controller itself failed to renew leases in time, so that no host is blamed."""
         # A host's last answer is older than the last renewal, by up to the time between two of them.
         if self._renewed_at and now - self._renewed_at > stretched(HOST_TIMEOUT_NS) - 2 * RENEW:
             self._last_stall = _Stall(ended=now, length=now - self._renewed_at)
@@ -264,7 +265,7 @@ class Hosts(Placement):
                 self.cluster.heard(host, message)
 
     def _admit_agent(self, host: str, identity: tuple[str, str]) -> None:
-        """Send a new agent its ports, unless its host already has an agent."""
+        """Tell a new agent to reserve its nodes' ports, unless its host is in use under another name."""
         remote = self._remotes[host]
         failure = self._identities.meet(remote.host, identity)
         if failure is not None:
@@ -304,7 +305,7 @@ class Hosts(Placement):
         self.cluster.orders.lost(host)
 
     def _abort_if_controller_stalled(self) -> None:
-        """Abort the run if the controller has just been suspended: no host is to blame for its lease then."""
+        """Abort the run if the controller was just suspended, which is then why a host's lease expired."""
         now = self.cluster.clock()
         self._note_stall(now)
         stall = self._last_stall

@@ -79,13 +79,16 @@ class Host:
     jump: str = ""
     """The jump host, if any. It accepts a limited number of concurrent logins."""
     is_remote: bool = False
-    """Whether the user named it. The other hosts are made of this machine."""
+    """Whether the user named this host. Any other host is only emulated on the controller's machine."""
     shares: str = ""
-    """Each server has an agent of its own. For a further one on a host, this is that host's name."""
+    """The name of the real host, if this entry only stands for a further server on that host.
+
+    Each server has an agent, and so an entry, of its own.
+    """
 
     @property
     def machine(self) -> str:
-        """The name by which the user knows it."""
+        """The name by which the user knows this host."""
         return self.shares or self.name
 
 
@@ -137,9 +140,9 @@ class Remote:
         self.answer: Mapping[str, Any] = {}
         """The agent's answer to the last order of `ask`."""
         self._awaits_python = False
-        """Whether the host needs our Python, which has not been offered to it yet."""
+        """Whether the host needs a copy of the controller's Python, whose upload has not begun yet."""
         self._python_pieces: Iterator[bytes] | None = None
-        """The rest of our Python, once its upload has begun."""
+        """The pieces of the controller's Python that are still to be sent, once the upload has begun."""
         self._was_asked = False
         """Whether `ask` has been called."""
         name = host.name.rpartition("/")[2]
@@ -256,7 +259,7 @@ class Remote:
         self._step_began = self._logins.clock()
 
     def look(self) -> None:
-        """Go on once our Python is packed, and fail the host if its current step has timed out."""
+        """Begin a pending upload of Python once it is packed, and fail the host if its step has timed out."""
         if self._awaits_python:
             self._offer_python()
         waited = self._logins.clock() - self._step_began

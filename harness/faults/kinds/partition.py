@@ -84,7 +84,7 @@ class Partition(Fault):
         return ("hold",) if self.hold else self.asks
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a shape; the leader alone comes first where there is one."""
+        """Choose a partition's shape for a random plan. Every other time it isolates the leader, if any."""
         size = len(room.cluster.members)
         if room.wild:
             shapes = [shape for shape in ("one-way", "bridge", "majorities-ring") if SHAPES[shape] <= size]

@@ -48,7 +48,7 @@ class ProcessFault(Fault):
     stops_nodes = True
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw the target: the leader and random nodes in turn, or all or a majority where allowed."""
+        """Choose the target: by turns the leader and random nodes, or all or a majority if `room.wild`."""
         size = len(room.nodes)
         if room.wild and size > 1:
             return Draw(room.target(random.choice(["all", "majority"])), {})
@@ -136,7 +136,7 @@ class CrashStop(ProcessFault):
         )
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Kill those of the target that can be spared, by default one at random."""
+        """Kill the target's nodes as far as the system can spare them, by default a random node."""
         nodes = _nodes_to_lose(entry, view, random)
         if not nodes:
             raise UnresolvedTargetError("the system can't spare its target")
@@ -170,7 +170,7 @@ class Stop(ProcessFault):
     needs_true_time = False
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Take the nodes in turn."""
+        """Choose the next node each time, so that all are stopped one after another."""
         del random
         return Draw((room.nodes[room.turn % len(room.nodes)],), {})
 
@@ -229,7 +229,7 @@ class PowerCut(ProcessFault):
     keep: Count | None = None
 
     def capabilities(self) -> tuple[str, ...]:
-        """Ask for the faulty disk if names can be lost, and for the simulator if writes are counted."""
+        """Require the faulty disk if `names` is set, and the simulator if `keep` is above 0."""
         of_disk = ("full-disk",) if self.names else self.asks
         return (*of_disk, "single-steps") if self.keep else of_disk
 
