@@ -206,7 +206,10 @@ class _Repetitions:
     def _describe_aims(self) -> str:
         calls = listed(sorted({f"`{aim.effect}`" for aim in self.aims.passes})) if self.aims.passes else ""
         if not self.aims.removed:
-            return f"The server makes new calls on its disk, so the fault also strikes at {calls}."
+            return (
+                f"The server now makes disk calls that the recorded run lacked, so the fault is also tried "
+                f"at {calls}."
+            )
         removed = listed([f"`{effect}`" for effect in self.aims.removed])
         instead = f"so the fault strikes at {calls}" if calls else "nor any other at which it could strike"
         return f"The server no longer makes the call {removed} at which the plan aims, {instead}."

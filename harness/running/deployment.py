@@ -38,7 +38,10 @@ class RunningSystem(Roles):
         workload = self.resolved.workload
         admit(spec.settings)
         if spec.plan.trials or len(spec.members) != sum(role.count for role in roles_of(system).values()):
-            raise UsageError("A running system has a node for each --at, and can't have --nodes or trials.")
+            raise UsageError(
+                "With --at, each URL is one node, and splitbrain can't restart the system for a sweep. "
+                "Leave out --nodes, and use a plan without `trials`."
+            )
         if workload.name != "load":
             for endpoint in endpoints_of(spec.settings):
                 schemes = {endpoint.scheme, endpoint.scheme.partition("+")[0]}  # as in postgresql+psycopg://
