@@ -50,9 +50,10 @@ MAX_CANDIDATES = 3
 
 
 def with_hits(seen: Iterable[DiskPoint], records: Iterable[FaultRecord]) -> tuple[DiskPoint, ...]:
-    """Add up the crash points of all nodes, and count the faults that struck at each.
+    """Merge the crash points that all nodes have reached, and count the faults that struck at each point.
 
-    A point is known by its `effect`, the disk call, and by the call that it `follows`.
+    A crash point is a disk call at which a node can be crashed. It is identified by its `effect`, the call
+    itself, and by the call that it `follows`.
     """
     by_kind: dict[tuple[str, str], list[DiskPoint]] = {}
     for point in seen:
@@ -222,7 +223,11 @@ def remarks_on_strikes(
 
 
 def _is_at_the_disk(record: FaultRecord, points: Sequence[DiskPoint]) -> bool:
-    """Return whether a fault struck at a crash point, or is a repeated power cut in a run that has some."""
+    """Return whether a fault was aimed at the disk: it struck at a crash point, or is a repeated power cut.
+
+    A crash point is a disk call at which a node can be crashed. A repeated power cut counts only if the run
+    has such `points`.
+    """
     if point_of(record):
         return True
     # A plan's entry that strikes many times gives each strike its id as `series`. If it aims at crash points,

@@ -19,9 +19,10 @@ if TYPE_CHECKING:
 
 
 def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
-    """Call elements missing on a node, and not lost, if only one of several nodes answered a final read.
+    """Reword a set's "lost" elements as "missing on a node" if only one of several nodes gave a final read.
 
-    Where only the leader serves, its answer is that of the system, so what it lacks is lost.
+    The other nodes may still have them. But where only the leader serves, its answer is that of the system,
+    so what it lacks is lost.
     """
     answering = {
         attempt.node for attempt in facts.attempts.by_function["final-read"] if attempt.status == "ok"
@@ -47,9 +48,10 @@ def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
 
 
 def _is_only_server(facts: Facts, node: str) -> bool:
-    """Return whether a node seems to be the only one that serves.
+    """Return whether a node seems to be the only one that serves clients, as a leader with standbys is.
 
-    That is so if the system has leaders, the node took the last write, and others refuse to be read.
+    That is so if the system has leaders, this node took the set's last add, and another node refused a final
+    read.
     """
     adds = [attempt for attempt in facts.attempts.by_function["add"] if attempt.status == "ok"]
     elsewhere = [attempt for attempt in facts.attempts.by_function["final-read"] if attempt.node != node]

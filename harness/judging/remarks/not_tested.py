@@ -88,7 +88,7 @@ def _unused_faults(facts: Facts, used: set[str], *, has_final_operations: bool) 
 
 
 def unsent_values(spec: RunSpec) -> list[str]:
-    """Return the kinds of unusual values that a run's system has not declared in `takes`."""
+    """Return the kinds of unusual values that a run did not send, as its system's `takes` lacks them."""
     return [kind for kind in KINDS if kind not in spec.mix.takes] if spec.mix else []
 
 
@@ -170,5 +170,5 @@ def leader_changes(facts: Facts, notes: Mapping[str, Sequence[NodeNote]]) -> int
 
 
 def remarks_on_ignored_flags(flags: Sequence[str]) -> list[str]:
-    """Name the flags that had no effect."""
+    """Return a remark for each command-line flag that was ignored because the faults came from a plan."""
     return [f"{flag} had no effect, because this run took its faults from a plan." for flag in flags]

@@ -58,9 +58,10 @@ def counted_in(facts: Facts, window: Span, nodes: Collection[str]) -> list[Attem
 
 
 def back_at(facts: Facts, node: str, window: Span) -> int:
-    """Return when a node first served after the last fault that hit it and ended before a window.
+    """Return when a node began to serve again after the last fault that hit it before `window`.
 
-    That is 0 if there is no such fault, and `FOREVER` if the node has not served since.
+    Only faults that had ended by the start of `window` count. The result is 0 if there is no such fault, and
+    `FOREVER` if the node has not served since.
     """
     if not _was_ever_hit(facts, node):
         return 0

@@ -31,13 +31,16 @@ BY_DEFAULT = (
 
 
 def with_default_named(facts: Facts, summary: str, healthy: Collection[str]) -> str:
-    """Add `BY_DEFAULT` to the summary of an outage, if only the default made the `healthy` nodes suffice."""
+    """Add to an outage's summary that a majority was assumed to be enough to serve, if that matters.
+
+    It matters if the system doesn't define `serves`, and only some of its nodes were `healthy`.
+    """
     rests_on_default = not defines_serves(facts.system) and len(healthy) < len(facts.members)
     return f"{summary} {BY_DEFAULT}" if rests_on_default else summary
 
 
 def stalls_with_default_named(facts: Facts, check: CheckResult) -> CheckResult:
-    """Return the check of liveness, with the same addition to each of its violations."""
+    """Add to each violation of liveness that a majority was assumed to be enough to serve, if it matters."""
 
     def name_default(stall: Violation) -> Violation:
         summary = with_default_named(facts, stall.summary, stall.evidence["span"]["nodes"])
@@ -50,7 +53,12 @@ def stalls_with_default_named(facts: Facts, check: CheckResult) -> CheckResult:
 def remarks_on_default_claims(
     facts: Facts, checks: Sequence[CheckResult], gates: Sequence[SanityCheck]
 ) -> Iterator[str]:
-    """Explain a failed sanity check that rests on the default, or say that there was no claim to test."""
+    """Yield a remark on what was assumed of a system that doesn't say in `serves` which nodes it needs.
+
+    With one role, a majority is assumed to be enough, and the remark says so if the system failed to serve
+    during a fault. With several roles nothing is assumed, and the remark says that service during faults was
+    not tested.
+    """
     during_faults = next(
         (sanity_check for sanity_check in gates if sanity_check.gate == "served-during-faults"), None
     )

@@ -162,7 +162,11 @@ def _time_of_serving_again(facts: Facts, node: NodeRecord, since: int) -> int:
 
 
 def hidden_damage(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Excuse | None:
-    """Return an excuse for the process that was started on damaged files, and may have read them late."""
+    """Return an excuse for the exit of a server whose files a fault had damaged, or None.
+
+    It holds for the process that was running when that fault ended, which may have read the damage only
+    later.
+    """
     for harm in harms(facts):
         is_on_damage = node.is_server and harm.node == node.name and harm.condition is Condition.DAMAGED
         if is_on_damage and incarnation.started <= harm.cleared <= incarnation.end:
@@ -286,7 +290,7 @@ def excuse_for_silence(
 
 
 def unasked_leader(facts: Facts) -> Excuse | None:
-    """Return the excuse that the node which serves may have had no client."""
+    """Return an excuse for an outage if the leader may be a node that no client asked, or else None."""
     if unasked := unasked_leaders(facts):
         why = f"no client asked {listed(unasked, 'or')}, which may have been the leader; raise --concurrency"
         return Excuse(Cause.DID_NOT_SERVE, why)

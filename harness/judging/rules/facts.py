@@ -232,9 +232,10 @@ class Facts:
 
     @property
     def horizon(self) -> int:
-        """The time from which the liveness timeout counts: the end of the last fault, plus `skip_idle`.
+        """The time from which an outage counts towards the liveness timeout.
 
-        No idle time is skipped after that, so waits are real.
+        That is the end of the last fault, plus the extra time to recover that `--skip-idle` grants. No idle
+        time is skipped after that, so waits are real.
         """
         return self.quiet[-1].start + self.skip_idle
 
@@ -242,7 +243,10 @@ class Facts:
 
     @property
     def tracks(self) -> dict[str, Mapping[str, Track]]:
-        """The attempts of each of the workload's usual kinds of operation, by node."""
+        """The clients' operations, grouped by their kind (such as read or write) and then by node.
+
+        Kinds that the workload sends only at the end of a run, such as a final read, are left out.
+        """
         kinds = (*self.functions, READ_ONLY_TXN)
         return {kind: self.attempts.by_kind[kind] for kind in kinds if kind in self.attempts.by_kind}
 

@@ -47,14 +47,14 @@ def without_any(counts: Mapping[str, int]) -> set[str]:
 
 
 def sanity_check_with(name: str, counts: Mapping[str, Any], missing: Mapping[str, Any]) -> SanityCheck:
-    """Return a sanity check that holds unless something is missing."""
+    """Return a sanity check with these `counts`, which fails if `missing` has any entry."""
     if missing:
         return SanityCheck(name, held=False, observed={**counts, "missing": dict(missing)})
     return SanityCheck(name, held=True, observed=dict(counts))
 
 
 def with_gaps(sanity_check: SanityCheck, absent: Mapping[str, set[str]]) -> SanityCheck:
-    """Record in a sanity check that holds which kinds of operation were `absent` under which fault."""
+    """Record in a passed sanity check which kinds of operation it did not see under each fault."""
     gaps = {span: sorted(kinds) for span, kinds in absent.items() if kinds}
     if not (gaps and sanity_check.held):
         return sanity_check

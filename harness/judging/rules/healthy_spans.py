@@ -68,8 +68,8 @@ class Serving:
     def sets(self, reach: Reach, *, certain: bool = True) -> list[frozenset[str]]:
         """Return the largest sets of healthy members with which the system claims to serve.
 
-        With `certain`, both ends of a strained link between running members count as unhealthy. A violation
-        may only rest on such sets.
+        With `certain`, two running members both count as unhealthy if the link between them is slow or lossy.
+        A violation may only rest on such sets.
         """
         state = (frozenset(reach.silent), frozenset(reach.impaired), frozenset(reach.strained), certain)
         if state not in self._sets:

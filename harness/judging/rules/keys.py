@@ -124,7 +124,10 @@ def divides_keys(facts: Facts, kind: str) -> bool:
 
 
 def _count_redirections(facts: Facts, kind: str) -> int:
-    """Count the refusals before the faults by nodes that were serving, but never served that key."""
+    """Count the requests before the faults that a serving node refused, for a key that it never served.
+
+    Many such refusals suggest that the keys are sharded.
+    """
     count = 0
     for track in facts.attempts.by_kind[kind].values():
         attempts = track.within(*facts.before_faults)

@@ -101,7 +101,7 @@ class Rise:
 
     @property
     def chance(self) -> float:
-        """The probability of so many failures if nothing had changed."""
+        """The probability of at least this many failures, if the rate of failures had not really risen."""
         return chance_of_rise(self.reference, self.share)
 
     @property

@@ -56,7 +56,11 @@ def judge_staying_up(facts: Facts, at_least: int) -> list[Objection]:
 
 
 def _judge_node_staying_up(facts: Facts, node: NodeRecord, quiet: Span, at_least: int) -> Objection | None:
-    """Return None if the current process has lasted, a violation for a crash loop, and else an open doubt."""
+    """Judge whether a server stays up after the faults, and return None if it does.
+
+    A crash loop is a violation. If the current process is too young to tell, the result is a doubt that more
+    time can settle.
+    """
     has_stopped_for_good = node.name in facts.gone() or node.has_finished
     if not node.is_server or not node.lives or has_stopped_for_good:
         return None
@@ -110,10 +114,10 @@ def _last_short_incarnations(
 
 
 def _has_had_its_time(facts: Facts, latest: IncarnationRecord, liveness_timeout: int) -> bool:
-    """Return whether a server was still exiting a liveness timeout after the time of `--skip-idle`.
+    """Return whether a server in a crash loop has used up the time that it has to recover.
 
-    With that option the user grants a long time, in which a stale lock may expire. It is not granted before
-    the nodes have first got to work.
+    That is a liveness timeout, plus the extra time of `--skip-idle`, in which a stale lock may expire, say.
+    During the warm-up of a run the result is always True.
     """
     is_warming_up = facts.ending.warm is None
     return is_warming_up or latest.end - facts.horizon >= liveness_timeout
@@ -137,9 +141,10 @@ def _was_recycled(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
 
 
 def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
-    """Return whether a process lived half as long, or got half as many requests, as the first before faults.
+    """Return whether a node's process got at least half as far as its first one had before the faults.
 
-    Then a limit on its age or its requests may have ended it, which the first process had not yet reached.
+    That is measured by age, or by the number of requests. A limit on either may then have ended the process,
+    which the first process had not yet reached.
     """
     first = Span(node.lives[0].started, min(node.lives[0].end, facts.before_faults.end))
     if incarnation.end - incarnation.started >= MIN_SHARE_OF_FIRST_INCARNATION * (first.end - first.start):

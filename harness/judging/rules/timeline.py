@@ -181,10 +181,10 @@ def _times_of_changes(records: Sequence[FaultRecord]) -> set[int]:
 def _nodes_that_keep_their_role(
     facts: Facts, touched: Collection[str], others: Collection[str], start: int, end: int
 ) -> set[str]:
-    """Return the nodes under maintenance or the like that serve a kind of operation which the others don't.
+    """Return the nodes that a fault such as maintenance has `touched`, but that still act as leaders.
 
-    Such a fault need not depose a leader. The followers then go on refusing, so only the attempts through the
-    leader can show whether the system serves.
+    Such a node has served a kind of operation that none of the `others` served from `start` to `end`. The
+    followers go on refusing, so only the attempts through the leader can show whether the system serves.
     """
     return {
         node
