@@ -53,7 +53,7 @@ CHECKS = {
 
 
 def name_of_check(stored: str) -> str:
-    """Return the name that text shows for a check. Stored verdicts and JSON keep the name of its release."""
+    """Return the name under which a check is shown to users, given the name that stored verdicts have."""
     return "invariants" if stored == "kept-words" else stored
 
 
@@ -457,7 +457,7 @@ def _violations_of(checks: Sequence[CheckResult]) -> list[Violation]:
 def _before_any_fault(
     violations: Sequence[Violation], context: Mapping[str, Any] | None, history: History | None
 ) -> str:
-    """Return a sentence on a violation that came before any fault, unless the one reported first did too."""
+    """Return a sentence on a violation that came before any fault, if the first reported one came later."""
     if len(violations) <= 1:
         return ""
     from .findings.before_faults import earlier_in_file, earlier_in_run

@@ -36,7 +36,7 @@ FEW_RUNS = 100
 
 
 def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> Iterator[Doubt]:
-    """Yield the doubts about some runs, the most basic one first.
+    """Yield the reasons why a set of runs can't pass even without a violation, the most basic one first.
 
     `bugs` are the seeded bugs that the runs should have shown, and `unit` is what the command calls a run.
     """
@@ -76,7 +76,7 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
 
 
 def doubts_about_excused(excused: int, valid: int) -> Iterator[Doubt]:
-    """Yield a doubt if known findings have left too few valid runs. A run that failed is no evidence."""
+    """Yield a doubt if so many runs failed for known findings that too few passed to rule out a new bug."""
     if valid < min(FEW_RUNS, LEAST_VALID_SHARE * (excused + valid)):
         yield Doubt(
             Cause.TESTED_TOO_LITTLE,
@@ -86,7 +86,10 @@ def doubts_about_excused(excused: int, valid: int) -> Iterator[Doubt]:
 
 
 def doubts_about_recurring(outages: Sequence[RunResult], counted: str) -> Iterator[Doubt]:
-    """Yield a doubt if more than one of the runs that are `counted` had an outage that nothing explains."""
+    """Yield a doubt if more than one run had an unexplained outage that did not recur in a repeat.
+
+    `counted` names all runs for the message, as in "200 runs".
+    """
     if len(outages) > 1:
         first = outages[0]
         yield Doubt(
@@ -111,7 +114,11 @@ def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
 
 
 def _as_findings(outages: Sequence[RunResult]) -> str:
-    """Name the findings of outages that recur, after a space. Only a stored run makes a finding."""
+    """Return a sentence, with a leading space, that names the findings under which outages are listed.
+
+    It is "" unless there are several outages, and one is from a stored run. Only a stored run makes a
+    finding.
+    """
     names = sorted({outage_id(run.system) for run in outages if run.where})
     if len(outages) < 2 or not names:
         return ""
@@ -135,7 +142,7 @@ def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:
 
 
 def _malformed_replies(tally: Tally, counted: str) -> Iterator[Doubt]:
-    """Unlike a check that ran out of time, even one such run shows a defect."""
+    """Yield a doubt if any run had a malformed reply. Even one such run shows a defect."""
     if seeds := [seed for seed, why in tally.undecided.items() if Cause.MALFORMED_REPLY in why.causes]:
         yield Doubt(
             Cause.MALFORMED_REPLY,

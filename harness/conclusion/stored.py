@@ -29,7 +29,7 @@ CONCLUSIONS = "conclusions.jsonl"
 
 
 class _Conclusion(Struct, frozen=True, kw_only=True):
-    """Some fields of `Summary.to_json`, and when the command ended."""
+    """The stored result of a failed command: its counts of runs, its doubts, and when it ended."""
 
     version: Literal[1] = 1
     ended: str
@@ -51,17 +51,20 @@ def record_conclusion(store: Path, verdict: Mapping[str, Any]) -> None:
 
 
 def record_doubt(store: Path, verdict: Verdict) -> None:
-    """Keep the doubt of a single run that failed, if it has one. Raises UsageError as above."""
+    """Store why a failed run would be UNKNOWN even without its violation, if there is a reason.
+
+    Raises UsageError if the store can't be written.
+    """
     if verdict.valid is False and (doubt := doubt_beside_violations(verdict)):
         sentence = f"The run would be UNKNOWN without its violation: {doubt}"
         record_conclusion(store, {"valid": False, "doubts": [sentence]})
 
 
 def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary:
-    """Return the verdict on the commands that have failed `since` a time, given the findings `shown` since.
+    """Judge the commands that have failed `since` a time again, without counting known findings.
 
-    A single run has no other runs that could pass, so a known finding does not fail it, unless it has a doubt
-    of its own.
+    `shown` are the findings that have occurred since then. A command with a single run passes if its finding
+    is known, unless the run would be UNKNOWN even without its violation.
 
     Raises:
         UsageError: the file of conclusions is damaged.

@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 
 class Summary(Struct, frozen=True, kw_only=True):
-    """The verdict on many runs, and one sentence why. The doubts are kept also beside a violation."""
+    """The verdict on many runs, with one sentence as its `reason`.
+
+    `doubts` are the reasons for UNKNOWN. They are kept even if a violation makes the verdict INVALID.
+    """
 
     valid: Valid
     reason: str
@@ -74,12 +77,12 @@ def conclude_runs(
     """Return the verdict on some runs.
 
     Args:
-        tally: their sums.
+        tally: the counts and results of the runs.
         passed: the reason for a pass.
         violated: the reason if a run had a violation.
         bugs: the seeded bugs that the runs should have shown.
-        doubts: those that only this command has.
-        leading: those of its own that explain the common ones, and so come before them.
+        doubts: reasons for UNKNOWN that only this command has.
+        leading: further such reasons, which come first because they explain the others.
         unit: what the command calls a run, such as "trial".
     """
     all_doubts = (*leading, *doubts_about(tally, bugs, unit), *doubts)
@@ -128,13 +131,16 @@ def doubt_beside_violations(verdict: Verdict) -> str:
 
 
 def about_known(runs: int, *, are_further: bool = False) -> str:
-    """Say how many runs failed only for findings that are marked as known, if any did."""
+    """Return a sentence on how many runs failed only for findings that are marked as known, if any did."""
     noun = f"{'further ' * are_further}failed run{'s' * (runs > 1)}"
     return f"Known findings cover {runs:,} {noun}." if runs else ""
 
 
 def about_cleared_outages(tally: Tally) -> str:
-    """Return the sentences that a pass must add about outages whose follow-up passed, each after a space."""
+    """Return sentences for a passing verdict on the runs that had an outage, but passed when repeated.
+
+    Each sentence has a leading space.
+    """
     told = ""
     cleared = [suspicion for suspicion in tally.suspicions.values() if suspicion.state == "cleared"]
     if harsh := [suspicion.run for suspicion in cleared if suspicion.was_calmed]:
@@ -173,7 +179,10 @@ def about_longest_outage(runs: Iterable[RunResult | None]) -> str:
 
 
 def unrepeated_crash(tally: Tally) -> str:
-    """Tell of the first crash that did not come back, or return "". It has no run that could be kept."""
+    """Return a sentence on the first crash that did not recur when its run was repeated, or "".
+
+    No run is stored for such a crash.
+    """
     if not tally.crashes:
         return ""
     seed = min(tally.crashes)

@@ -38,14 +38,14 @@ def has_outage(run: RunResult) -> bool:
 
 @dataclass
 class Suspicion:
-    """A run with an outage, and its follow-ups so far."""
+    """A run with an unproved outage, and the longer repeats (`follow_ups`) that should prove or clear it."""
 
     run: RunResult
     follow_ups: list[RunResult] = field(default_factory=list)
 
     @property
     def state(self) -> Literal["violation", "cleared", "open"]:
-        """What has become of it."""
+        """Whether a repeat of the run has proved its outage, has cleared it, or neither."""
         if any(OUTAGE_KINDS.intersection(follow_up.kinds) for follow_up in self.follow_ups):
             return "violation"
         return "cleared" if any(map(self._is_cleared_by, self.follow_ups)) else "open"
@@ -57,27 +57,33 @@ class Suspicion:
 
     @property
     def unexplained(self) -> list[RunResult]:
-        """Those of its runs whose outage is not put down to the machine or to the test."""
+        """The run and its repeats that had an outage which neither the machine nor the test explains."""
         outages = filter(has_outage, (self.run, *self.follow_ups))
         return [run for run in outages if EXPLANATIONS.isdisjoint(run.causes) and not run.was_overloaded]
 
     @property
     def markable(self) -> list[RunResult]:
-        """Those of the `unexplained` that can be known findings. A cluster that never came up can't."""
+        """The runs with an unexplained outage that a user can mark as a known finding.
+
+        A run whose cluster never came up can't be marked.
+        """
         return [run for run in self.unexplained if Cause.NEVER_CAME_UP not in run.causes]
 
     @property
     def had_less_load(self) -> bool:
-        """Whether it was repeated under less load, so that its own load was never seen to be served."""
+        """Whether the run was repeated at a lower rate of operations, so its own rate was never served."""
         return any(0 < follow_up.rate < self.run.rate for follow_up in self.follow_ups)
 
     @property
     def was_calmed(self) -> bool:
-        """Whether it was a harsh case, which was in the end repeated with the usual settings."""
+        """Whether the run's settings may overload even a correct system, and a repeat had the usual ones."""
         return self.run.is_harsh and not all(follow_up.is_harsh for follow_up in self.follow_ups)
 
     def _is_cleared_by(self, follow_up: RunResult) -> bool:
-        """A follow-up may be undecided as the run itself was, for example by a trigger that never fires."""
+        """Return whether a repeat of the run clears its outage, by having none.
+
+        The repeat may be undecided for the same causes as the run, such as a trigger that never fires.
+        """
         if follow_up.verdict == "invalid":
             return not has_outage(follow_up) and "CRASH" not in follow_up.kinds
         if follow_up.verdict != "unknown":

@@ -22,7 +22,7 @@ OUTSIDE_THE_SYSTEM = frozenset({Cause.TESTED_TOO_LITTLE, Cause.NOT_DECIDED})
 
 
 class Undecided(NamedTuple):
-    """Why a run decided nothing: for the reader, and as values of `Cause`."""
+    """Why a run's verdict is unknown: as a sentence, and as values of `Cause`."""
 
     reason: str
     causes: tuple[str, ...]
@@ -47,7 +47,10 @@ def by_reason(undecided: Mapping[int, Undecided]) -> list[list[int]]:
 
 @dataclass(kw_only=True)
 class Tally:
-    """The sums over some runs. Runs are told apart by their seeds."""
+    """The counts and results of a set of runs, from which their joint verdict is made.
+
+    Runs are told apart by their seeds.
+    """
 
     runs: int = 0
     valid_runs: int = 0
@@ -115,7 +118,7 @@ class Tally:
 
     @property
     def unexplained_outages(self) -> list[RunResult]:
-        """The runs with an outage that nothing explains, although a follow-up has passed."""
+        """The runs with an outage that nothing explains, and that did not recur in a longer repeat."""
         cleared = (suspicion for suspicion in self.suspicions.values() if suspicion.state == "cleared")
         return [
             run for suspicion in cleared if not self.is_excused(suspicion) for run in suspicion.unexplained
@@ -123,7 +126,10 @@ class Tally:
 
     @property
     def markable_outages(self) -> list[RunResult]:
-        """The runs with an outage that is not proved and that nothing explains, known or not."""
+        """The runs with an unproved and unexplained outage, which a user can mark as a known finding.
+
+        Those that are marked already are included.
+        """
         unproved = (suspicion for suspicion in self.suspicions.values() if suspicion.state != "violation")
         return [run for suspicion in unproved for run in suspicion.markable]
 

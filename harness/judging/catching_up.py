@@ -169,7 +169,7 @@ def _standstills(
     most_received = 0  # the bytes of a snapshot, since its last position and the last fault
 
     def standstills_until(time: int) -> Iterator[Standstill]:
-        """Yield the long, undisturbed spans between the node's last progress and `time`."""
+        """Yield the long spans without faults in which the node made no progress, up to `time`."""
         for calm_start, calm_end in calm:
             start = max(calm_start, last_headway)
             end = min(calm_end, time)

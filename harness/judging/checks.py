@@ -69,10 +69,11 @@ class RecordedRun:
 
     @property
     def excused_reach(self) -> Sequence[Reach]:
-        """`reach`, with all members counted as silent while the network or the disks are slow or lossy.
+        """The timeline of silent nodes and impaired links, changed so that a slow network excuses lateness.
 
-        If the network is slow until 5 s, all members are silent from 0 s, and a new entry at 5 s restores the
-        true state. Every change keeps its entry, since a property may ask what began within some span.
+        All members count as silent while the network or the disks are slow or lossy. If that lasts until 5 s,
+        all members are silent from 0 s, and a new entry at 5 s restores the true state. Every change keeps
+        its entry, since a property may ask what began within some span.
         """
         if self.quick:
             return self.reach

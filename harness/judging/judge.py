@@ -385,7 +385,10 @@ def _void_violation(result: CheckResult, edited: str) -> CheckResult:
 
 
 def _with_logs(result: CheckResult, directory: RunDirectory, outcome: Outcome) -> CheckResult:
-    """Add to each violation that consists of clients' errors what the nodes logged when the errors began."""
+    """Add the nodes' log lines to each violation whose evidence is the errors that clients got.
+
+    The lines are from the time at which those errors began.
+    """
     violations = []
     for violation in result.violations:
         evidence = dict(violation.evidence)

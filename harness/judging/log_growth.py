@@ -72,7 +72,7 @@ def _excess(note: NodeNote) -> int:
 
 
 def _sizes(note: NodeNote) -> tuple[int, int] | None:
-    """Return the bytes of a log and of its node's state, if the note has them."""
+    """Return the sizes in bytes of a node's log and of its state, or None if the note lacks either."""
     log_bytes = note.fields.get("bytes")
     state_bytes = note.fields.get("state_bytes")
     return (log_bytes, state_bytes) if type(log_bytes) is int and type(state_bytes) is int else None

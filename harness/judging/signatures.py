@@ -218,7 +218,7 @@ def _time_seen(evidence: Mapping[str, Any], history: History) -> int | None:
 
 
 def _shows_its_end(evidence: Mapping[str, Any]) -> bool:
-    """Return whether the evidence shows when the violation was complete.
+    """Return whether a violation's evidence shows by what time the whole violation had happened.
 
     Errors show only when an outage began. Notes may cite only a start, such as the submission of a lost job.
     """

@@ -29,7 +29,10 @@ if TYPE_CHECKING:
 
 
 class _PrefixMaximum:
-    """Holds pairs of a position and a value, and finds the greatest value before a given position."""
+    """Holds some (time, value) pairs, and finds the greatest value of those before a given time.
+
+    A time is a position in the history.
+    """
 
     def __init__(self, pairs: list[tuple[float, float]]) -> None:
         pairs = sorted(pairs)
@@ -37,12 +40,16 @@ class _PrefixMaximum:
         self._maxima = list(accumulate((value for _, value in pairs), max, initial=-1.0))
 
     def before(self, position: float) -> float:
-        """Return the greatest value among the pairs before a position, or -1 if there is none."""
+        """Return the greatest value that is stored for a time before `position`, or -1 if there is none."""
         return self._maxima[bisect_left(self._positions, position)]
 
 
 def stale_reads(history: History) -> Iterator[Operation]:
-    """Yield each read for which a whole write lies between it and every write that it can have seen."""
+    """Yield each read that returned a value which had certainly been overwritten before the read began.
+
+    That is so if another write began after each possible write of that value had ended, and ended before the
+    read began.
+    """
     if "append" in history.functions:
         return  # a read then returns the result of many writes
     # The pairs are (end, begin) by key, and (begin, end) by key and value.
