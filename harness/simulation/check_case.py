@@ -34,10 +34,11 @@ POOLED_SANITY_CHECKS = ("operations-completed", "requests-answered")
 
 @dataclass(frozen=True)
 class Assessment:
-    """The checks of a simulated run.
+    """The results of checking one simulated run.
 
-    One short run can't meet the sanity checks, so those on how much was tested are pooled over all runs of a
-    search (`conclusion/doubts.py`). A failed one on service counts as an unproved `outage`.
+    One short run tests too little to meet the sanity checks, so those on how much was tested are pooled over
+    all runs of a search (`conclusion/doubts.py`). If a sanity check on whether the system served has failed,
+    the run has an unproved `outage`.
     """
 
     checks: Sequence[CheckResult]
@@ -102,7 +103,7 @@ class Assessment:
         return self.fingerprint(system).id
 
     def fingerprint(self, system: str) -> Fingerprint:
-        """Return the fingerprint of the run, which is `NOTHING` if there is no violation."""
+        """Return what identifies the run's bug from run to run, or `NOTHING` if there is no violation."""
         violations = [violation.to_json() for violation in self.violations]
         return fingerprint(system, violations) if violations else NOTHING
 

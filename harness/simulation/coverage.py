@@ -171,7 +171,11 @@ class _Period(NamedTuple):
 
 
 class Meter:
-    """Measures the coverage of one run. Simulate `classes`, and pass nemesis journal lines to `said`."""
+    """Measures which of the nodes' methods, notes and milestones one run reaches, and under which faults.
+
+    The caller simulates the node classes in `classes`, which count their calls, and passes each line of the
+    nemesis's journal to `said`.
+    """
 
     def __init__(self, classes: Mapping[str, type[BaseNode]], workload: str) -> None:
         self._workload = workload

@@ -433,7 +433,10 @@ class _Responder:
                 return _describe_changes(run, [Place(*fields) for fields in arguments[0]])
 
     def _run_for_digests(self) -> dict[str, Any]:
-        """Run the case twice, or once if it has Python programs, whose modules are new in each run."""
+        """Run the case, and return a digest of each trace and the globals that the first run changed.
+
+        The case is run twice, or only once if it has Python programs, whose modules are new in each run.
+        """
         places = changed_by(self._add_trace, self._resolved.classes.values())
         if not has_python_programs(self._resolved.system):
             self._add_trace()

@@ -42,7 +42,7 @@ def changed_by(run: Callable[[], object], classes: Iterable[type[BaseNode]]) -> 
 
 
 def changing_lines(run: Callable[[], object], places: Sequence[Place]) -> dict[Place, str]:
-    """Call `run`, and return the line that first changed each place, as "file.py line 7"."""
+    """Call `run`, and return the source line that first changed each of some globals, as "file.py line 7"."""
     modules = sorted({place.module for place in places})
     files = {getattr(sys.modules[name], "__file__", None) for name in modules}
     fingerprints = {place: _fingerprint(value) for place, value in _global_data(modules) if place in places}
@@ -93,7 +93,10 @@ def _global_data(modules: Iterable[str]) -> Iterator[tuple[Place, Any]]:
 
 
 def _values(module: str, prefix: str, names: Mapping[str, Any]) -> Iterator[tuple[Place, Any]]:
-    """Yield the data among some names: plain values, default arguments, and those of the module's classes."""
+    """Yield each value in a module's or a class's namespace that could hold state, with its place.
+
+    Those are plain values, default arguments of functions, and the same within the module's own classes.
+    """
     for name, value in names.items():
         plain = value.__func__ if isinstance(value, staticmethod | classmethod) else value
         if isfunction(plain):

@@ -161,7 +161,7 @@ def _start_of(facts: Facts, stall: Violation) -> int:
 
 
 def _first_objection(judgement: Judgement, *, has_longer_timeouts_throughout: bool) -> str:
-    """Return a sentence on why a repeat doesn't pass, or "" if it does.
+    """Return a sentence on why a run's repeat with longer client timeouts doesn't pass, or "" if it does.
 
     The rules on outages and on rates of failure would object to the time before the timeouts became longer.
     So their doubts count only if the repeat had longer timeouts throughout.

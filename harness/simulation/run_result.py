@@ -43,7 +43,10 @@ def result_of(resolved: Resolved, outcome: SimulatedOutcome, assessment: Assessm
 
 
 def _requests_of(resolved: Resolved, outcome: SimulatedOutcome) -> dict[str, tuple[int, int]]:
-    """Return the counts of the sanity check `requests-answered`, which a search asks of all runs together."""
+    """Return how often each type of Maelstrom request was sent in a run, and how often it succeeded.
+
+    A search adds these up over all runs, for the sanity check `requests-answered`.
+    """
     if not resolved.uses_maelstrom or "requests-answered" in resolved.system.skipped_gates:
         return {}
     return parts.count_requests(outcome.as_finished(resolved).history, resolved.workload)

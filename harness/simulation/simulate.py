@@ -254,8 +254,9 @@ def _is_checked(case: RunSpec, resolved: Resolved, invariant: type[Invariant]) -
 
 
 def _shows_only_harm(case: RunSpec, resolved: Resolved) -> bool:
-    """Return whether a case has built-in seeded bugs, none of which lists WORD among its `verdicts`.
+    """Return whether a case's seeded bugs are meant to be found by harm to clients, not by an invariant.
 
+    That is so for built-in bugs, if none lists WORD, the code of a broken invariant, among its `verdicts`.
     Such a bug is there to show a lost write or the like. A broken invariant would end each search before
     that.
     """
