@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 
 class AskingAround(Generator):
-    """The operations of another generator, which is told what keeps failing. It changes in place.
+    """Wraps a generator, and has it send a kind of operation that keeps failing to each node in turn.
 
     Thread i is a client of node i mod `nodes`. A node is asked for a kind at most once in `interval`
-    nanoseconds.
+    nanoseconds. Unlike most generators, this one changes in place.
     """
 
     def __init__(self, inner: Liftable, nodes: int, interval: int) -> None:
@@ -62,10 +62,10 @@ class AskingAround(Generator):
 
 
 def with_asking_around(operations: Liftable, spec: RunSpec, resolved: Resolved) -> Liftable:
-    """Return the operations of a run's main phase.
+    """Wrap a run's operations so that a kind which keeps failing is tried at each node, if that is needed.
 
-    Nodes that redirect their clients need none of this. Nor do adapters, whose clients each have to send
-    every kind (`every_kind.py`).
+    Nodes that redirect their clients don't need it. Nor do adapters, whose clients each have to send every
+    kind (`every_kind.py`).
     """
     system = resolved.system
     nodes = min(spec.concurrency, len(resolved.served(spec)))

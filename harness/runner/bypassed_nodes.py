@@ -41,7 +41,11 @@ NodeAndKind: TypeAlias = tuple[str, str]
 
 
 class BypassedNodes:
-    """Those of one run. It gets each client when that is made, and each attempt when that has ended."""
+    """Finds the nodes whose clients were answered only by other nodes since the last fault.
+
+    Such a node may never have come back, so in time its clients are told to stop moving on to other nodes.
+    This object gets each client when that is made, and each attempt when that has ended.
+    """
 
     def __init__(self, spec: RunSpec, system: type[System]) -> None:
         has_usual_load = spec.operations is None and not (spec.scenario or spec.plan.trials)
@@ -60,7 +64,10 @@ class BypassedNodes:
         """The nodes whose clients insist. All clients share this set."""
 
     def enlist(self, client: Client) -> None:
-        """Let a new client insist when that is due. A client that the user wrote can't."""
+        """Register a new client, so that it can later be told to ask only its own node.
+
+        That is not possible with a client that the user wrote.
+        """
         if isinstance(client, SessionClient):
             client.insists_on = self._insisted_on
         else:
@@ -81,7 +88,7 @@ class BypassedNodes:
                 self._early_bypasses.append(attempt)
 
     def look(self, get_facts: Callable[[], Facts]) -> None:
-        """Tell the clients on which nodes to insist now."""
+        """Update the set of nodes whose clients must stop moving on to other nodes."""
         if not (self._applies and (self._last_bypass or self._noticed)):
             return
         facts = get_facts()
@@ -105,7 +112,10 @@ class BypassedNodes:
         )
 
     def _bypassed(self, facts: Facts) -> list[NodeAndKind]:
-        """Return what has been bypassed since the last fault, unless a fault lets its node refuse."""
+        """Return each node and kind of operation for which only peers have answered since the last fault.
+
+        A node is left out if it is gone, or if a fault's lasting effect allows it to refuse.
+        """
         quiet = facts.after_faults
         if quiet is None or not (self._kinds and must_serve(facts)):
             return []

@@ -51,7 +51,10 @@ if TYPE_CHECKING:
 
 @dataclass
 class SteppedNodes:
-    """Nodes in our runtime, which steps them. It can also be around a library or a program."""
+    """Checks a real run and says how to launch its nodes, for nodes that run in splitbrain's own runtime.
+
+    Such a node may also wrap a library or a program. Servers and the like have subclasses.
+    """
 
     resolved: Resolved
     spec: RunSpec
@@ -61,11 +64,13 @@ class SteppedNodes:
         return None
 
     def placement(self, run: str) -> Placement:
-        """Return where the nodes of the run with this name are."""
+        """Return the hosts and addresses at which the nodes of the run with this name are placed."""
         return _placement(self.spec, run, self.addresses())
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
-        """Return the run with its builds named exactly, and the files beside the system that it runs.
+        """Check that the run can work, and return its spec and the files that it runs beside the system's.
+
+        In the returned spec, each build is named exactly.
 
         Raises:
             UsageError: the run can't work, or the user has not allowed what it would run.
@@ -81,7 +86,7 @@ class SteppedNodes:
         return spec, ()
 
     def supplies(self, launches: Mapping[str, Launch]) -> Supplies:
-        """Return what remote hosts need for these launches."""
+        """Return the files and programs that remote hosts need in order to launch these nodes."""
         from ..backends.hosts.supplies import supplies_of_nodes
 
         return supplies_of_nodes(self.resolved.system, self.resolved.classes, launches)
@@ -92,7 +97,7 @@ class SteppedNodes:
         return lambda: ""
 
     def setup(self, placement: Placement) -> Setup:
-        """Return what a cluster at that place runs."""
+        """Return what a cluster needs to start the nodes: their code, their settings and the seeded bugs."""
         from ..backends.process_cluster import stepped
 
         del placement
@@ -114,10 +119,10 @@ class SteppedNodes:
 
 
 def with_roles(system: Any, settings: Sequence[str], on: str | None) -> tuple[type[System], dict[str, Any]]:
-    """Return a system with all its roles, and the settings that fix them. `settings` are as typed.
+    """Return a system with all its roles of nodes, and the settings that determine those roles.
 
-    Only those of a compose project or a running system are not known yet. Raises UsageError if it can't be
-    read or built.
+    Most systems declare their roles. Those of a compose project or a running system are found out here.
+    `settings` are as the user typed them. Raises UsageError if the project or system can't be read or built.
     """
     typed = {name: text for name, _, text in (word.partition("=") for word in settings)}
     source = source_of_roles(system, typed)

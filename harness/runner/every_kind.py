@@ -29,7 +29,7 @@ would cover up what the fault has lost. It is less than the slack of a plan's lo
 
 @dataclass
 class _Lack:
-    """A kind of operation that has not succeeded since the last change. Times are nanoseconds."""
+    """A kind of operation that has not succeeded since a fault last began or ended. Times are nanoseconds."""
 
     sent: int | None = None
     asked: int = 0
@@ -37,10 +37,11 @@ class _Lack:
 
 
 class EveryKind(Generator):
-    """The operations of another generator, which is told what is lacking. It changes in place.
+    """Wraps a generator, and asks it for each kind of operation that has not succeeded since faults changed.
 
     Thread i belongs to group i mod `groups`, and each group has to send each of the `functions`.
-    `last_change` returns when a fault last began or ended, or None before the first.
+    `last_change` returns when a fault last began or ended, or None before the first. Unlike most generators,
+    this one changes in place.
     """
 
     def __init__(
@@ -99,7 +100,10 @@ class EveryKind(Generator):
 def with_every_kind(
     operations: Liftable, spec: RunSpec, resolved: Resolved, last_change: Callable[[], int | None]
 ) -> Liftable:
-    """Return the operations of a run's main phase. The faults of a dense plan are judged only as a whole."""
+    """Wrap a run's operations so that each kind is sent during and after each fault, if that is needed.
+
+    A dense plan, with many overlapping faults, doesn't need it: its faults are judged only as a whole.
+    """
     functions = resolved.workload.functions
     if not (spec.mix and spec.mix.every_kind) or spec.plan.dense or len(functions) < 2:
         return operations

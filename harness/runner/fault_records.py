@@ -28,7 +28,10 @@ RECENT_FAULTS = 32
 
 
 class FaultRecords:
-    """Follows the status of a nemesis. The record of a fault that is over is made only once."""
+    """Makes the judge's records of a run's faults from the nemesis's status, while the run goes on.
+
+    The record of a fault that is over is made only once.
+    """
 
     def __init__(self, status: PlanStatus) -> None:
         self._status = status
@@ -42,13 +45,16 @@ class FaultRecords:
         return [*self._past, *self._current()]
 
     def recent(self) -> list[FaultRecord]:
-        """Return the same, with one record in place of the earlier ones."""
+        """Return the records of the latest faults, after one record that stands for all earlier faults."""
         self._catch_up()
         earlier = [] if self._earlier is None else [self._earlier]
         return [*earlier, *self._past[-RECENT_FAULTS:], *self._current()]
 
     def recent_incarnations(self, nodes: Mapping[str, NodeRecord]) -> Mapping[str, NodeRecord]:
-        """Return the nodes without the processes that came and went during the earlier faults."""
+        """Return the nodes' records, without the processes that began and ended before the latest faults.
+
+        The processes from before the first fault are kept.
+        """
         self._catch_up()
         if self._earlier is None:
             return nodes
@@ -64,10 +70,10 @@ class FaultRecords:
         return recent
 
     def exits_settled_until(self) -> int:
-        """Return the time before which exits need no further look while the run goes on.
+        """Return the time before which nodes' exits need not be judged again while the run goes on.
 
-        That is the middle of the recent faults. The excuse of an older exit may lie among the earlier ones,
-        so it would be asked again with all faults, at each step.
+        That is the middle of the latest faults, which the judge is shown singly. An earlier fault may excuse
+        an older exit, so that exit would have to be judged with all faults, at each step.
         """
         self._catch_up()
         return -FOREVER if self._earlier is None else self._past[-RECENT_FAULTS // 2].began or 0
@@ -84,7 +90,10 @@ class FaultRecords:
 
 
 def _merged(*faults: FaultRecord) -> FaultRecord:
-    """Return a fault that spans some others. It has the id of the first, by which its injection is found."""
+    """Return one fault record that spans several faults.
+
+    It has the id of the first, by which the time of its injection is found.
+    """
     first = min(faults, key=lambda fault: fault.began or 0)
     nodes = {node for fault in faults for node in chain(fault.nodes, *fault.impaired)}
     return FaultRecord(

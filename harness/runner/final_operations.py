@@ -35,7 +35,7 @@ MIN_FINAL_LIMIT_SECONDS = 600.0
 
 
 class FinalOperations:
-    """Those of one run."""
+    """Sends a run's last operations: the workload's final ones, and then a read-back of its keys."""
 
     def __init__(self, run: OngoingRun, waits: Waits) -> None:
         self._run = run
@@ -45,7 +45,7 @@ class FinalOperations:
 
     @property
     def has_read(self) -> bool:
-        """Whether they read at once, so that replicas must have caught up before them."""
+        """Whether the final operations begin with a read, so that replicas must have caught up before."""
         return self._operations is not None
 
     def send(self, confined: Callable[[Liftable], Liftable] = lambda operations: operations) -> None:
@@ -67,11 +67,11 @@ class FinalOperations:
         self._send_own(confined(final))
 
     def _send_own(self, operations: Liftable) -> None:
-        """Run the workload's operations. They have time limits of their own, so they wait for nothing."""
+        """Send the workload's final operations. They have time limits, so no idle time is skipped."""
         self._send_final(operations, None)
 
     def _time_limit(self, facts: Facts) -> int:
-        """Return for how long final operations may go on, counted from the horizon."""
+        """Return for how long final operations may go on, once the extra time of `--skip-idle` is over."""
         return round(max(MIN_FINAL_LIMIT_SECONDS, 2 * self._run.spec.plan.duration) * SECOND) + facts.recovery
 
     def _final_operations(self) -> Liftable:
@@ -81,7 +81,8 @@ class FinalOperations:
     def _send_final(self, operations: Liftable, waiting_since: Callable[[], int] | None) -> None:
         """Run final operations while they bring new results, and record why they were cut short, if so.
 
-        `waiting_since` is that of `Waits.for_final`.
+        If the operations only wait for the system, `waiting_since` returns since when (see
+        `Waits.for_final`).
         """
         if self._run.is_over():
             return

@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class FreshClients:
-    """Watches the run that a `recorder` records."""
+    """Times out requests that a fault may have lost, so that new clients see whether the system is back."""
 
     def __init__(self, spec: RunSpec, resolved: Resolved, recorder: FactRecorder) -> None:
         system = resolved.system
@@ -55,7 +55,7 @@ class FreshClients:
         return both
 
     def look(self, now: int, interpreter: Interpreter, status: PlanStatus) -> None:
-        """Let operations time out, if that is due."""
+        """Time out the waiting operations early, if half the time to recover has passed without a success."""
         # Clients with a shorter timeout ask anew by themselves.
         if 2 * interpreter.timeout > self._recovery:
             self._long_waits_until = max(self._long_waits_until, now + interpreter.timeout)
@@ -79,6 +79,10 @@ class FreshClients:
                 interpreter.time_out(operation, now)
 
     def _is_service_claimed(self, now: int, status: PlanStatus) -> bool:
-        """Return whether asking anew can show anything. It turns certain failures into unknown outcomes."""
+        """Return whether the system claims to serve under the faults that are on now.
+
+        Otherwise, timing requests out early shows nothing, and only turns certain failures into unknown
+        outcomes.
+        """
         facts = self._recorder.facts(now, [fault.record() for fault in status.current], {}, Ending())
         return timeline_of(facts)[-1].is_claimed

@@ -18,15 +18,15 @@ if TYPE_CHECKING:
 
 
 class JobDrain(FinalOperations):
-    """The final operations of such a run."""
+    """The final operations of a workload with background jobs: a drain, which waits for the jobs to end."""
 
     @property
     def has_read(self) -> bool:
-        """A drain takes its time, so the recovery need not wait for replicas."""
+        """False: waiting for the jobs takes time anyway, so replicas need not have caught up before."""
         return False
 
     def _send_own(self, operations: Liftable) -> None:
-        """Run the drain, which waits for the system from its start."""
+        """Send the operations that wait for the jobs to end. All of their time counts as waiting."""
         self._send_final(operations, (lambda: 0) if self._run.facts().job_timeout else None)
 
     def _time_limit(self, facts: Facts) -> int:

@@ -46,7 +46,10 @@ if TYPE_CHECKING:
 
 @dataclass
 class KeyRounds:
-    """The rounds of one run."""
+    """Reads and writes the keys at the end of a run, to find any key that a fault has damaged.
+
+    Each round performs one kind of operation on the keys, through each node.
+    """
 
     _phases: Phases
     _recorder: FactRecorder
@@ -72,7 +75,7 @@ class KeyRounds:
         return [key for key in keys if self._workload.read_back(key, self._options)]
 
     def run(self, keys: list[Any]) -> int:
-        """Run all rounds, and return how many keys were to be read."""
+        """Read all keys, then write some of them, and return how many keys were to be read."""
         workload = self._workload
         options = self._options
         self._visit(keys, lambda key: workload.read_back(key, options), reads=True)
@@ -82,7 +85,7 @@ class KeyRounds:
         return len(keys)
 
     def _write_back(self, keys: list[Any]) -> int:
-        """Write the keys, and then change them in each other way that has worked. Count the new keys."""
+        """Write the keys, change them in each other way that has worked, and return how many keys are new."""
         # Each write takes the next of these numbers, from which the workload makes its value.
         numbers = count(FIRST_PROBE)
         attempts = self._recorder.attempts
@@ -189,7 +192,7 @@ def _has_only_failed(facts: Facts, kind: str) -> bool:
 
 
 def keys_to_change(keys: list[Any], attempts: Iterable[Attempt], most: int) -> list[Any]:
-    """Return every n-th key, so that these are no more than `most`, and also all that may be broken."""
+    """Return an even sample of at most `most` keys, and also each key whose last attempt has failed."""
     if len(keys) <= most:
         return keys
     suspects = suspect_keys(attempts)

@@ -20,7 +20,10 @@ SLACK_SECONDS = 3.0
 
 
 def lengthened(plan: Plan, ids: Collection[str], seconds: float) -> Plan:
-    """Return a plan in which some faults are on together for so long, while no other begins or ends."""
+    """Return the plan, stretched so that the faults with these `ids` are on together for `seconds`.
+
+    No other fault begins or ends in that time.
+    """
     chosen = [fault for fault in plan.faults if fault.id in ids and not (fault.when and fault.when.until)]
     if not chosen:
         return plan

@@ -109,7 +109,7 @@ class OngoingRun:
             self.machine.measure(now)
 
     def look(self, now: int) -> bool:
-        """Look for exits, and for nodes that are late or bypassed. Return whether to stop the run."""
+        """Check the nodes for exits and for being late to serve, and return whether to stop the run."""
         if now < self._next_watch or self.stopped:
             return bool(self.stopped)
         self._next_watch = now + WATCH_INTERVAL

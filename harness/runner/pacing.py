@@ -54,7 +54,10 @@ def delayed(fault: PlannedFault, seconds: float) -> PlannedFault:
 
 
 class Pacer:
-    """The slots of one run. `roles` has the role of each node. Arguments are nanoseconds since it began."""
+    """Hands a plan's faults to the nemesis one slot at a time. A slot is a group of overlapping faults.
+
+    `roles` has the role of each node. Times in arguments are nanoseconds since the run began.
+    """
 
     def __init__(self, plan: Plan, nemesis: Nemesis, roles: Mapping[str, str]) -> None:
         self._plan = plan
@@ -78,11 +81,11 @@ class Pacer:
 
     @property
     def kinds_left_out(self) -> tuple[str, ...]:
-        """The kinds of planned faults of which none was handed over."""
+        """The kinds of faults that the plan has, but of which the nemesis has been given none."""
         return tuple(sorted(self._new_kinds))
 
     def begin_slot(self, now: int) -> bool:
-        """Give the nemesis the next slot, and return whether there was one."""
+        """Give the nemesis the next group of overlapping faults, and return whether there was one."""
         if not self.has_more(now):
             return False
         slot = self._slots.popleft()
@@ -101,7 +104,7 @@ class Pacer:
         return True
 
     def is_slot_over(self, now: int) -> bool:
-        """Return whether the current slot has ended, or may be ended."""
+        """Return whether the current group of overlapping faults has ended, or may be ended."""
         if not self._is_paced:
             return now >= self.end
         if self._nemesis.status.is_done or (self._may_be_cut and not self._fits(now, 0.0)):
@@ -111,7 +114,7 @@ class Pacer:
         return now >= (due + self._delay) * SECOND and self._nemesis.status.is_idle
 
     def has_more(self, now: int) -> bool:
-        """Return whether a slot is left, after dropping those for which it is too late."""
+        """Return whether a group of faults is left, after dropping those that exceed the time limit."""
         while self._slot and self._slots and not self._is_wanted(self._slots[0], now):
             self._slots.popleft()
         return bool(self._slots)

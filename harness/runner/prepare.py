@@ -238,7 +238,9 @@ def _build_and_validate(resolved: Resolved, spec: RunSpec) -> str:
                 ) from error
     known = getattr(system.client, "functions", ())
     unknown = [
-        each for each in (*workload.functions, *workload.other_functions) if known and each not in known
+        function
+        for function in (*workload.functions, *workload.other_functions)
+        if known and function not in known
     ]
     if unknown:
         raise UsageError(
@@ -283,7 +285,9 @@ def find_properties(names: Sequence[str]) -> tuple[str, ...]:
         name: None if name in CONSISTENCY else registry.find("promises", name, others=LINEARIZABLE)
         for name in names
     }
-    return tuple(each.reference if each is not None and each.file else name for name, each in found.items())
+    return tuple(
+        entry.reference if entry is not None and entry.file else name for name, entry in found.items()
+    )
 
 
 def _workload(system: type[System], asked: str | None) -> str:
@@ -312,7 +316,7 @@ def _blaming_faults(faults: Mapping[str, Fault]) -> Iterator[None]:
 
 
 def _first(*values: Any) -> Any:
-    """Return the first value that is given: the caller's, the bug's, the usual one."""
+    """Return the first value that is not None, such as the user's, a seeded bug's or else the default."""
     return next(value for value in values if value is not None)
 
 
@@ -337,7 +341,7 @@ def _bug(system: type[System], name: str) -> Bug:
     try:
         return find_bug(system, name)
     except ValueError as error:
-        owners = [each for each in registry.names("systems") if _has_bug(each, name)]
+        owners = [owner for owner in registry.names("systems") if _has_bug(owner, name)]
         hint = f" {' and '.join(owners)} {'has' if len(owners) == 1 else 'have'} {name!r}." if owners else ""
         raise UsageError(f"{error}{hint}") from error
 
@@ -376,7 +380,7 @@ def implied_faults(settings: Mapping[str, Any]) -> tuple[str, ...]:
 
 def _named(system: type[System], names: Sequence[str], beside: type | None = None) -> dict[str, Fault]:
     found = {name: find_fault(system, name, beside=beside) for name in names}
-    return {each.reference if each.file else name: each.make() for name, each in found.items()}
+    return {entry.reference if entry.file else name: entry.make() for name, entry in found.items()}
 
 
 def _possible(fault: Fault, system: type[System], on: str, nodes: int) -> bool:
@@ -508,12 +512,15 @@ def _plan_path(system: type[System], name: str) -> Path:
             "--plan."
         )
     # An inherited bug has its plan beside the base class.
-    paths = [Path(source_of(each)).parent / "plans" / bug.plan for each in system.__mro__]
+    paths = [Path(source_of(base)).parent / "plans" / bug.plan for base in system.__mro__]
     return next((path for path in paths if path.is_file()), paths[0])
 
 
 def _options_for(workload: str, system: type[System], options: Mapping[str, Any]) -> Mapping[str, Any]:
-    """Return a workload's options, of those that a system gives for all its workloads or for each by name."""
+    """Return the options that a system sets for one workload.
+
+    `options` either apply to all the system's workloads, or are grouped by the workload's name.
+    """
     # A subclass may narrow `workloads`, and still inherit the options of the others.
     known = {name for base in system.__mro__ for name in getattr(base, "workloads", ())}
     by_name = options and all(name in known and isinstance(values, dict) for name, values in options.items())

@@ -31,7 +31,7 @@ MAX_FAILING_KEYS = 5
 
 @dataclass
 class Round:
-    """One visit to every key. All clients share it."""
+    """The state that all clients share while they perform one operation on every key, at the end of a run."""
 
     operation: Callable[[Any], Mapping[str, Any]]
     control: Any
@@ -50,7 +50,7 @@ class Round:
     """The keys that some client was refused or never got to, by their `repr`."""
 
     def take_given_up(self) -> list[Any]:
-        """Return those keys, and forget them."""
+        """Return the keys that some client was refused or never got to, and forget them."""
         keys, self.given_up = list(self.given_up.values()), {}
         return keys
 
@@ -60,7 +60,7 @@ class Round:
 
 
 class Visitor:
-    """One client's part of a round."""
+    """One client's work at the end of a run: it performs one operation on each of its keys, with retries."""
 
     def __init__(self, visits: Round) -> None:
         self._round = visits
@@ -153,9 +153,10 @@ class Scripts(Generator):
 def visit_keys(
     keys: Sequence[Any], visits: Round, *, concurrency: int, nodes: int, new_keys: Sequence[Any] = ()
 ) -> Scripts:
-    """Return the generator. Thread i uses node i mod n, whose threads share the keys among them.
+    """Return a generator that performs one operation on every key, through each node.
 
-    The first thread of each node begins with another one of the `new_keys`, so that each node creates one.
+    Thread i uses node i mod `nodes`, and the threads of a node share the keys among them. The first thread of
+    each node begins with another one of the `new_keys`, so that each node creates one.
     """
 
     def script(thread: int) -> Script[None]:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class RealScenarioDriver(ScenarioDriver):
-    """Drives one such run."""
+    """Drives a scenario, a run whose steps a test gives, on real processes."""
 
     def __init__(self, stage: Stage, waits: Waits, director: Director) -> None:
         super().__init__(stage.run, waits, stage.lines)
@@ -26,7 +26,7 @@ class RealScenarioDriver(ScenarioDriver):
         self._director = director
 
     def drive(self) -> Ending:
-        """Take the steps, let the open operations end under the faults, heal, and carry out the closing."""
+        """Take the test's steps, let open operations end, end the faults, and send the final operations."""
         run = self.run
         run.record(warm=0)
         self._director.direct(self._stage)

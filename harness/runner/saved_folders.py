@@ -60,7 +60,11 @@ def write_starts(directory: RunDirectory, launches: Mapping[str, Launch]) -> Non
 
 
 def keep_what_matters(directory: RunDirectory, verdict: Verdict) -> None:
-    """Delete the saved folders that the verdict doesn't name, and all starts unless the run failed."""
+    """Delete what a run saved for debugging its servers, unless the verdict needs it.
+
+    A copy of a data folder is kept only if the verdict names it. The record of how each server was started is
+    kept only if the run failed.
+    """
     folders = (verdict.context or {}).get("strike", {}).get("folders", {})
     named = {directory.path / path for path in folders.values()}
     for folder in directory.nodes.glob(f"*/{STRUCK}"):

@@ -19,9 +19,10 @@ if TYPE_CHECKING:
 
 
 class ScenarioClients:
-    """The threads of one scenario. `served` are the nodes that take operations.
+    """Chooses the client thread for each operation that a test sends.
 
-    `known_nodes` is filled as the test goes on. The clients look into it when they are first used.
+    `served` are the nodes that take operations. `known_nodes` has the nodes that a thread's client may ask.
+    It is filled as the test goes on, and each client reads it when it is first used.
     """
 
     def __init__(
@@ -57,11 +58,14 @@ class ScenarioClients:
         return threads[0]
 
     def free_threads(self, node: str | None) -> list[int]:
-        """Return the idle threads that are tied to a node, or with None the idle ones that are not tied."""
+        """Return the idle threads that ask only `node`, or for None those that may ask any node."""
         return [thread for thread in self._idle_threads(node) if str(thread) not in self._known_nodes]
 
     def _free_threads_knowing(self, nodes: Sequence[str]) -> list[int]:
-        """Return the idle threads that know just these nodes, and then the unused ones of the first node."""
+        """Return the idle threads whose clients can be confined to exactly these nodes.
+
+        Those that already are come first, and then the unused threads of the first node.
+        """
         idle = self._idle_threads(nodes[0])
         knowing = [thread for thread in idle if self._known_nodes.get(str(thread)) == tuple(nodes)]
         return knowing + [thread for thread in idle if thread not in self._used]

@@ -44,7 +44,7 @@ SILENT_PATIENCES = 20
 
 
 class ScenarioDriver(ScriptDriver):
-    """Drives one scenario. `lines` is its history, which is still growing.
+    """Drives a scenario, a run whose steps a test has given. `lines` is its history, which is growing.
 
     `pass_notes_on` tells the workload the notes that it has not heard yet, if they don't reach it at once.
     """
@@ -69,12 +69,12 @@ class ScenarioDriver(ScriptDriver):
         self._threads = threads
 
     def drive(self) -> Ending:
-        """Carry out the steps and the closing."""
+        """Take the test's steps, let the system recover, and then check that it serves and has its data."""
         super().drive()
         return self.close()
 
     def close(self) -> Ending:
-        """Carry out the closing, after the steps and the recovery."""
+        """Send the final reads and writes that follow a test's steps, and return how the run went."""
         run = self.run
         if run.ending.healed is not None and not (run.stopped or run.phases.cut_short):
             self._send_all()
@@ -104,7 +104,7 @@ class ScenarioDriver(ScriptDriver):
             self._send_usual_operations(keys)
 
     def _write_first(self, done: Sequence[gen.Completion]) -> None:
-        """Write through each node before the final operations, and tell them which nodes refuse."""
+        """Write through each node before the final operations, and tell the workload which nodes refuse."""
         run = self.run
         workload = run.workload
         write = partial(first_write, workload, self._options, done, had_faults=run.facts().had_faults)
@@ -134,7 +134,10 @@ class ScenarioDriver(ScriptDriver):
         return _OnlyThreads(gen.lift(operations), self._threads, self._pass_notes_on)
 
     def _write_anew(self, keys: Sequence[Any]) -> None:
-        """Write a new key after faults. A user's workload may have values of another type."""
+        """Write a new key through each node, if the scenario had faults.
+
+        A user's workload is left out, since it may have values of another type.
+        """
         workload = self.run.workload
         if not (keys and self.run.facts().had_faults and is_ours(type(workload))):
             return
@@ -159,7 +162,7 @@ class ScenarioDriver(ScriptDriver):
         self._send(visit_keys(keys, visits, concurrency=len(self._threads), nodes=len(self._nodes)))
 
     def _send_usual_operations(self, keys: Sequence[Any]) -> None:
-        """Send them until one is served, but none on a key of the scenario."""
+        """Send the workload's ordinary operations on keys that the test didn't use, until one is served."""
         run = self.run
         began = run.now()
 
@@ -205,7 +208,7 @@ class ScenarioDriver(ScriptDriver):
 
 @dataclass(frozen=True, slots=True)
 class _OnlyThreads(Wrapper):
-    """Shows `inner` some threads as if there were no others, so that they are numbered from 0."""
+    """Wraps the generator `inner` so that it sees only some client threads, numbered from 0."""
 
     threads: range
     pass_notes_on: Callable[[], object]

@@ -31,7 +31,9 @@ def checked_entry(
     when: Trigger | None,
     is_known_to_fit: bool = False,
 ) -> PlannedFault:
-    """Return the entry of a fault that begins or is armed `at` some second. `counts` numbers the entries.
+    """Return the plan entry for a fault that a test begins, or whose trigger it arms, at the second `at`.
+
+    `counts` has the number of earlier entries of each fault, from which the entry gets its id.
 
     Raises:
         UsageError: there is no such fault, or it does not fit the cluster or the backend.

@@ -44,13 +44,16 @@ def completions(lines: Iterable[Mapping[str, Any]]) -> Iterator[gen.Completion]:
 def final_operations(
     workload: Workload, options: Mapping[str, Any], done: Sequence[gen.Completion], random: Random
 ) -> list[gen.Liftable]:
-    """Return the workload's final operations. Those on one fixed key are repeated for each of the test's."""
+    """Return the workload's final operations, fitted to the keys that a test has used.
+
+    If the workload has one fixed key, its final operations are repeated for each of the test's keys.
+    """
     final = workload.final_generator(options, random)
     if final is None:
         return []
     if not (done and isinstance(workload, ON_ONE_KEY)):
         return [final]
-    keys = _distinct(each.invocation.key for each in done)
+    keys = _distinct(completion.invocation.key for completion in done)
     return [gen.map_operations(partial(_on_key, key), final) for key in keys]
 
 
@@ -63,8 +66,8 @@ def reads_of_keys(
 ) -> dict[str, Mapping[str, Any]]:
     """Return an operation that reads each key, by the key's `repr`, if the workload has one."""
     by_key: dict[str, list[gen.Invocation]] = {}
-    for each in done:
-        by_key.setdefault(repr(each.invocation.key), []).append(each.invocation)
+    for completion in done:
+        by_key.setdefault(repr(completion.invocation.key), []).append(completion.invocation)
     reads = {name: _read(workload, options, operations) for name, operations in by_key.items()}
     return {name: read for name, read in reads.items() if read is not None}
 
@@ -72,7 +75,10 @@ def reads_of_keys(
 def _read(
     workload: Workload, options: Mapping[str, Any], operations: Sequence[gen.Invocation]
 ) -> Mapping[str, Any] | None:
-    """Return the operation that reads all that some operations on one key have named."""
+    """Return an operation that reads back what some operations on one key have touched, or None.
+
+    For transactions, that is each cell that they name. For transfers, it is each account.
+    """
     key = operations[0].key
     values = [operation.value for operation in operations]
     if workload.model == "consensus" and "propose" in workload.functions:

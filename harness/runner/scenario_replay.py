@@ -37,7 +37,7 @@ class _OffCourseError(Exception):
 
 
 class RecordedSteps:
-    """The director (`scenario_stage.py`) of a run that has a `scenario`."""
+    """Replays the recorded steps of a test on real processes, in place of the test itself."""
 
     needs = ()
 
@@ -77,7 +77,7 @@ class RecordedSteps:
         self._wait(lambda: False, due)
 
     def _wait_for_milestone(self, name: str, expected: int) -> int:
-        """Return when a milestone was reached."""
+        """Wait for an event that a step depends on, such as "operation 3 ended", and return its time."""
         stage = self._stage
         self._insist(lambda: name in stage.milestones(), f"it waited in vain until {name}", expected)
         if name in self._needed and (line := stage.completions[self._needed[name]])["type"] != "ok":
@@ -119,7 +119,7 @@ class RecordedSteps:
             self._insist(lambda: not self._stage.is_arming, f"the trigger of {step.id} could not be set")
 
     def _follow_leader(self, step: LeaderStep) -> None:
-        """Wait for a leader as the test did, and give it the part of the one that the test has found."""
+        """Wait for a leader as the test did. If another node leads this time, swap the two in later steps."""
         groups = {member.name: (member.role, member.group) for member in self._spec.members}
         alike = [node for node in step.among if groups[node] == groups[step.found]]
 
@@ -132,17 +132,20 @@ class RecordedSteps:
         self._parts[step.found], self._parts[other] = self._parts[other], self._parts[step.found]
 
     def _renamed(self, value: Any) -> Any:
-        """Return a value in which each node's name is replaced by that of the node that plays its part."""
+        """Return a value with each recorded node's name replaced by that of its stand-in in this replay."""
         if isinstance(value, str):
             return self._parts.get(value, value)
         if isinstance(value, list | tuple):
             return type(value)(map(self._renamed, value))
         if isinstance(value, dict):
-            return {name: self._renamed(each) for name, each in value.items()}
+            return {name: self._renamed(item) for name, item in value.items()}
         return value
 
     def _insist(self, condition: Callable[[], object], otherwise: str, expected: int = 0) -> None:
-        """Wait for a condition, for which the test had to wait for the `expected` time."""
+        """Wait for a condition, and give up the replay with the message `otherwise` if it never holds.
+
+        `expected` is how long the test had to wait for it.
+        """
         run = self._stage.run
         if not condition():
             self._wait(

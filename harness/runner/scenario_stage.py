@@ -35,11 +35,11 @@ OPEN_END = 100_000.0
 
 
 class Director(Protocol):
-    """Gives the steps of a real scenario."""
+    """The source of a scenario's steps on real processes: a running test, or the replay of one."""
 
     @property
     def needs(self) -> Collection[str]:
-        """The capabilities for which the hosts are set up, besides those of the plan."""
+        """What the hosts must be able to do for the steps, beyond what the plan's faults need."""
 
     def direct(self, stage: Stage) -> None:
         """Take all steps, and turn the run's loop meanwhile."""
@@ -49,12 +49,12 @@ class Director(Protocol):
 
 
 def end_of(number: int) -> str:
-    """Return the milestone (`spec/scenario.py`) at which an operation has ended."""
+    """Return the name of the event that an operation has ended, for which a replayed step can wait."""
     return f"operation {number} ended"
 
 
 class KeptLines:
-    """Stands before the journal of a history, and keeps its lines."""
+    """Wraps the journal of a history, and also keeps its lines in memory."""
 
     def __init__(self, journal: Recorder) -> None:
         self.lines: list[Mapping[str, Any]] = []
@@ -67,7 +67,10 @@ class KeptLines:
 
 
 class Stage:
-    """One real run during its steps. `lines` is its history, and `known_nodes` is that of its clients."""
+    """What a test's steps can do to a real cluster, and see of it.
+
+    `lines` is the run's history. `known_nodes` has the nodes that each thread's client may ask.
+    """
 
     def __init__(
         self,
@@ -121,7 +124,10 @@ class Stage:
         return next(line for line in self.lines[first_line:] if line["type"] == "invoke")
 
     def _take_session(self, nodes: Sequence[str]) -> int:
-        """Return a thread of an adapter. Its session stays with one node, so choose the best."""
+        """Return an idle thread for an adapter's operation, on the node that is likeliest to serve it.
+
+        The node has to be chosen here, because an adapter's session stays with one node.
+        """
         leading = {node for leaders in self.nemesis.leading().values() for node in leaders}
         hit = {node for fault in self.nemesis.status.in_phase(*ACTIVE) for node in fault.nodes}
         down = self.nemesis.down()
@@ -146,7 +152,7 @@ class Stage:
         return entry
 
     def end(self, ids: Iterable[str]) -> None:
-        """Begin to end those of some faults that are on."""
+        """Begin to end the faults with these ids. Any that is not on is left alone."""
         now = self.run.now()
         for name in ids:
             if self.nemesis.status.occurrences[name].phase is Phase.ON:
@@ -154,7 +160,10 @@ class Stage:
         self.nemesis.advance(now)
 
     def milestones(self) -> Mapping[str, int]:
-        """Return the milestones so far with their times. New ones are added at the end."""
+        """Return the time of each event so far for which a step can wait, such as "kill-1 began".
+
+        New events are added at the end.
+        """
         for line in self.lines[self._lines_read :]:
             if line["type"] == "invoke":
                 self._open[line["process"]] = self._invoked

@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 class ScriptDriver(Driver):
-    """Drives one such run."""
+    """Drives a run whose operations are listed in advance, as those of a shrunk failure are."""
 
     def drive(self) -> Ending:
         """Inject the faults, and go on until the listed operations and the plan's recovery are over."""

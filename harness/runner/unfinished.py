@@ -30,7 +30,7 @@ POLL_SECONDS = 0.2
 
 def runs_in(folder: Path) -> list[RunDirectory]:
     """Return the runs anywhere below a scratch folder."""
-    return [RunDirectory(each) for each in _folders(folder) if (each / "run.json").is_file()]
+    return [RunDirectory(path) for path in _folders(folder) if (path / "run.json").is_file()]
 
 
 def _folders(top: Path) -> Iterator[Path]:
@@ -41,7 +41,7 @@ def _folders(top: Path) -> Iterator[Path]:
 
 def is_in_use(folder: Path) -> bool:
     """Return whether a process still works in a folder. A run outlives a command that was killed."""
-    return any(RunDirectory(each).is_going_on() for each in _folders(folder))
+    return any(RunDirectory(path).is_going_on() for path in _folders(folder))
 
 
 def await_runs(folder: Path) -> None:
@@ -70,7 +70,10 @@ def verdict_to_keep(run: RunDirectory) -> dict[str, Any] | None:
 
 
 def with_what_was_recorded(verdict: Mapping[str, Any], store: Path) -> Mapping[str, Any]:
-    """Return the verdict of a command with one run. After an error, that run may have a better one."""
+    """Return a command's verdict or, if that is an error, the verdict on what its run had recorded.
+
+    The run's verdict is used only if it has a violation, or if its history can't be checked.
+    """
     if not verdict.get("error"):
         return verdict
     return next(filter(None, map(verdict_to_keep, runs_in(store))), verdict)
@@ -91,7 +94,7 @@ def scratch_store(store: Path, purpose: str) -> Iterator[Path]:
     try:
         with locked(work):
             if is_in_use(work):  # or else this file system has no locks, and others' folders only seem idle
-                for scratch in [each for pattern in SCRATCH for each in store.glob(pattern)]:
+                for scratch in [path for pattern in SCRATCH for path in store.glob(pattern)]:
                     if runs_in(scratch) and not is_in_use(scratch):
                         _take_over(scratch, work, store)
             yield work
@@ -101,7 +104,11 @@ def scratch_store(store: Path, purpose: str) -> Iterator[Path]:
 
 
 def _take_over(abandoned: Path, work: Path, store: Path) -> None:
-    """Empty the folder of a killed command. Two commands that did so at once could delete a failed run."""
+    """Move the failed runs out of a killed command's scratch folder, and delete the rest.
+
+    The folder is first moved into `work`, since two commands that emptied it at once could delete a failed
+    run.
+    """
     try:
         ours = abandoned.rename(work / abandoned.name)
     except (FileNotFoundError, PermissionError):

@@ -43,7 +43,10 @@ def _nothing() -> None:
 
 
 class Waits:
-    """The waits of one run. A `phase` is the name that progress reports show."""
+    """The ways in which a run waits while its loop goes on: for a condition, for the judge or for faults.
+
+    A `phase` is the name that progress reports show.
+    """
 
     def __init__(self, run: OngoingRun) -> None:
         self._run = run
@@ -62,11 +65,11 @@ class Waits:
         return self._ask_judge("main", before_faults)
 
     def for_judge(self, phase: str, question: Callable[[Facts], Next]) -> Next:
-        """Go on until the judge says anything but to wait, and return that."""
+        """Keep the run going while the judge's rule `question` says to wait, and return its last answer."""
         return self._ask_judge(phase, question)
 
     def for_recovery(self, phase: str, question: Callable[[Facts], Next]) -> Next:
-        """Do the same, but also wait for nodes that seem to serve only because their peers answer."""
+        """Wait as `for_judge` does, and also for nodes whose clients were answered only by other nodes."""
 
         def and_for_bypassed_nodes(facts: Facts) -> Next:
             answer = question(facts)
@@ -107,7 +110,7 @@ class Waits:
         return answer
 
     def for_slot(self, pacer: Pacer) -> None:
-        """Go on until the faults of the current slot are over."""
+        """Keep the run going until the current group of overlapping faults is over."""
         self._run_slot(pacer)
 
     def _run_slot(self, pacer: Pacer, meanwhile: Callable[[], object] = _nothing) -> None:
@@ -137,10 +140,13 @@ class Waits:
         interpreter.is_held = False
 
     def for_stragglers(self) -> None:
-        """Wait for members that are behind their peers: here not at all, since their notes come later."""
+        """Do nothing. A simulation overrides this to wait for members that are behind their peers.
+
+        A real run can't, since it gets the nodes' notes only later.
+        """
 
     def before_final(self, send: Send) -> None:
-        """Wait for whatever has to precede the final operations: here nothing. `send` runs operations."""
+        """Do nothing. A subclass may wait here before the final operations, and `send` some of its own."""
 
     def for_final(
         self, operations: Liftable, deadline: Callable[[], int], waiting_since: Callable[[], int] | None
