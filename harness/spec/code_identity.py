@@ -55,7 +55,10 @@ MAX_DIFFERENCES_NAMED = 3
 
 
 class CodeIdentity(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """The digests of each part in the module's heading, by name or by path."""
+    """Digests that identify the code under test: the user's files, their libraries, and what nodes ran.
+
+    The module's docstring describes each field.
+    """
 
     files: Mapping[str, str] = {}
     libraries: Mapping[str, str] = {}
@@ -121,7 +124,10 @@ def identify(
 def add_checkout(
     identity: CodeIdentity, systems: Collection[type], without: Path | None = None
 ) -> CodeIdentity:
-    """Return an identity with the checkouts of its systems, `without` a file such as a campaign's plan."""
+    """Add to a code identity the digests of the Git checkouts in which some systems are defined.
+
+    The file `without`, such as a campaign's plan, is left out.
+    """
     # A built-in canary beside the user's systems doesn't make our own checkout a part of their project.
     of_user = [system for system in systems if not _is_built_in(system)]
     checkouts = {top for system in of_user or systems if (top := checkout_of_class(system))}
@@ -215,7 +221,10 @@ def _code(root: Path) -> list[Path]:
 
 
 def _own_source() -> str:
-    """Leave the compiled kernels out: they hold the folder of their build, or were never built."""
+    """Return a digest of splitbrain's own Python source.
+
+    Compiled modules are left out: they hold the folder of their build, or were never built.
+    """
     package = Path(__file__).parents[1]
     return _combined(digest_of_file(file) for file in code_files(package) if file.suffix == ".py")
 
@@ -253,7 +262,10 @@ def _environments_of(program: ServerProgram) -> Iterator[Path]:
 
 
 def _home_of(system: type) -> Path:
-    """Return the folder from which programs are named, since each checkout of a job may lie elsewhere."""
+    """Return the folder to which the paths of a system's programs are made relative.
+
+    Absolute paths won't do, since each checkout of a CI job may lie elsewhere.
+    """
     if top := checkout_of_class(system):
         return top
     return Path(os.devnull) if _is_built_in(system) else file_of(system).parent
@@ -274,7 +286,7 @@ def _digest_now(path: Path) -> str:
 
 
 def _by_place(programs: Iterable[ProgramDigest]) -> tuple[ProgramDigest, ...]:
-    """Return one program for each place, with a short digest."""
+    """Return one short digest for each kind, path and node among some programs."""
     digests = _by_name((program.place, program.digest) for program in programs)
     return tuple(ProgramDigest(kind, digest, path, node) for (kind, path, node), digest in digests.items())
 

@@ -43,7 +43,10 @@ MAX_CHANGES_NAMED = 3
 
 
 class FoundCode(NamedTuple):
-    """A run whose references lead to files that exist, and a sentence that says to which, if to any."""
+    """A run's spec whose references to the user's code lead to files that exist here.
+
+    `sentence` tells the user which files those are. It may be empty.
+    """
 
     spec: RunSpec
     sentence: str = ""
@@ -78,7 +81,9 @@ def locate_code(
     first = next(iter(named))
     places = _places(first, named[first], directory.resolve(), beside)
     working = (folder for place in places if (folder := _folder_of(place, named[first])))
-    folder = next((each for each in working if _has_code(each, named, code, as_it_was=as_it_was)), None)
+    folder = next(
+        (candidate for candidate in working if _has_code(candidate, named, code, as_it_was=as_it_was)), None
+    )
     if folder is None:
         why = "no working copy is as it was in the run" if as_it_was else "no working copy was found"
         folder = directory.resolve() / CODE
@@ -94,7 +99,7 @@ def locate_code(
 def find_code(
     spec: RunSpec, code: Sequence[SourceFile], directory: Path, *, as_it_was: bool = False
 ) -> RunSpec:
-    """Return the specification of `locate_code`."""
+    """Return a run's spec with its references redirected to files that exist here, as `locate_code` does."""
     return locate_code(spec, code, directory, as_it_was=as_it_was).spec
 
 
@@ -148,7 +153,10 @@ def _redirected(name: str, file: Path) -> str:
 
 
 def _file_of(name: str, code: Sequence[SourceFile], *, even_if_importable: bool = False) -> SourceFile | None:
-    """Return the file of a run that a reference means. A module that can be imported here is left to that."""
+    """Return which of a run's stored source files a reference to a class means, if any.
+
+    The result is None for a module that can be imported here, unless `even_if_importable` is set.
+    """
     place, _ = _split(name)
     if not place or not code or (not is_path(place) and not even_if_importable and _is_importable(place)):
         return None
@@ -158,7 +166,7 @@ def _file_of(name: str, code: Sequence[SourceFile], *, even_if_importable: bool 
     else:
         meant = [place, f"{place.rstrip('/')}/{PACKAGE}"]
     # Only the end of a path is reliable: it may be relative to a folder that the run has left.
-    ends = [_end(each) for each in meant]
+    ends = [_end(path) for path in meant]
     fitting = [file for file in code if any(_ends_alike(end, _end(file.path)) for end in ends)]
     return max(
         fitting,
@@ -189,7 +197,10 @@ def _ends_alike(one: tuple[str, ...], other: tuple[str, ...]) -> bool:
 
 
 def _places(name: str, file: SourceFile, run: Path, beside: Path | None) -> Iterator[Path]:
-    """Yield where the file that a reference means may be, in the order of the list above."""
+    """Yield the paths at which the working copy of a run's source file may be, the best first.
+
+    The module's docstring explains the order.
+    """
     place = _split(name)[0]
     original = Path(file.original)
     here = Path.cwd()
@@ -211,10 +222,10 @@ def _places(name: str, file: SourceFile, run: Path, beside: Path | None) -> Iter
     ours = checkout_of(here)
     if ours is None or checkout_of(original) is None or original.is_relative_to(ours):
         yield original
-    for each in _below((here, *run.parents), _end(file.original)):
-        top = checkout_of(each)
+    for candidate in _below((here, *run.parents), _end(file.original)):
+        top = checkout_of(candidate)
         if top is None or here.is_relative_to(top) or run.is_relative_to(top):
-            yield each
+            yield candidate
 
 
 def _has_code_of(name: str, file: SourceFile, place: Path) -> bool:
@@ -228,7 +239,10 @@ def _below(folders: Sequence[Path], parts: Sequence[str]) -> Iterator[Path]:
 
 
 def _folder_of(place: Path, file: SourceFile) -> Path | None:
-    """Return the folder that corresponds to a run's `code` if a file is at a place, unless that is a copy."""
+    """Return the root folder of the user's code, if one of a run's source files is found at `place`.
+
+    Return None if the path doesn't end like that of the file, or lies in a run's copy of the code.
+    """
     place = Path(os.path.normpath(place))
     parts = PurePosixPath(file.path).parts
     if place.parts[-len(parts) :] != parts or run_with_copy(place):
@@ -239,7 +253,10 @@ def _folder_of(place: Path, file: SourceFile) -> Path | None:
 def _has_code(
     folder: Path, named: Mapping[str, SourceFile], code: Sequence[SourceFile], *, as_it_was: bool
 ) -> bool:
-    """Return whether a folder has a working copy. A fix may have removed a file that no reference names."""
+    """Return whether a folder has the user's working copy of a run's code.
+
+    Not every file has to be there: a fix may have removed one that the run doesn't refer to by name.
+    """
     needed = [file for file in code if (file.program and not file.built) or file in named.values()]
     try:
         if not all((folder / file.path).is_file() for file in needed):
@@ -250,9 +267,9 @@ def _has_code(
         if folder / file.path == Path(file.original) or not file.path.endswith(".py"):
             return True
         # Many projects have a `store.py`.
-        sources = (folder / each.path for each in code if not each.program)
+        sources = (folder / source.path for source in code if not source.program)
         attribute = _split(name)[1].encode()
-        return not attribute or any(each.is_file() and attribute in each.read_bytes() for each in sources)
+        return not attribute or any(path.is_file() and attribute in path.read_bytes() for path in sources)
     except OSError:
         return False  # it may be in another user's home
 
@@ -270,7 +287,7 @@ def _near(name: str, folder: Path) -> str:
     def find(place: str) -> str:
         stated = Path(os.path.normpath(folder.resolve() / place))
         places = (stated, *_below((folder, *folder.parents), _end(place)))
-        return str(next((each for each in places if each.is_file() or (each / PACKAGE).is_file()), stated))
+        return str(next((path for path in places if path.is_file() or (path / PACKAGE).is_file()), stated))
 
     return _with_file(name, find)
 

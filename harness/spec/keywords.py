@@ -67,10 +67,10 @@ def _converted(name: str, value: Any) -> Any:
     if name == "hosts" and _is_file_name(value):
         return tuple(read_hosts(Path(value)))
     if name in LISTS_OF_NAMES:
-        names = [each.strip() for each in value.split(",")] if isinstance(value, str) else value
-        return tuple(map(read_host, names) if name == "hosts" else (each for each in names if each != "none"))
+        names = [item.strip() for item in value.split(",")] if isinstance(value, str) else value
+        return tuple(map(read_host, names) if name == "hosts" else (item for item in names if item != "none"))
     if name in ("nodes", "settings", "workload_options") and isinstance(value, Mapping):
-        pairs = tuple(as_typed({key: each}) for key, each in value.items())
+        pairs = tuple(as_typed({key: item}) for key, item in value.items())
         return ",".join(pairs) if name == "nodes" else pairs
     if name == "workload_options" and isinstance(value, str):
         return (value,)

@@ -62,16 +62,16 @@ def read_sizes(system: type[System], text: str) -> dict[str, int]:
         UsageError: it is neither, several roles could have that size, or they are too many.
     """
     sizes: dict[str, int] = {}
-    for part in filter(None, (each.strip() for each in text.split(","))):
+    for part in filter(None, (piece.strip() for piece in text.split(","))):
         name, equals, number = part.rpartition("=")
         if not number.isdecimal() or (equals and not name):
             raise UsageError(
                 f"--nodes takes a number, or a comma-separated list of ROLE=NUMBER, not {text!r}."
             )
         if not name:
-            free = [each for each, role in system.roles.items() if not role.fixed] or list(system.roles)
+            free = [key for key, role in system.roles.items() if not role.fixed] or list(system.roles)
             if len(free) != 1:
-                example = ",".join(f"{each}={role.count}" for each, role in system.roles.items())
+                example = ",".join(f"{role_name}={role.count}" for role_name, role in system.roles.items())
                 raise UsageError(f"{system.name} has several roles; use --nodes {example}.")
             name = free[0]
         check_limit(NODES, float(number), "ask for fewer with --nodes")
@@ -142,7 +142,10 @@ def _is_of_endpoints(system: type[System], setting: str) -> bool:
 
 def arguments_as_settings(arguments: tuple[str, ...]) -> tuple[str, ...]:
     """Return a program's arguments as a setting. It runs in its own folder, so ./paths are made absolute."""
-    words = [str(Path(each).absolute()) if each.startswith(("./", "../")) else each for each in arguments]
+    words = [
+        str(Path(argument).absolute()) if argument.startswith(("./", "../")) else argument
+        for argument in arguments
+    ]
     return (f"args={json.dumps(words)}",) if words else ()
 
 
@@ -156,8 +159,8 @@ def as_typed(settings: Mapping[str, Any]) -> str:
 
 def _validate_settings(system: type[System], settings: Mapping[str, Any], usual: Sequence[Member]) -> None:
     """Validate settings by building all nodes and calling `serves`: only the system knows their ranges."""
-    members = [each._replace(settings={**each.settings, **settings}) for each in usual]
-    names = [each.name for each in usual]
+    members = [original._replace(settings={**original.settings, **settings}) for original in usual]
+    names = [original.name for original in usual]
     refusal = f"{system.name} can't work with {as_typed(settings)}"
     try:
         if can(system, STEPS):

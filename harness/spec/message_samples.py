@@ -48,11 +48,11 @@ def sample_messages(
     }
     served = system.served_by(members)
     requests = []
-    for each in operations.values():
+    for operation in operations.values():
         client = system.client("hostile", served, served[0], dict(members[0].settings))
-        effects = client.step(Invoke(each.f, each.key, each.value, SECOND), 0)
+        effects = client.step(Invoke(operation.f, operation.key, operation.value, SECOND), 0)
         requests += [dict(effect.body) for effect in effects if isinstance(effect, Send)]
-    names = [each.name for each in members]
+    names = [member.name for member in members]
     messages = [
         {"type": kind, **{name: _value(text, names, random) for name, text in handler.fields.types.items()}}
         for node in dict.fromkeys(classes.values())
@@ -65,15 +65,18 @@ def sample_messages(
 def _administration(
     classes: Mapping[str, type[BaseNode]], members: Sequence[Member], random: Random
 ) -> Iterator[dict[str, Any]]:
-    """Yield administrative requests. If no handler declares the fields, a group is used."""
-    names = [each.name for each in members]
+    """Yield sample administrative requests, such as for a change of members.
+
+    If no handler declares a request's fields, it gets only the field `group`, with a member's group.
+    """
+    names = [member.name for member in members]
     for node in dict.fromkeys(classes.values()):
         served = handlers_of(node)["serve_"]
         for kind in getattr(node, "administration", ()):
-            for each in members:
+            for member in members:
                 fields = served[kind].fields.types if kind in served else {}
                 about = {name: _value(text, names, random) for name, text in fields.items()}
-                yield {"type": kind, **(about or {"group": each.group})}
+                yield {"type": kind, **(about or {"group": member.group})}
 
 
 def _value(text: str, names: Sequence[str], random: Random) -> Any:

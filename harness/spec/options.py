@@ -391,7 +391,7 @@ def with_settings(options: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _words(name: str, value: Any) -> list[str]:
-    """Return an option as `--setting` takes it."""
+    """Convert an option that is short for a setting, such as `--disk`, to the arguments of `--setting`."""
     if name in BY_FAULT:
         pairs = list(map("=".join, value.items()) if isinstance(value, dict) else value)
         if not all(re.match(r"[^\s=]+=", pair) for pair in pairs):
@@ -420,5 +420,5 @@ def run_words(options: RunOptions) -> Iterator[str]:
             value = ",".join(value) or "none"
         elif name == "hosts":
             value = [host.line() for host in value]
-        for each in value if option.repeated else [value]:
-            yield from (flag_of(name), str(each))
+        for item in value if option.repeated else [value]:
+            yield from (flag_of(name), str(item))

@@ -176,9 +176,10 @@ def write_record(directory: RunDirectory, record: RunRecord) -> None:
 
 
 def read_record(directory: RunDirectory, *, as_it_was: bool = False) -> RunRecord:
-    """Read a run's record, with references to the working copy of its code or else to its own (`find_code`).
+    """Read a run's record, and redirect its references to the user's code to files that exist here.
 
-    With `as_it_was`, a working copy that has changed is passed over.
+    Those are the working copy, or else the run's own copy (`find_code`). With `as_it_was`, a working copy
+    that has changed is passed over.
 
     Raises:
         UsageError: it is missing, damaged, edited or of another version. The message names the field.

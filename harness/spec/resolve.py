@@ -119,7 +119,9 @@ def resolve(spec: RunSpec) -> Resolved:
     asked = (spec.consistency, *spec.promises) if spec.consistency else spec.promises
     resolved = resolve_parts(system, spec.bugs, workload, faults, asked, settings=spec.settings)
     if spec.consistency:
-        resolved = replace(resolved, of_history=tuple(each for each in resolved.of_history if each in asked))
+        resolved = replace(
+            resolved, of_history=tuple(level for level in resolved.of_history if level in asked)
+        )
         if not resolved.of_history:
             raise UsageError(
                 f"The workload {workload.name} has no consistency levels; leave out --consistency."

@@ -17,16 +17,22 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class DeclaredRoles:
-    """The roles that a class declares. Those of a compose project or a running system are learnt later."""
+    """Supplies the roles of nodes for a system that declares them in its class.
+
+    Subclasses find out those of a compose project or a running system.
+    """
 
     system: Any
 
     def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:  # noqa: ARG002  for subclasses
-        """Get what the roles are made of, and return the settings that name it. Raises UsageError."""
+        """Return the settings that fix where the roles come from, such as a compose project's ID.
+
+        Declared roles need none. A subclass may raise UsageError.
+        """
         return {}
 
     def complete(self, settings: Mapping[str, Any], roles: Sequence[str] = ()) -> type[System]:  # noqa: ARG002  as above
-        """Return the system with all its roles. `roles` has that of each node of a stored run."""
+        """Return the system with all its roles. For a stored run, `roles` has the role of each node."""
         system: type[System] = self.system
         return system
 

@@ -58,14 +58,14 @@ def copy_code(resolved: Resolved, directory: Path, programs: Sequence[Path] = ()
     """Copy the files of a run's classes, their packages and siblings, and the programs of servers."""
     parts = (*filter(None, [resolved.model]), *resolved.faults.values(), *resolved.promises)
     classes = [resolved.system, *resolved.classes.values(), resolved.workload, *map(type, parts)]
-    files = {Path(source_of(each)).resolve() for each in classes if not is_ours(each)}
+    files = {Path(source_of(loaded_class)).resolve() for loaded_class in classes if not is_ours(loaded_class)}
     roots = sorted({root for file in files if file.is_file() for root in roots_of(file)})
     loaded = {file for root in roots for file in code_files(root)}
     adapter = Path(source_of(resolved.system))
-    kept = {each for each in programs if _may_be_copied(each, adapter)} | _programs_of_nodes(resolved)
+    kept = {file for file in programs if _may_be_copied(file, adapter)} | _programs_of_nodes(resolved)
     if not roots and not (kept and _executable(resolved)):
         return ()
-    base = os.path.commonpath([each.parent for each in (*roots, *kept)])
+    base = os.path.commonpath([kept_path.parent for kept_path in (*roots, *kept)])
     copied = []
     for file in sorted(loaded | kept):
         path = file.relative_to(base)
@@ -92,7 +92,10 @@ def stored_code(directory: Path) -> tuple[SourceFile, ...]:
 
 
 def _with_first_originals(code: Sequence[SourceFile]) -> tuple[SourceFile, ...]:
-    """Where a run was made from another run's copies, name their originals, to find a working copy by."""
+    """Return a run's source files, each with the path in the user's project from which it first came.
+
+    That matters if the run was made from another run's copies. The path is used to find the working copy.
+    """
     runs = {run for file in code if (run := run_with_copy(Path(file.original)))}
     first = {str(run / CODE / file.path): file for run in runs for file in stored_code(run)}
     return tuple(
@@ -104,7 +107,7 @@ def _with_first_originals(code: Sequence[SourceFile]) -> tuple[SourceFile, ...]:
 
 
 def _executable(resolved: Resolved) -> Path | None:
-    """Return the program, if the system was named by the path of one. Its class is then ours."""
+    """Return the path of the user's program, if the system was given as an executable and not as a class."""
     path = getattr(resolved.system, "path", None) if is_ours(resolved.system) else None
     return path if isinstance(path, Path) and not any(map(path.is_relative_to, INSTALLED)) else None
 
@@ -129,25 +132,25 @@ def _may_be_copied(program: Path, adapter: Path) -> bool:
 def changed_code(code: Sequence[SourceFile], directory: Path) -> list[str]:
     """Report the copies that are missing or modified."""
     found = []
-    for each in code:
-        copy = directory / CODE / each.path
+    for file in code:
+        copy = directory / CODE / file.path
         if not copy.is_file():
-            found.append(f"{CODE}/{each.path} is missing")
-        elif digest(copy) != each.sha256:
-            found.append(f"{CODE}/{each.path} was changed after the run")
+            found.append(f"{CODE}/{file.path} is missing")
+        elif digest(copy) != file.sha256:
+            found.append(f"{CODE}/{file.path} was changed after the run")
     return found
 
 
 def changed_modules(spec: RunSpec, code: Sequence[SourceFile]) -> list[str]:
     """Report the modules that changed since the run. Copies never replace a module imported by name."""
-    names = (spec.system, spec.workload, *(each.fault for each in spec.plan.faults))
+    names = (spec.system, spec.workload, *(entry.fault for entry in spec.plan.faults))
     places = [name.rpartition(":")[0] for name in names]
     if not any(place and not is_path(place) for place in places):
         return []
     return [
-        f"{each.original} was changed since the run, and is imported instead of the run's copy"
-        for each in code
-        if os.path.isfile(each.original) and not each.program and _differs(each)  # noqa: PTH113  it never raises
+        f"{file.original} was changed since the run, and is imported instead of the run's copy"
+        for file in code
+        if os.path.isfile(file.original) and not file.program and _differs(file)  # noqa: PTH113  it never raises
     ]
 
 

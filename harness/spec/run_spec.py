@@ -43,7 +43,7 @@ FASTEST = 100_000
 
 
 class Place(NamedTuple):
-    """A member as a run names it; its settings are the system's and the run's."""
+    """A member of the cluster as a run's spec stores it: its name, role and group, without its settings."""
 
     name: str
     role: str
@@ -151,17 +151,17 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """
 
     def __post_init__(self) -> None:
-        for number, each in enumerate(self.operations or ()):
-            if each.thread >= self.concurrency:
+        for number, operation in enumerate(self.operations or ()):
+            if operation.thread >= self.concurrency:
                 raise ValueError(
-                    f"operation {number} uses thread {each.thread}, but there are only threads 0 to "
+                    f"operation {number} uses thread {operation.thread}, but there are only threads 0 to "
                     f"{self.concurrency - 1}"
                 )
 
     @property
     def names(self) -> tuple[str, ...]:
         """The names of the members."""
-        return tuple(each.name for each in self.members)
+        return tuple(member.name for member in self.members)
 
     @property
     def is_of_compose_project(self) -> bool:
@@ -197,10 +197,10 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         rules = network.adversary.rules if network.adversary else ()
         return frozenset(
             {
-                *("power-cut" if each.fault == "blackout" else each.fault for each in self.plan.faults),
-                *("power-cut" if each.power else "kill" for each in self.crash_points),
+                *("power-cut" if entry.fault == "blackout" else entry.fault for entry in self.plan.faults),
+                *("power-cut" if point.power else "kill" for point in self.crash_points),
                 *(name for name, share in shares.items() if share),
-                *(name for each in rules for name in FAULTS_OF_ACTION[each.action]),
+                *(name for rule in rules for name in FAULTS_OF_ACTION[rule.action]),
             }
         )
 
@@ -210,7 +210,7 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         return (self.system, self.workload, *self.promises, *(entry.fault for entry in self.plan.faults))
 
     def with_all_steps(self) -> RunSpec:
-        """Return the run without its confinement to some `steps`."""
+        """Return the spec without `steps`, the list of the only messages and timers that are let through."""
         return replace(self, steps=UNSET)
 
     def renamed(self, rename: Callable[[str], str]) -> RunSpec:
@@ -230,13 +230,15 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         Raises:
             ValueError: the system has no such role.
         """
-        for each in self.members:
-            if each.role not in system.roles:
+        for member in self.members:
+            if member.role not in system.roles:
                 known = ", ".join(system.roles)
-                raise ValueError(f"{each.name} has the role {each.role!r}; {system.name} has only {known}")
+                raise ValueError(
+                    f"{member.name} has the role {member.role!r}; {system.name} has only {known}"
+                )
         return tuple(
-            Member(*each, {**system.settings, **system.roles[each.role].settings, **self.settings})
-            for each in self.members
+            Member(*member, {**system.settings, **system.roles[member.role].settings, **self.settings})
+            for member in self.members
         )
 
 
@@ -260,7 +262,7 @@ def is_quick(case: RunSpec) -> bool:
 
 
 def settled_at(case: RunSpec) -> int | None:
-    """Return from which time on a case that is not quick becomes so, None if it may never."""
+    """Return the time from which a case's slow or lossy network and disks are healthy, or None if never."""
     settles = case.environment.settles
     adversary = case.environment.network.adversary
     if not isinstance(settles, int) or _has_slow_overrides(case):
@@ -269,13 +271,13 @@ def settled_at(case: RunSpec) -> int | None:
 
 
 def _has_slow_overrides(case: RunSpec) -> bool:
-    delays = (each.delay for each in case.overrides)
+    delays = (override.delay for override in case.overrides)
     return bool(case.steps) or any(delay is None or delay > MAX_QUICK_LATENCY_NS for delay in delays)
 
 
 def places(members: Sequence[Member]) -> tuple[Place, ...]:
-    """Return how a run names these members."""
-    return tuple(Place(each.name, each.role, each.group) for each in members)
+    """Return the name, role and group of each member, as a run's spec stores them."""
+    return tuple(Place(member.name, member.role, member.group) for member in members)
 
 
 def _unset() -> UnsetType:

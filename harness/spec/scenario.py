@@ -40,14 +40,17 @@ class InvokeStep(_Step, frozen=True, kw_only=True, tag="invoke"):
 
 
 class BeginStep(_Step, frozen=True, kw_only=True, tag="begin"):
-    """The plan's entry with this `id` begins, or is armed. Without `seconds`, a later step ends it."""
+    """A test's step that begins the fault with this `id`, or arms its trigger.
+
+    Without `seconds`, a later step ends the fault.
+    """
 
     id: str
     seconds: Seconds | None = None
 
 
 class EndStep(_Step, frozen=True, kw_only=True, tag="end"):
-    """Some entries of the plan end."""
+    """A test's step that ends the faults with these `ids`."""
 
     ids: tuple[str, ...]
 

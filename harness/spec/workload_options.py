@@ -29,7 +29,7 @@ MIX, TAKES = "mix", "takes"
 
 
 def defaults_of(workload: type[Workload]) -> dict[str, Any]:
-    """Return the options of a workload as a new run has them, with `mix`."""
+    """Return a workload's default options for a new run, including `mix`, the version of its generator."""
     if not is_ours(workload):
         return {**workload.options, MIX: workload.options.get(MIX, 1)}
     return {**workload.options, **workload.wide_options, MIX: NEWEST}
@@ -41,7 +41,9 @@ def read_workload_options(words: Sequence[str], workloads: Collection[type[Workl
     Raises:
         UsageError: a word has another form, or there is no such option.
     """
-    defaults = {TAKES: ""} | {name: value for each in workloads for name, value in defaults_of(each).items()}
+    defaults = {TAKES: ""} | {
+        name: value for workload in workloads for name, value in defaults_of(workload).items()
+    }
     options = {}
     for word in words:
         name, equals, text = word.partition("=")
@@ -49,7 +51,7 @@ def read_workload_options(words: Sequence[str], workloads: Collection[type[Workl
             raise UsageError(f"--workload-option takes NAME=VALUE, not {word!r}.")
         if name not in defaults:
             raise UsageError(
-                f"The workload {' or '.join(each.name for each in workloads)} has no option {name!r}"
+                f"The workload {' or '.join(workload.name for workload in workloads)} has no option {name!r}"
                 f"{meant(name, defaults)}; it has {', '.join(sorted(defaults))}."
             )
         is_text = isinstance(defaults[name], str) and not (name == TAKES and text.startswith("["))
@@ -66,10 +68,10 @@ def _parsed(text: str) -> Any:
 
 
 def with_mix(spec: RunSpec, system: type[System], workload: type[Workload]) -> RunSpec:
-    """Return a new run with its mix, and with the phases that new runs have.
+    """Return a new run's spec with its `mix`: the version of the generators, and the kinds of values sent.
 
-    A user's subclass of a workload may rely on the shape of the operations that it inherits, so it gets the
-    first mix unless it asks for another.
+    The spec also gets the phases and clients that new runs have. A user's subclass of a workload may rely on
+    the shape of the operations that it inherits, so it gets version 1 unless it asks for another.
 
     Raises:
         UsageError: there is no such mix, or no such kind of value.
@@ -102,7 +104,7 @@ def declared_by(system: type[System]) -> tuple[str, ...]:
     """
     nodes = [role.node for role in system.roles.values()]
     for described in (system, *(nodes if len(nodes) == 1 else ())):
-        owner = next((each for each in described.__mro__ if TAKES in vars(each)), None)
+        owner = next((base for base in described.__mro__ if TAKES in vars(base)), None)
         if owner is None or not isinstance(declared := vars(owner)[TAKES], str | list | tuple):
             continue  # a class from before the declaration may use its name for something else
         heirs = described.__mro__[: described.__mro__.index(owner)]
@@ -112,9 +114,10 @@ def declared_by(system: type[System]) -> tuple[str, ...]:
 
 
 def options_to_repeat(spec: RunSpec, *, has_users_code: bool = False) -> dict[str, Any]:
-    """Return the workload options that give a new run the operations of this one, without the usual ones.
+    """Return the workload options with which a new run would draw the same operations as this one.
 
-    A user's code is not loaded for this, so what it sets itself may be among them.
+    Options that have their default values are left out. A user's code is not loaded for this, so defaults
+    that it sets itself may be included.
     """
     mix = spec.mix or Mix()
     usual: dict[str, Any] = {MIX: NEWEST, TAKES: "none"}
