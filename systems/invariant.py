@@ -42,7 +42,11 @@ class Invariant:
     about: ClassVar[str | tuple[str, ...]]
     """The messages to check: `"send TYPE"`, `"note KIND"`, `"answer TYPE"`, or `"answer"` for all answers."""
     lasts: ClassVar[bool] = True
-    """Whether the disk has to go on backing a message later, also after a restart or a compaction."""
+    """Whether what a message vouches for must stay true of the sender's disk after the message has left.
+
+    If True, `is_kept` is asked again after later syncs, compactions and restarts: a vote must never be
+    forgotten, say. If False, it is asked only once, as the message leaves.
+    """
     hears_each_copy: ClassVar[bool] = True
     """Whether a broadcast is checked once for each receiver. If receivers don't matter, False is faster."""
 
@@ -76,7 +80,10 @@ class Invariant:
         return None
 
     def subject(self, claim: Any) -> Hashable:
-        """Return what `claim` is about, such as a key. Only a node's last one on each subject is kept."""
+        """Return what `claim` is about, such as a key.
+
+        Of a node's claims on one subject, only the latest is checked again later (see `lasts`).
+        """
         del claim
         return None
 
