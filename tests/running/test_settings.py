@@ -86,7 +86,7 @@ def test_the_time_to_recover_is_the_users_to_state():
         ({"begin": {"stop": "login hunter-2"}}, "contains the password"),
         ({"faults": ["partition"]}, "only the faults that you define"),
         ({"on": "netns"}, "leave out --on"),
-        ({"nodes": 5}, "a node for each --at"),
+        ({"nodes": 5}, "each URL is one node"),
         ({"image": "etcd:3"}, "--image is for servers that splitbrain starts"),
         ({"check": "true"}, "needs --load"),
         ({"system": "raft"}, "--at needs an adapter"),
