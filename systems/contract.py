@@ -66,8 +66,8 @@ class Started(NamedTuple):
     """The first event after the process starts.
 
     `records` are the surviving records, oldest first. `torn` is the text of a partly written last record,
-    which recovery left out of `records`; a node must not use it as data. `seed` seeds all randomness of this
-    incarnation.
+    which recovery left out of `records`; a node must not use it as data. `seed` seeds all randomness of the
+    node until its next restart.
     """
 
     records: Sequence[Json]
@@ -109,7 +109,7 @@ class Send(NamedTuple):
 
 
 class Reply(NamedTuple):
-    """Answer the request `msg_id` of `dest`; the driver fills in `in_reply_to`."""
+    """An effect that answers the request `msg_id` of `dest`; the harness fills in `in_reply_to`."""
 
     dest: str
     msg_id: int

@@ -166,7 +166,7 @@ class Node(contract.BaseNode):
         """
 
     def started(self) -> None:
-        """Run at each start, after all records were replayed."""
+        """Override this to act at each start of the node, after all its records were replayed."""
 
     def synced(self, record: int) -> None:
         """Override this to act once the record with this number, and all earlier ones, are durable."""
@@ -175,7 +175,7 @@ class Node(contract.BaseNode):
         """Override this to act after the handler of each event has run."""
 
     def before_message(self, src: str, body: Body) -> None:
-        """Inspect a peer's message before its handler runs."""
+        """Override this to inspect each message from a peer before its handler runs."""
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
         """Serve a request that has no handler: `operation` is its body, without `msg_id`."""
@@ -184,7 +184,8 @@ class Node(contract.BaseNode):
     def may_answer(self) -> bool:
         """Return whether the node may answer a client's retry with the answer that it has cached.
 
-        A cached answer may have come from another node's log.
+        By default it may. Override this if it is not always safe, since a node may have taken that answer
+        over from another node's log.
         """
         return True
 
@@ -208,7 +209,8 @@ class Node(contract.BaseNode):
     def has_fitting_compaction(cls) -> bool:
         """Return whether `compact_state` was written for the `wrote_` methods that this class has.
 
-        Only then can a system with these nodes inherit the claim `bounded_log`.
+        It was not if a subclass has changed those methods, but not `compact_state`. A system with such nodes
+        doesn't inherit `bounded_log`, the claim that each node's log stays short.
         """
         return compacts_its_log(cls)
 
@@ -272,8 +274,8 @@ class Node(contract.BaseNode):
     def reply(self, request: Sequence[Json], body: Body, /, *, after: int | _Newest | None = NEWEST) -> None:
         """Answer a request with a complete body, such as a state machine's.
 
-        If the request was sent to another node or an earlier incarnation, the answer is only cached for a
-        retry.
+        If the request was sent to another node or to this one before its restart, the answer is only cached
+        for a retry.
 
         Raises:
             ContractError: the request was already answered.
@@ -394,7 +396,7 @@ class Node(contract.BaseNode):
                 self._latest_requests[client] = _LatestRequest(msg_id, 0, answer)
 
     def _wait(self, after: int | _Newest | None) -> int | None:
-        """Return the number of the record that an effect with this `after` waits for, or None."""
+        """Return the record that must be durable before an effect with this `after` leaves, or None."""
         if after is NEWEST:
             return self.newest
         if after is not None and (self.newest is None or after > self.newest):  # type: ignore[operator]  # a number
@@ -451,7 +453,7 @@ class Node(contract.BaseNode):
         self._records_at_last_step = self._records_in_log
 
     def _drop(self, src: str, body: Body, handler: Handler | None) -> None:
-        """Count a message that matches no handler, and note the first of each type."""
+        """Count a peer's message that matches no handler, and report the first of each type in a note."""
         kind = body["type"]
         self.dropped[kind] = self.dropped.get(kind, 0) + 1
         if self.dropped[kind] == 1:
@@ -495,7 +497,7 @@ class Node(contract.BaseNode):
         self.refuse(request, MALFORMED_REQUEST, why, after=None)
 
     def _recover(self, event: Started) -> None:
-        """Start an incarnation: emit the effects of `setup`, replay the log, and call `started`."""
+        """Start the node: emit the effects of `setup`, replay the log, and call `started`."""
         self.effects, self._effects_of_setup = self._effects_of_setup, []
         self.random = Random(f"{event.seed} {self.name}")
         self._records_in_log = len(event.records)

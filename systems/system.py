@@ -229,7 +229,7 @@ class System:
 
     @classmethod
     def tolerated(cls) -> tuple[str, ...]:
-        """Return all faults that the system claims to survive."""
+        """Return the names of all faults that the system claims to survive."""
         return cls.tolerates
 
     @classmethod

@@ -40,12 +40,13 @@ class Library(Node, External):
     """
 
     packages: ClassVar[tuple[str, ...]] = ()
-    """The library's packages. A run is refused if one is not installed."""
+    """The names of the Python packages that the library needs. A run is refused if one is missing."""
 
     clock_step: ClassVar[float] = 1e-6
-    """Seconds by which a reading advances the clock, once a step has read it `FEW_READINGS` times.
+    """Seconds by which the node's clock advances each time that the library reads it in a busy loop.
 
-    So a loop that waits for the clock ends. The first readings of a step advance it by a microsecond.
+    So a loop that waits for the clock ends. This applies once the library has read the clock `FEW_READINGS`
+    times while the node handles one event. Each earlier reading advances it by a microsecond.
     """
 
     connection_timeout: ClassVar[float | None] = None
@@ -72,21 +73,23 @@ class Library(Node, External):
     # What a subclass defines, beside the handlers of any node.
 
     def received(self, peer: str, data: bytes) -> None:
-        """Handle bytes that a peer transmitted."""
+        """Override this to hand the library the bytes that a peer has sent with `transmit`."""
         raise NotImplementedError(f"{type(self).__name__} needs a method received(self, peer, data)")
 
     def connected(self, peer: str) -> None:
-        """Run when there is a new connection to a peer."""
+        """Override this to act when there is a new connection to a peer. See `connection_timeout`."""
 
     def disconnected(self, peer: str) -> None:
-        """Run when the connection to a peer breaks. The end of what was transmitted may be lost."""
+        """Override this to act when the connection to a peer breaks. The last bytes sent may be lost."""
 
     # What a subclass uses.
 
     def transmit(self, peer: str, data: bytes, kind: str = "bytes", /, **shown: Json) -> bool:
-        """Send bytes to a peer. Return False, and drop them, if that needs a connection and there is none.
+        """Send the library's bytes to a peer, which gets them in `received`, and return True.
 
-        `kind` and `shown` describe the message in stories, and faults can wait for a message of a kind.
+        If `connection_timeout` is set and there is no connection to the peer, drop them and return False.
+        `kind` and `shown` are the type and the fields with which the message appears in the report of a
+        failure. A fault can wait for a message of a `kind`.
         """
         body = {**plain(shown), "type": kind, BYTES: b64encode(data).decode("ascii")}
         if self.__connections is not None and peer != self.name:
@@ -151,11 +154,14 @@ class Library(Node, External):
                 raise ExternalError(f"{cls.__name__} needs the package {name}: {error}") from error
 
     def release_resources(self) -> None:
-        """Delete the folder: the log has what survives of it."""
+        """Delete the node's folder. The files that survive a crash are stored in the node's log."""
         self.__files.remove()
 
     def read_clock(self, wait: int = 0) -> Now:
-        """Return a reading for the library: later than the last one, and by `wait` nanoseconds more."""
+        """Return the time that the library gets when it reads a clock, and advance the node's clock.
+
+        Each reading is later than the one before. `wait` adds so many nanoseconds.
+        """
         steady, wall = self.clock
         self.__readings += 1
         step = MICROSECOND if self.__readings <= FEW_READINGS else self.__clock_step
@@ -163,7 +169,10 @@ class Library(Node, External):
         return Now(reading, wall + reading - steady)
 
     def process_id(self) -> int | None:
-        """Return a process ID that follows from the seed; None on a real process."""
+        """Return the process ID that the library sees in a simulation, or None on a real process.
+
+        The ID follows from the seed, so that the run repeats.
+        """
         return self.__pid if self.process_folder is None else None
 
     # Messages.
@@ -201,11 +210,14 @@ class Library(Node, External):
     # Files.
 
     def file_opening(self, path: str, *, syncs_seen: bool) -> None:
-        """Record whether the syncs of a file will be seen. If not, its writes count as synced."""
+        """Record, before a file is opened, whether splitbrain will be able to see its syncs.
+
+        If not, all writes to the file count as synced.
+        """
         self.__files.expect(path, syncs_seen=syncs_seen)
 
     def file_renaming(self) -> None:
-        """Log the files under their old names."""
+        """Write the changes of the node's files to its log, before a file gets another name."""
         self.__log_files()
 
     def file_opened(self, file: os.stat_result, *, synchronous: bool) -> None:
@@ -223,7 +235,10 @@ class Library(Node, External):
         """Run when a file appears that no Python code opened. Its writes count as synced."""
 
     def file_synced(self, file: os.stat_result | None) -> bool:
-        """Make all later effects wait for what was written so far, if the file is in the node's folder."""
+        """Handle a sync: make all later messages and answers wait until the files so far are durable.
+
+        Return False instead if the synced file is outside the node's folder.
+        """
         self.__log_files()
         if file is not None and not self.__files.contains(file):
             return False
@@ -236,12 +251,12 @@ class Library(Node, External):
         return super().replace_log([("files", {"changes": self.__files.everything()}), *records])
 
     def wrote_append(self, path: str, data: str, at: int | None = None) -> None:
-        """Apply the record of a file that grew."""
+        """Apply a record of the node's log which says that `data` was appended to one of its files."""
         self.__files.apply_time([path], at)
         self.__files.apply_append(path, data)
 
     def wrote_files(self, changes: dict[str, Json], at: int | None = None) -> None:
-        """Apply the record of changed files."""
+        """Apply a record of the node's log which says how the library has changed its files."""
         self.__files.apply_time(changes, at)
         self.__files.apply_changes(changes)
 
@@ -256,7 +271,10 @@ class Library(Node, External):
             self.__unsynced = None if change.synced else (number, awaited)
 
     def __awaited(self) -> int | None:
-        """Return the newest record that effects wait for: any but those of files that were not synced."""
+        """Return the newest record that must be durable before a message leaves the node.
+
+        Records of files that the library has not synced don't count.
+        """
         if self.__unsynced is not None and self.__unsynced[0] == self.newest:
             return self.__unsynced[1]
         return self.newest

@@ -34,12 +34,16 @@ _IDLE: dict[tuple[Path, tuple[str, ...]], list[Process]] = {}
 
 
 class Lockstep(External):
-    """A node in any language: a program that reads an event a line and answers each with its effects.
+    """A node whose logic is a separate program, written in any language.
+
+    The program reads one event at a time, such as a message or a timer, as a line from its standard input. It
+    answers each by printing its effects, such as the messages to send. docs/reference/formats.md describes
+    this lockstep protocol.
 
     Set `command` to the program, and `build` to a command that compiles it. A search runs `build` once in
-    each of its parallel processes, so use a tool such as `make` that skips what is up to date.
-    `splitbrain bisect` also uses `build`, to compile older commits. The program is not copied to SSH hosts,
-    so it has to exist there under the same path.
+    each of its parallel processes, so use a tool such as `make` that skips what is up to date. `splitbrain
+    bisect` also uses `build`, to compile older commits. Your files that `command` names are uploaded to SSH
+    hosts. An interpreter, or a program that is installed system-wide, has to exist there.
     """
 
     splitbrain_capabilities = (OWN_PROCESS,)
@@ -48,7 +52,10 @@ class Lockstep(External):
     """The program and its arguments. It runs in the folder of the file that sets this attribute."""
 
     build: ClassVar[tuple[str, ...]] = ()
-    """A command that builds the program. It runs before the first node starts, in the same way."""
+    """A command that builds the program before the first node starts.
+
+    It runs in the folder of the file that sets this attribute.
+    """
 
     def __init__(self, me: Member, members: Sequence[Member]) -> None:
         super().__init__(me, members)
@@ -106,7 +113,7 @@ class Lockstep(External):
         return self.exchange(event_fields(event, self.me, self.members) | about)
 
     def exchange(self, event: dict[str, Json]) -> list[Effect]:
-        """Send an event in the protocol's format, and return the effects."""
+        """Send the program one event in the lockstep protocol, and return the effects that it answers."""
         assert self._process is not None
         return self._process.step(event)
 
@@ -117,7 +124,7 @@ class Lockstep(External):
             _retire(type(self), process)
 
     def waiting_for(self) -> str:
-        """Name the program and the event that it has not answered."""
+        """Return a sentence for a node that hangs, on which event its program has not answered."""
         if self._process is None:
             return ""
         return f"{self._process.name} has not answered {self._process.event_name()}. {UNANSWERED}"
@@ -157,7 +164,10 @@ def _owner(node: type[Lockstep], attribute: str) -> type[Lockstep]:
 
 @cache
 def _folder(owner: type[Lockstep]) -> Path:
-    """Return the folder of a class's file. For a shipped class, return the original or its copy."""
+    """Return the folder of the file that defines a class.
+
+    On a real node the class is loaded from an archive. The folder is then the original, or its uploaded copy.
+    """
     folder = Path(inspect.getfile(owner)).parent
     shipped = sys.modules.get("extensions")
     if shipped is not None and hasattr(shipped, "ORIGIN") and folder.is_relative_to(shipped.__path__[0]):

@@ -56,7 +56,10 @@ class Acceptor(Node):
             self.refuse_ballot(src, key)
 
     def refuse_ballot(self, src: str, key: str) -> None:
-        """Tell a proposer that a higher ballot was promised, so that it can retry above that (2.3)."""
+        """Tell a proposer that a higher ballot was promised, so that it can retry above that ballot.
+
+        See Lamport 2001, section 2.3.
+        """
         self.note("outbid", key=key, proposer=src)
         self.send(src, "outbid", key=key, ballot=self.promised[key])
 
@@ -69,7 +72,7 @@ class Acceptor(Node):
         self.accepted[key] = Proposal(ballot, value)
 
     def compact_state(self) -> list[tuple[str, dict[str, Json]]]:
-        """Keep only the highest promise and the highest accepted proposal of each key (2.2)."""
+        """Keep only the highest promise and the highest accepted proposal of each key (Lamport 2001, 2.2)."""
         return [("snapshot", {"promised": self.promised, "accepted": self.accepted})]
 
     def wrote_snapshot(self, promised: dict[str, list[Json]], accepted: dict[str, list[Json]]) -> None:

@@ -40,7 +40,7 @@ class Proposer(Learner):
         self.preparing: dict[str, Preparation] = {}  # key -> the phase 1 that is under way
 
     def serve_propose(self, request: Request, key: str, value: Json) -> None:
-        """Answer with the chosen value, once there is one."""
+        """Answer a client's proposal with the value that is chosen for its key, once there is one."""
         if key in self.chosen:
             self.answer(request, value=self.chosen[key])
             return
@@ -53,7 +53,8 @@ class Proposer(Learner):
     def prepare(self, key: str) -> None:
         """Ask all acceptors for promises (phase 1a), and retry after a timeout.
 
-        Two proposers could outbid each other for ever (2.4), so the timeout is random and grows each round.
+        Two proposers could outbid each other for ever (Lamport 2001, 2.4), so the timeout is random and grows
+        each round.
         """
         ballot = self.new_ballot(key)
         self.preparing[key] = Preparation(ballot, promises={})
@@ -63,7 +64,7 @@ class Proposer(Learner):
         self.timer("give_up", key, delay=timeout * self.random.uniform(1, 2))
 
     def new_ballot(self, key: str) -> list[Json]:
-        """Return an unused ballot. It is persisted before any message carries it (2.5)."""
+        """Return an unused ballot, which is persisted before any message carries it (Lamport 2001, 2.5)."""
         ballot = [self.rounds.get(key, 0) + 1, self.name]
         self.persist("tried", key=key, ballot=ballot)
         return ballot
@@ -73,7 +74,7 @@ class Proposer(Learner):
         self.rounds[key] = round_number
 
     def compact_state(self) -> list[tuple[str, dict[str, Json]]]:
-        """Keep only the highest round of each key (2.5)."""
+        """Keep only the highest round that this proposer has used for each key (Lamport 2001, 2.5)."""
         return [("snapshot", {"rounds": self.rounds})]
 
     def wrote_snapshot(self, rounds: dict[str, int]) -> None:

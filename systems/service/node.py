@@ -35,7 +35,18 @@ def _file_of(defined: type) -> str | None:
 
 
 class Service(ProgramNode):
-    """A Python program with its own loops, threads and sockets. Define `main`, and `request` or `handle`."""
+    """A node that runs an unmodified Python program, with its own loops, threads and sockets.
+
+    Define `main` to start the program, and `request` or `handle` to send it an operation. `self.hosts` maps
+    the name of each node to its IP address, and `self.host` is this node's own address.
+
+    The node's disk is the program's working directory, `self.folder`, so let the program use relative paths.
+    Files there survive a kill, and what was synced survives a power cut.
+
+    By default the nodes have to serve while a majority of them is up. To claim something else, write a
+    `System` with `roles = {"server": Role(YourService, 3)}`, define `serves` on that system, and test the
+    system. A `serves` on the service itself has no effect.
+    """
 
     splitbrain_capabilities = (OWN_SOCKETS, WHOLE_PROGRAM)
 
@@ -43,20 +54,28 @@ class Service(ProgramNode):
     """The program's folder, relative to the file of this class. It comes first on `sys.path`."""
 
     packages: ClassVar[tuple[str, ...]] = ()
-    """Installed packages that belong to the program. Like `source`, each incarnation imports them anew."""
+    """Installed packages that belong to the program.
+
+    Like the modules in `source`, they are imported anew at each start of a node, so that nodes share no
+    state.
+    """
 
     ports: ClassVar[Sequence[int | Sequence[int]]] = ()
-    """For a program whose nodes all live on localhost: the port or ports of each node, in order."""
+    """The port or ports of each node, in order, if the program expects all its nodes on localhost."""
 
     nodes: ClassVar[int] = 3
     workloads: ClassVar[tuple[str, ...]] = ("register",)
     tolerates: ClassVar[tuple[str, ...]] = TOLERATED
-    """Like `nodes` and `workloads`, the default of the `System` that this class is part of, or is alone."""
+    """The faults that the program claims to survive.
+
+    Like `nodes` and `workloads`, this applies if you test the class alone, and is the default for a `System`
+    that has the class as a role.
+    """
 
     # What a subclass defines.
 
     def main(self) -> Any:
-        """Run the program, or start it and return. May be a coroutine."""
+        """Run the program on this node, or start it and return. This method may be a coroutine."""
         raise NotImplementedError
 
     def request(self, operation: dict[str, Json]) -> Any:
@@ -70,14 +89,16 @@ class Service(ProgramNode):
         raise NotImplementedError
 
     def handle(self, operation: dict[str, Json]) -> Any:
-        """Like `request`, but inside the node: for a library that has no port for clients.
+        """Carry out an operation inside the node, and return the answer's fields, as `request` does.
+
+        Define this instead of `request` if the program has no port for clients.
 
         A coroutine runs in the event loop of `main`, if that is a coroutine too.
         """
         raise NotImplementedError
 
     def describe(self, data: bytes) -> str | Mapping[str, Json]:
-        """Return the type of a message for stories, or its `type` and other fields."""
+        """Return how to show a message's bytes in reports: as a type, or as a `type` and other fields."""
         return describe_bytes(data)
 
     # What a subclass uses, besides `host` and `hosts`.
@@ -120,7 +141,11 @@ class Service(ProgramNode):
 
     @classmethod
     def source_folder(cls) -> Path:
-        """Return `source` as seen from the class that sets it, or else from the first to define `main`."""
+        """Return the absolute path of the program's folder, `source`.
+
+        It is relative to the file of the class that sets `source`, or else of the first class to define
+        `main`. On an SSH host it is the uploaded copy.
+        """
         if upload := _upload():
             return upload.copy
         own = [each for each in cls.__mro__ if each is not Service]

@@ -34,7 +34,11 @@ class SharedState:
         self._changed_by: dict[str, int] = {}
 
     def discover(self, is_shared: Callable[[str], bool]) -> None:
-        """Watch the modules that were loaded since the last call. What changed meanwhile, imports changed."""
+        """Begin to watch the containers of the installed modules that were imported since the last call.
+
+        The sizes of all containers are then recorded anew, so that no node is blamed for what an import
+        changed.
+        """
         for name in sorted(sys.modules.keys() - self._modules):
             if type(sys.modules[name]) is ModuleType and is_third_party(name) and is_shared(name):
                 self._containers.update(_containers(sys.modules[name], name))
@@ -45,7 +49,7 @@ class SharedState:
         self._sizes = list(map(len, self._containers.values()))
 
     def after_step(self, process: int) -> None:
-        """Raise `Unsupported` if the process changed what another one has changed before."""
+        """Raise `Unsupported` if a process has resized a library's container that another one had resized."""
         if self._sizes == list(map(len, self._containers.values())):
             return
         for (name, container), size in zip(self._containers.items(), self._sizes, strict=True):
