@@ -139,7 +139,7 @@ class KindTable:
         self._initial = self._identify(initial)
 
     def add(self, call: Call) -> int:
-        """Add a distinct call and return its kind."""
+        """Add a call that differs from all earlier ones, and return its number in the table: its kind."""
         model = self._model
         access = model.access(call)
         self._calls.append(call)
@@ -162,7 +162,7 @@ class KindTable:
         return identifier
 
     def build(self) -> Kinds:
-        """Return the kinds so far; the columns grow with every further call."""
+        """Return the table of distinct calls so far. It shares its columns, which grow with each `add`."""
         return Kinds(
             self._calls,
             self.observer,

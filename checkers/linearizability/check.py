@@ -156,7 +156,10 @@ def check_linearizable(
 
 
 def _unknown_if_valid(result: CheckResult) -> CheckResult:
-    """Downgrade valid to unknown: a search that ignored the versions can only prove violations."""
+    """Turn a valid result into unknown, after a check that ignored the versions that the database reported.
+
+    Such a check can prove a violation, but not that there is none.
+    """
     if result.valid is not True:
         return result
     return replace(result, valid="unknown", reason=f"{result.reason} {WITHOUT_VERSIONS}", certificate=None)
@@ -205,7 +208,7 @@ class _KeyScheduler:
             self._first_turn = min(FIRST_TURN_SECONDS, budget.timeout / (2 * len(self._keys) + 1))
 
     def decide_all(self) -> list[KeyOutcome]:
-        """Return the outcome of each key. A budget that limits the witnesses ends at the first refutation.
+        """Return the outcome of each key, up to the first invalid key if the budget limits the witnesses.
 
         A hard key gets turns of about 1 s, 4 s, 16 s and so on. The last one left gets all remaining time.
         """
@@ -326,7 +329,7 @@ def _conclude(
 
 
 class _Witnesses(NamedTuple):
-    """The witnesses of the first refuted keys, and what a second algorithm says about them."""
+    """The few calls that prove each of the first invalid keys so, and whether a second algorithm agrees."""
 
     witnesses: list[Witness]
     is_any_confirmed: bool
@@ -349,9 +352,10 @@ def _find_witnesses(
 
 
 def _decide_again(key: KeyOutcome, examined: _Examined, model: Model, budget: Budget) -> _Examined:
-    """Replace the outcome of one key by that of a general search.
+    """Decide a key again by a general search, after a second algorithm has disproved its violation.
 
-    The check may have ended at that key's wrong refutation, so the keys after it get such a search too.
+    The check may have ended at that wrong violation, so the keys that it never examined get such a search
+    too.
     """
 
     def search(calls: Calls) -> KeyOutcome:
@@ -403,9 +407,9 @@ def _earliest_first(
 def _witness(
     question: Question, examined: _Examined, key: KeyOutcome, budget: Budget, *, is_first: bool, large: int
 ) -> tuple[Witness, bool | None]:
-    """Return a small witness of a refuted key, and a second opinion on it.
+    """Return a few calls that prove a key not linearizable, and what a second algorithm says of them.
 
-    The opinion is True if it is confirmed, False if it is disproved, and None if that stayed undecided.
+    That is True if it confirms the violation, False if it disproves it, and None if it can't decide.
     """
     from .certificates import of_witness
     from .explain.minimize import MAX_VISITED_CALLS, Reduction
@@ -447,8 +451,8 @@ def _first_outcome(
 ) -> KeyOutcome:
     """Run the algorithms on a key until one decides it.
 
-    Transactions first get a quick search for an order, and then a check of each key's view. All else, and
-    what those two leave open, goes to `dispatch.decide`.
+    Transactions first get a quick search for an order, and then a check of their actions on each single key.
+    All else, and what those two leave open, goes to `dispatch.decide`.
     """
     algorithm = ""
     searches = None

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
 
 
 class Decider(Protocol):
-    """A near-linear algorithm."""
+    """The signature of an algorithm that checks one data type for linearizability in near-linear time."""
 
     def __call__(self, calls: Calls, kinds: Kinds, watch: Watch, /) -> Outcome:
         """Decide one key, or report why the algorithm doesn't apply.
@@ -111,7 +111,10 @@ def decide(
 def _try_register_algorithms(
     calls: Calls, kinds: Kinds, watch: Watch, tried: list[Tried], *, is_last_step: bool
 ) -> Decided | None:
-    """Return the outcome if no general search is to follow. Otherwise add the attempt to `tried`."""
+    """Try the fast algorithms for registers on a key, and return their outcome if it is final.
+
+    If they can't decide and a general search is to follow, add the attempt to `tried`, and return None.
+    """
     accesses = registers.accesses_of(calls, kinds)  # None if some call does more than access one value
 
     def run(algorithm: Callable[..., Outcome | None], name: str) -> Outcome | None:

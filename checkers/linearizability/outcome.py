@@ -39,7 +39,10 @@ class Passed(NamedTuple):
 
 
 class Known(NamedTuple):
-    """A return at which nothing else was running, and the only state in which the object could be then."""
+    """A point in the history at which the object's state is certain.
+
+    A call has just returned, no other was running, and the search found only one possible state.
+    """
 
     call: int
     state: Any

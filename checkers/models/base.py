@@ -123,11 +123,12 @@ class Lens(Merging, Protocol):
     """A `Merging` of states that can also tell which calls have an effect that no other call sees."""
 
     def hides(self, calls: Sequence[Call], origins: Iterable[Any]) -> Sequence[bool]:
-        """Return, for each call that isn't one of the key's, whether it can be dropped from a history.
+        """Return, for each of these further calls, whether it can be dropped from the key's history.
 
-        That holds if the call always leads to a state in which no reading or comparing call of the key is
-        legal until an overwrite, and all other calls are also legal without it. `origins` are the initial
-        values and the values that any call overwrites with.
+        The calls are not among those that the lens was made for. One can be dropped if two things hold. After
+        it, no call of the key that reads or compares is legal until the state is overwritten. And all other
+        calls are also legal without it. `origins` are the initial values and the values that any call
+        overwrites with.
         """
 
 
@@ -181,7 +182,7 @@ class Model:
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Return whether the calls' values indicate this model, when other models fit them too."""
+        """Return whether the calls' values suggest this model, when guessing among several that fit."""
         del calls
         return False
 
@@ -285,7 +286,10 @@ class Model:
         return ()
 
     def seen_by(self, call: Call, key: Any) -> Call:
-        """Return a call restricted to one of its `places`. Its other actions must not matter there."""
+        """Return a call with only its actions on one of its keys (`places`).
+
+        What the call does to other keys must not matter for that key.
+        """
         raise NotImplementedError
 
     def elements(self, call: Call) -> Collection[Any]:
@@ -297,11 +301,17 @@ class Model:
         return ()
 
     def keeping(self, call: Call, chosen: Container[Hashable]) -> Call:
-        """Return the call with only the chosen elements, which are given in frozen form."""
+        """Return a call as if it had appended or read only the `chosen` ones of its `elements`.
+
+        `chosen` has the elements in their hashable (frozen) form.
+        """
         raise NotImplementedError
 
     def loosen(self, call: Call) -> Call:
-        """Return the call with null reads legal in any state (`nil_reads="any"`, as Knossos reads logs)."""
+        """Return a call unchanged, unless it is a read of null: then return one that is legal in any state.
+
+        This is used with `nil_reads="any"`, which is how Jepsen's checker Knossos reads logs.
+        """
         if call.f in self.observers and call.known and call.result is None:
             return call._replace(result=ANYTHING)
         return call
@@ -447,7 +457,7 @@ def list_complaint(call: Call) -> str | None:
 
 
 def reads_return(kind: type, calls: Sequence[Call]) -> bool:
-    """Return whether all calls are reads, and some returned a value of that type."""
+    """Return whether all calls are reads, and at least one returned a value of the type `kind`."""
     return all(call.f == "read" for call in calls) and any(isinstance(call.result, kind) for call in calls)
 
 

@@ -196,7 +196,7 @@ class _UnreadValues:
         }
 
     def call(self, call: Call) -> Hashable:
-        """Return what a crashed transaction writes."""
+        """Return the cells and values that a transaction writes, with all unread values treated as one."""
         return freeze(self.state({cell: value for f, cell, value in call.value if f in _WRITES}))
 
 

@@ -40,11 +40,11 @@ _NOWHERE = -1
 
 
 class Window(NamedTuple):
-    """The part of a key from the call `start` (None: the beginning) to the position `end`.
+    """The part of a key's history from the call `start` (None: the beginning) to the position `end`.
 
     `initial` is the id of the value that `start` left (or the key's initial value). `invoked` and `returned`
-    are the positions of `start`. `origins` contains `initial` and the id of every value that a call in the
-    window overwrites the state with.
+    are the positions in the history at which `start` was invoked and returned. `origins` contains `initial`
+    and the id of every value that a call in the window overwrites the state with.
     """
 
     initial: int

@@ -66,7 +66,7 @@ MAX_EXPLAINED_CALLS = 60
 
 
 def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> Outcome:
-    """Decide one key, or report how far the walk got within the budget.
+    """Search for a linearization of one key. If the budget runs out, report how far the search got.
 
     Raises:
         ModelError: the model contradicts itself.
@@ -86,7 +86,11 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
 
 
 class Configuration(NamedTuple):
-    """A configuration: the state, the open calls that are linearized, and the crashed ones used."""
+    """What the search keeps of one partial order of the calls.
+
+    That is the object's state, the running calls that the order already has, and the calls without an answer
+    that it has used.
+    """
 
     state: Any
     taken: Sequence[int]
@@ -136,7 +140,7 @@ class Walk:
         """
 
     def resume(self, configurations: Iterable[Configuration], position: int) -> None:
-        """Begin with the configurations that were alive at a position."""
+        """Continue an earlier search from a `position` in the history, with its configurations there."""
         self._invoke_until(position)
         use_of = {
             call: 1 << (group.offset + place)
@@ -151,7 +155,7 @@ class Walk:
             self.alive[node << self.width | sum(map(self.open.bit_of, taken))] = None
 
     def configurations(self) -> Iterator[Configuration]:
-        """Yield the configurations that are alive now."""
+        """Yield the configurations, the summaries of partial orders, that the search still considers."""
         for configuration in self.alive:
             node = configuration >> self.width
             mask = configuration & self.full
@@ -176,7 +180,10 @@ class Walk:
         self._upcoming = upcoming
 
     def decide(self, until: int = FOREVER) -> Outcome:
-        """Walk to the end, or up to a position, or to the first return that no configuration survives."""
+        """Search for a linearization of the calls that return before the position `until` in the history.
+
+        Return it, or else a `Refutation` at the first call whose return no order can explain.
+        """
         returns = self.calls.returns
         count = len(self.calls.kinds)
         completed = [call for call, returned in enumerate(returns) if returned < until]
@@ -215,7 +222,10 @@ class Walk:
     def _extend_with_crashed(
         self, waiting: list[tuple[int, Trail]], returning_bit: int, survivors: dict[int, Trail]
     ) -> None:
-        """Linearize calls until the returning one is in, and crashed ones where they can help."""
+        """Extend each `waiting` partial order until it has the call that returns now.
+
+        Calls that never returned are put in too where they can help. The results are added to `survivors`.
+        """
         useful = self.supply.useful(opening.kind for opening in self.open.by_bit.values())
         if useful:
             self._extend_by_runs(useful, waiting, returning_bit, survivors)
@@ -227,7 +237,11 @@ class Walk:
     def _extend(  # noqa: C901 - the innermost loop: a call per configuration would double its cost
         self, waiting: list[tuple[int, Trail]], returning_bit: int, survivors: dict[int, Trail]
     ) -> None:
-        """Linearize open calls in every order until the returning one is in; no crashed call can help."""
+        """Extend each `waiting` partial order by running calls, until it has the call that returns now.
+
+        Every order of them is tried, and the results are added to `survivors`. No call that never returned
+        can help here.
+        """
         width = self.width
         full = self.full
         open_by_bit = self.open.by_bit
@@ -324,7 +338,10 @@ class Walk:
                     by_crashed_count.setdefault(use.bit_count(), []).append((extended, longer_trail))
 
     def absorb(self, state: int, mask: int, trail: Trail) -> tuple[int, Trail]:
-        """Linearize every open call that changes no state and is legal in this one (pruning 1)."""
+        """Add to a partial order each running call that is legal in `state` and never changes a state.
+
+        That is the module's pruning 1.
+        """
         untried = self.open.observers & ~mask
         while untried:
             bit = untried & -untried

@@ -79,7 +79,7 @@ class Supply:
             self._writers.setdefault(kinds.writes[group.kind], []).append(number)
 
     def invoke(self, kind: int) -> None:
-        """Make one more crashed call of that kind available."""
+        """Make one more call that never returned available to the search. `kind` says which call it is."""
         number = self._group_of[kind]
         self._invoked[number] += 1
         if self._invoked[number] == 1:
@@ -93,10 +93,11 @@ class Supply:
             self._available.remove(number)
 
     def useful(self, open_kinds: Iterable[int]) -> list[int]:
-        """Return the groups that can change what some open completed call does, each once.
+        """Return the groups of calls that never returned which could affect a call that is running now.
 
-        For a register that is the groups which write a value that an open call needs; a crashed cas
-        among them needs its own value in turn. A call that excludes a value can be served by every group.
+        For a register, those write a value that a running call needs to find. If such a call is a cas, the
+        value that it expects is needed too. If a running call only needs some value not to be there, every
+        group can help.
         """
         available = self._available
         if not available or not self._flat:
