@@ -300,7 +300,7 @@ class HistoryBuilder:
                 draft.written[index] = Written(draft.written[index].value, draft.results[index], OK)
 
     def _keep_wholes(self) -> None:
-        """Make the whole requests and answers of a foreign file what a user's model gets."""
+        """Store the whole requests and answers of a file in another format, for a user's own model."""
         draft = self._draft
         for index in self._whole_requests.keys() | self._whole_answers.keys():
             adapted = Written(draft.values[index], draft.results[index], draft.status[index])

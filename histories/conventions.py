@@ -79,7 +79,10 @@ def settle(draft: Draft, functions: Collection[str] = ()) -> list[str]:
 
 
 def _settle_spelling(draft: Draft) -> list[str]:
-    """Apply the conventions that lose nothing, and hold for any model."""
+    """Normalise how operations are written, in ways that lose nothing and suit any model.
+
+    Return the remarks on that for the user.
+    """
     _complete_reads(draft)
     if set(draft.functions) == {"add", "read"}:
         _count_in_integers(draft)
@@ -257,7 +260,10 @@ def _are_booleans(answered: _Answered) -> bool:
 
 
 def _settle_answers(draft: Draft, answered: _Answered, name: str) -> str:
-    """Interpret the results of a function; return a remark if they were not values."""
+    """Interpret what one kind of operation returned, such as true or "OK", if that is not a stored value.
+
+    Return a remark on how the results were read, or "" if they were left alone.
+    """
     yes_or_no = _are_booleans(answered)
     is_dropped = False
     if yes_or_no and name in COMPARE_AND_SET:

@@ -25,7 +25,7 @@ EXHAUSTED = ("exhausted", "empty")
 
 
 def without_drains(draft: Draft, source: str) -> Draft:
-    """Return the draft with drains replaced by dequeues.
+    """Return the history with each drain, an operation that empties a queue, split into single dequeues.
 
     Raises:
         HistoryError: the result of a drain is not a list.

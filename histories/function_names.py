@@ -54,7 +54,10 @@ def decrements(draft: Draft) -> list[int]:
 
 
 def negate(draft: Draft, indices: Collection[int]) -> None:
-    """Make additions of the decrements that were renamed. One without an amount subtracts 1."""
+    """Turn the decrements that were renamed to `add` into additions of the negative amount.
+
+    A decrement without an amount subtracts 1.
+    """
     for index in indices:
         amount = draft.values[index]
         if draft.functions[draft.f[index]] == "add" and (amount is None or type(amount) in (int, float)):

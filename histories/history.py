@@ -75,12 +75,12 @@ class Operation:
 
     @property
     def by(self) -> str:
-        """The client for messages: by its name in the file, or else by its process number."""
+        """The client as messages call it: "client NAME" if the file names it, or else "process NUMBER"."""
         return f"process {self.process}" if self.client is None else f"client {self.client}"
 
     @property
     def place(self) -> str:
-        """The place of the invocation for messages: its position, its line, or both if they differ."""
+        """Where the operation was invoked, as messages say it: "position 4", "line 7", or both."""
         if self.by_line:
             return f"line {self.line}"
         at = f"position {self.invoke}"
@@ -102,7 +102,7 @@ def _column() -> array[int]:
 
 
 class Actions(NamedTuple):
-    """The actions of transactions as integer columns, if the reader could extract them directly.
+    """The reads and writes of all transactions as integer columns, if the reader could extract them.
 
     `checkers/isolation/transactions.py` documents the columns.
     """
@@ -134,7 +134,7 @@ class Tested(NamedTuple):
     other_levels: tuple[str, ...] = ()
     """The levels that the test names after `consistency`."""
     assume: tuple[str, ...] = ()
-    """Elle's assumptions about the order of a register's values, such as `wfr-keys`."""
+    """What the test lets the checker Elle assume about the order of a register's values, as `wfr-keys`."""
     total: int | float | None = None
     """The sum of a bank's balances."""
 
@@ -221,9 +221,9 @@ class History(Sequence[Operation]):
     """The indices of the operations that are marked as part of the test's final phase, after all faults."""
     tested: Tested | None = None
     unread: Mapping[int, Mapping[Field, Any]] = field(default_factory=dict, kw_only=True, repr=False)
-    """By index, the fields of an operation that are in neither its value nor its result."""
+    """By an operation's index, its fields in the file that became neither its value nor its result."""
     written: Mapping[int, Written] = field(default_factory=dict, kw_only=True, repr=False)
-    """By index, the original of each operation that the reader adapted to the built-in models."""
+    """By index, the value, result and status in the file, for operations adapted to built-in models."""
     log: Log | None = field(default=None, kw_only=True, repr=False)
     """For a log in a format of its own: its records, and what their fields were taken to mean."""
     has_nanoseconds: bool = field(default=False, kw_only=True, repr=False)
@@ -236,7 +236,11 @@ class History(Sequence[Operation]):
 
     @property
     def told(self) -> tuple[object, ...]:
-        """The attributes that `actions` is derived from."""
+        """The columns that describe the operations: their names, keys, statuses, values and results.
+
+        For internal use. `actions`, a cache of the steps of all transactions, is computed from these columns,
+        and is dropped from a copy of the history in which one of them was replaced.
+        """
         return self.f, self.functions, self.key, self.keys, self.status, self.values, self.results
 
     @property

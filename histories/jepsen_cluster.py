@@ -141,7 +141,10 @@ def _stored_nodes(test: bytes) -> list[bytes]:
 
 
 def _length(found: re.Match[bytes], empty: int) -> int:
-    """A short length is added to the code of an empty value, and a longer one follows the code."""
+    """Return the length of a value in Jepsen's binary test file, from the match of the value's header.
+
+    A short length is added to `empty`, the code of an empty value. A longer one follows the code.
+    """
     return ord(found[1]) - empty if found[1] else ord(found[2])
 
 

@@ -87,7 +87,10 @@ def _maelstrom_workload(folder: Path, log: bytes) -> tuple[str, str]:
 
 
 def _of_transactions(logs: Mapping[str, bytes], maelstrom_source: str) -> Tested | None:
-    """Return the levels and assumptions. Maelstrom sets `:wfr-keys?` for registers without logging it."""
+    """Return the consistency levels and Elle's assumptions that a stored test's logs name, or None.
+
+    Maelstrom sets `:wfr-keys?` for registers without logging it, so that is added for its tests.
+    """
     stated = [each.decode() for each in ASSUMPTIONS.findall(logs["jepsen.log"])]
     assume = tuple(dict.fromkeys([*stated, "wfr-keys"] if maelstrom_source else stated))
     for name, text in logs.items():

@@ -98,7 +98,7 @@ def _is_flat(value: Any) -> bool:
 
 
 def all_wrapped(functions: Iterable[str], values: Sequence[Any], results: Iterable[tuple[int, Any]]) -> bool:
-    """Decide whether plain pairs are tuples of key and value, by the rules above.
+    """Return whether every operation's value is a pair of key and value, by this module's rules.
 
     `functions` and `values` are those of each invocation; `results` pairs the index of each ok
     operation with what it returned.

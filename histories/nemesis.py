@@ -67,7 +67,10 @@ class Step(NamedTuple):
         return []
 
     def _naming_values(self) -> Iterator[Any]:
-        """The completion says whom a step hit, by its keys if it is a map from node to result."""
+        """Yield the values that may name the nodes that a step of the nemesis hit, the completion's first.
+
+        If a value is a map from node to result, its keys are yielded before it.
+        """
         for value in reversed(self.values):
             yield list(value) if isinstance(value, dict) else value
             yield value
@@ -230,7 +233,10 @@ def _with_opposites(names: Collection[str]) -> set[str]:
 
 
 def _remedies_of_anything(names: Collection[str]) -> set[str]:
-    """Return the names that don't say what they end. A bare `stop` belongs to any bare `start`."""
+    """Return the names of nemesis steps that end any fault: `heal`, and as a rule `stop`.
+
+    If the history has a step named just `start`, then `stop` ends only that one.
+    """
     return {"heal"} if "start" in names else {"heal", "stop"}
 
 
@@ -240,7 +246,10 @@ def _kills_what_is_paused(step: str, fault: str) -> bool:
 
 
 def _is_of_network(step: Step) -> bool:
-    """Older tests call a partition just `start`, and only its value tells what it is."""
+    """Return whether a step of the nemesis is a partition, judging by its name and its value.
+
+    Older tests call a partition just `start`, and only its value tells what it is.
+    """
     return bool(re.search(r"partition|isolate|split|Cut off", f"{step.name} {step.values[-1]}"))
 
 

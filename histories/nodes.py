@@ -53,7 +53,11 @@ def named_nodes(history: History, file: Path, indices: Sequence[int]) -> list[st
 
 
 def _in_records(history: History, log: Log, path: str, indices: Sequence[int]) -> list[str]:
-    """Other interpretations reorder operations, but not those of one process."""
+    """Return the field at `path` in the log's records of some operations, or "" where there is none.
+
+    Records are matched to operations process by process, since reading a log may reorder operations, but not
+    those of one process.
+    """
     counts = Counter(history.process)
     records = {
         process: iter(numbers)

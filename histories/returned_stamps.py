@@ -28,7 +28,10 @@ def ranks(stamps: Iterable[Any]) -> dict[str, int]:
 
 
 def _instant(stamp: str) -> Decimal | None:
-    """A date without a zone is in UTC. Its fraction is read apart, since `datetime` drops nanoseconds."""
+    """Return a time stamp, which is a number or a date, as a number; None if it is neither.
+
+    A date without a zone is in UTC. Its fraction is read apart, since `datetime` drops nanoseconds.
+    """
     if _NUMBER.fullmatch(stamp):
         return Decimal(stamp)
     if not (date := _DATE.fullmatch(stamp)):

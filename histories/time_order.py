@@ -78,7 +78,11 @@ def by_time(history: History, tie_breaks: Mapping[int, Sequence[Handoff]] | None
 
 
 def ties(history: History) -> dict[int, list[Handoff]]:
-    """Return the handoffs of each tie by its time stamp, those of one client in their order."""
+    """Return the time stamps that leave the order of clients open, each with its `Handoff` objects.
+
+    At such a time, clients both completed an operation and invoked their next one. Those of one client are
+    listed in their order.
+    """
     found = {time: _split(history, events)[1] for time, events in _instants(history) if len(events) > 3}
     return {time: list(handoffs) for time, handoffs in found.items() if _is_tie(handoffs)}
 

@@ -35,7 +35,10 @@ MIN_EVENTS = 8
 
 
 def guess_frame(guess: Guess) -> None:
-    """Fill in the frame, or else `Guess.problems`."""
+    """Guess which fields of a log hold each record's operation name, event, times and client.
+
+    Then group the records into operations. What can't be found out is added to `Guess.problems`.
+    """
     _guess_event(guess)
     _guess_function(guess)
     guess_times(guess)

@@ -39,7 +39,11 @@ def _is_open(guess: Guess, contest: Contest, rival: str) -> bool:
 
 
 def as_role(guess: Guess, path: str, option: str, function: str) -> Alternative:
-    """Return the reading in which a field is what a function returned, wrote or expected."""
+    """Return one answer to offer the user, when it is unclear what a field of a log means.
+
+    The answer says that the field at `path` is what the operation `function` returned, wrote or expected,
+    depending on `option`. It comes with the options that read the log in that way.
+    """
     name = guess.table.short_name(path)
     is_written_too = option == "result" and {"argument", "value"} & {
         *guess.reading.roles.get(path, {}).values()

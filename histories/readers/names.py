@@ -34,14 +34,15 @@ class Names(NamedTuple):
         return bool(self.fields or self.words or self.reading)
 
     def word(self, told: Any) -> Any:
-        """Apply the caller's renaming to a function or type."""
+        """Return the name of an operation or of its outcome, after the renaming that `words` asks for."""
         text = told if isinstance(told, str) else show(told)
         return self.words.get(text, told)
 
     def settles(self, choice: Choice) -> bool:
-        """Return whether the user has settled a question's `Choice` already, by making it or ruling it out.
+        """Return whether the user's options already answer a question on how to read a log.
 
-        That is so if these names have all of its options, or if one of those would replace a mapped field.
+        `choice` is one possible answer, a set of options. It is accepted if the user has given all of these
+        options. It is ruled out if one of them would replace a field that the user has mapped. Both count.
         """
         chosen = self.choosing(choice)
         if any(not chosen.fields[role].startswith(field) for role, field in self.fields.items()):
