@@ -130,7 +130,7 @@ class Fault(ABC):
     changes_version: ClassVar[bool] = False
     """Whether the nodes run another version after the fault, so that repeating it tests nothing new."""
     stall_parameter: ClassVar[str] = ""
-    """The parameter that turns a slowdown into a stall, if it is set to the fault's whole length."""
+    """The parameter, such as a delay, that stops all progress if it is as long as the whole fault."""
     needs_true_time: ClassVar[bool] = True
     """Whether `--skip-idle` must not skip time while the fault is on, as during a delay of packets."""
     by_hand: ClassVar[tuple[str, ...]] = ()
@@ -196,10 +196,13 @@ class Fault(ABC):
 
 
 def faults_like(faults: Mapping[str, Fault], *plain_names: str) -> list[str]:
-    """Return the names of the `faults` that are in `plain_names`, or take a node out as one of those does.
+    """Return the names of the `faults` that are in `plain_names`, or can stand in for one of those names.
 
-    They come in the order of `plain_names`. A fault that is aimed at a role, such as `kill@worker`, can't hit
-    an arbitrary node, so it is left out.
+    A fault can stand in for the first name in its `acts_like` if it only keeps its nodes away from the
+    others.
+
+    The names come in the order of `plain_names`. A fault that is aimed at a role, such as `kill@worker`,
+    can't hit an arbitrary node, so it is left out.
     """
     names = []
     for plain in plain_names:

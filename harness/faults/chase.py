@@ -68,7 +68,10 @@ REMOVAL, RESTART, MORE_SERVICE = 0.03, 0.07, 0.25
 
 
 class _Wait(NamedTuple):
-    """The script goes on at the time `until`, or when some `nodes` have served so many `operations`."""
+    """What a fault that follows the serving node waits for before its next step.
+
+    It goes on at the time `until`, or once the `nodes` have served so many `operations`.
+    """
 
     until: int
     nodes: Collection[str] = ()
@@ -88,7 +91,7 @@ class _Sides(NamedTuple):
 
     @property
     def working(self) -> list[str]:
-        """The side that should be able to go on."""
+        """The side of the cut that should be able to serve: `near` if it has a majority, or else `far`."""
         return self.near if self.share > 1 / 2 else self.far
 
     @property
@@ -97,7 +100,7 @@ class _Sides(NamedTuple):
 
 
 class Surroundings(NamedTuple):
-    """What a chase needs of the nemesis."""
+    """What a fault that follows the serving node (a chase) needs from the nemesis."""
 
     cluster: Cluster
     faults: Mapping[str, Fault]
@@ -105,11 +108,15 @@ class Surroundings(NamedTuple):
     leaders: Callable[[], Collection[str]]
     """Returns the nodes that lead now."""
     add: Callable[[PlannedFault, str], Occurrence]
-    """Plans a strike of the entry with that id."""
+    """Adds a single timed fault to the run, on behalf of the plan's entry with that id."""
 
 
 class Chase:
-    """Carries out one entry that waits for `served`, and its companions. Times are nanoseconds."""
+    """Moves a fault from node to node, so that it always hits the node that serves the clients.
+
+    It carries out one entry of the plan with the trigger `served`. It also begins the faults with the trigger
+    `moved`, its companions. Times are nanoseconds.
+    """
 
     def __init__(self, entry: PlannedFault, around: Surroundings, seed: int) -> None:
         assert entry.when is not None
@@ -130,7 +137,7 @@ class Chase:
         return self._wait and self._wait.until
 
     def served(self, node: str, now: int) -> bool:
-        """Count an operation that succeeded, and return whether the chase has waited for it."""
+        """Count a successful operation of a node, and return whether the fault can now take its next step."""
         self._last_server = node
         wait = self._wait
         if wait is None or node not in wait.nodes:
@@ -139,7 +146,7 @@ class Chase:
         return wait.operations <= 1
 
     def advance(self, now: int) -> None:
-        """Plan the strikes that are due, and the ends of earlier ones."""
+        """Plan the next faults on the serving node that are due, and the ends of the earlier ones."""
         if self._wait is not None and now >= self._wait.until:
             self._now = now
             self._wait = next(self._script, None) if now + 2 * TICK < self._until else None
@@ -215,7 +222,7 @@ class Chase:
         return held
 
     def _let_through(self, held: list[Occurrence], on: list[Occurrence], sides: _Sides) -> _Script:
-        """Open the cut for a tick, in which the held messages arrive, and nothing else."""
+        """Heal the partition for a moment, in which only the messages that were held back arrive."""
         yield from self._confirmed(on[:1])
         self._end(held)
         self._end(on[:1])
@@ -229,7 +236,10 @@ class Chase:
         return [self._strike(each, (sides.serving,)) for each in companions if sides.share < 1 / 2]
 
     def _remove_members(self, sides: _Sides) -> _Script:
-        """Ask for removals. A stranded leader can't commit one, so that request is soon given up."""
+        """Ask the cluster to remove nodes while the partition is new.
+
+        A leader that is cut off with a minority can't commit a removal, so that request is soon given up.
+        """
         random = self._random
         can_commit = sides.share > 1 / 2
         for companion in self._companions(lambda fault: isinstance(fault, Membership)):
@@ -255,7 +265,10 @@ class Chase:
     # Its means.
 
     def _companions(self, is_wanted: Callable[[Fault], bool]) -> list[PlannedFault]:
-        """Draw which companions of some kind take part in this move."""
+        """Draw which faults with the trigger `moved` begin at this move of the fault to another node.
+
+        Only those that `is_wanted` accepts are considered.
+        """
         return [
             each
             for each in self._around.companions
@@ -266,7 +279,7 @@ class Chase:
         ]
 
     def _strike(self, entry: PlannedFault, target: tuple[str, ...] | None, **parameters: Any) -> Occurrence:
-        """Plan a fault from the next tick to the end of the chase."""
+        """Add a timed fault to the run. It begins a `TICK` from now, and lasts until the chase ends."""
         at = self._now + TICK
         strike = PlannedFault(
             f"{entry.id}.{next(self._numbers)}",
@@ -279,7 +292,7 @@ class Chase:
         return self._around.add(strike, entry.id)
 
     def _end(self, strikes: list[Occurrence], after: int = 0) -> None:
-        """End some strikes in a tick, or that much later, and empty the list."""
+        """End these faults a `TICK` from now, or `after` so many more nanoseconds, and empty the list."""
         while strikes:
             strike = strikes.pop()
             began = round(strike.entry.instant * SECOND)
@@ -289,7 +302,7 @@ class Chase:
                 strike.due = end
 
     def _confirmed(self, strikes: Sequence[Occurrence]) -> _Script:
-        """Wait until some strikes were seen to take effect, or were seen not to."""
+        """Wait until it is known whether these faults have taken effect."""
 
         def is_open(strike: Occurrence) -> bool:
             is_watched = strike.phase is Phase.ON and strike.watch is not None and not strike.watch.decided
@@ -305,5 +318,5 @@ class Chase:
         return round(share * self._entry.lasts * SECOND)
 
     def _spread(self, low: float, high: float) -> float:
-        """Return a log-uniform number."""
+        """Return a random number between `low` and `high`, whose logarithm is uniformly distributed."""
         return low * math.exp(self._random.random() * math.log(high / low))

@@ -42,7 +42,10 @@ SECONDS_FOR_MORE = 20.0
 
 
 def implied_weather(system: type[System]) -> list[str]:
-    """Return the faults that a system is tested under for safety alone, since it tolerates harsher ones."""
+    """Return the mild faults that a system doesn't list, but must survive since it lists harsher ones.
+
+    Under these faults only its safety is tested, and not whether it serves.
+    """
     claimed = system.tolerated()
     return [name for name, harsher in WEATHER.items() if harsher in claimed and name not in claimed]
 
@@ -58,7 +61,7 @@ def implies_crash_stop(
 
 
 def draw_lost_node(system: type[System], members: Sequence[Member], random: Random, turn: int) -> Target:
-    """Return the target of a `crash-stop`: the leader and a spare node in turn. None if none is spare."""
+    """Return the target of a `crash-stop`: by turns the leader and a spare node. None if none is spare."""
     spare = _spare_nodes(system, members)
     if system.leaders and turn % 2 == 0 and len(spare) == len(members):
         return next(iter(system.leaders))
@@ -100,5 +103,5 @@ def needs_of(fault: Fault, system: type[System]) -> set[str]:
 
 
 def left_out_in_words(faults: Collection[str], why: str) -> str:
-    """Say that a test goes on without some of its default faults."""
+    """Return a sentence which says that a test goes on without some of its default faults."""
     return f"Going on without {' and '.join(sorted(faults))}. {why}"

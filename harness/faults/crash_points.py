@@ -81,7 +81,7 @@ SERIES_GAP_SECONDS = 0.2
 def aim_at_crash_points(
     plan: Plan, faults: Mapping[str, Fault], cluster: Cluster, *, may_mount: bool = False
 ) -> Plan:
-    """Turn the kills, power cuts and disk errors of a drawn plan into series of strikes at crash points.
+    """Make a random plan's kills, power cuts and disk errors hit repeatedly, at a node's disk calls.
 
     That needs the faulty disk, which is not a server's usual file system. So a plan stays as it is, unless it
     needs that disk anyway, or has maintenance and the disk can be had (`may_mount`). Where the other nodes
@@ -128,7 +128,7 @@ def aim_at_crash_points(
 
 
 def _alone(entries: Sequence[PlannedFault]) -> Iterator[str]:
-    """Yield the ids of the entries that overlap no other. They are in the order of time."""
+    """Yield the ids of the planned faults that overlap no other. `entries` must be sorted by time."""
     busy_until = 0.0
     for entry, following in zip_longest(entries, entries[1:]):
         if busy_until <= entry.instant and (following is None or entry.planned_end <= following.instant):
@@ -139,7 +139,10 @@ def _alone(entries: Sequence[PlannedFault]) -> Iterator[str]:
 def as_series(
     entry: PlannedFault, fault: Fault, cluster: Cluster, until: float, prefer: Sequence[list[str]] = ()
 ) -> PlannedFault:
-    """Return an entry that strikes at crash points from its own time `until` another, in seconds."""
+    """Return a planned fault changed to hit again and again at disk calls, such as writes and syncs.
+
+    It does so from its planned time `until` another, in seconds.
+    """
     drawn = entry.target if isinstance(entry.target, str) else ""
     quantity, _, role = drawn.partition(" of ")
     failing = isinstance(fault, DiskError)
@@ -154,7 +157,10 @@ def as_series(
 
 
 def at_one_point(entry: PlannedFault, triggered_by: Mapping[str, Any]) -> PlannedFault:
-    """Return a series that strikes only at the point where one of its strikes did."""
+    """Return a repeating fault narrowed to the one kind of disk call at which it has hit before.
+
+    `triggered_by` describes that call.
+    """
     assert entry.when is not None
     where = {name: value for name, value in entry.when.where.items() if name != "prefer"}
     where |= triggered_by["where"]
@@ -162,22 +168,23 @@ def at_one_point(entry: PlannedFault, triggered_by: Mapping[str, Any]) -> Planne
 
 
 class _State(Enum):
-    """What a series is doing. It follows from the phase of its latest strike."""
+    """What a fault that repeats at disk calls is doing. That follows from the phase of its latest crash."""
 
     NOT_BEGUN = auto()
     STRIKING = auto()
-    """A strike waits for its point, is on, or is ending."""
+    """A crash waits for its disk call, is on, or is ending."""
     RECOVERY_AHEAD = auto()
-    """A node is down, and the next strike is to hit its recovery. It must be armed before the restart."""
+    """A node is down, and the next crash is to hit its recovery, so its trigger must be set now."""
     RECOVERY_MISSED = auto()
-    """That strike is still armed, but the node is up: it recovered without the call."""
+    """The crash that was to hit a recovery still waits, but the node came up without that disk call."""
     BETWEEN_STRIKES = auto()
 
 
 class Series:
-    """Schedules and builds the strikes of one entry. Times are nanoseconds.
+    """Schedules the crashes of one planned fault that hits again and again at a node's disk calls.
 
-    `last` is the occurrence of the latest strike, which the nemesis sets.
+    Each single crash or disk error is called a strike. `last` is the occurrence of the latest strike, which
+    the nemesis sets. Times are nanoseconds.
     """
 
     def __init__(self, entry: PlannedFault, cluster: Cluster, seed: int) -> None:
@@ -204,7 +211,10 @@ class Series:
 
     @property
     def withdrawn(self) -> bool:
-        """Whether `last` is armed but no longer wanted. A first strike that never fires stays on record."""
+        """Whether the latest crash still waits for its disk call, but is no longer wanted.
+
+        This is never true of the first crash, so that the run records that it never happened.
+        """
         return self._wake is None and self._strikes > 1 and self._is_armed()
 
     def _state(self, down: Collection[str]) -> _State:
@@ -221,7 +231,7 @@ class Series:
         return _State.STRIKING
 
     def next_strike(self, now: int, served: int, down: Collection[str]) -> PlannedFault | None:
-        """Return the strike that is due, if any. `served` counts the operations that have succeeded.
+        """Return the next crash if one is due. `served` counts the operations that have succeeded.
 
         If `last` is still armed, the new strike takes its place.
         """
@@ -240,7 +250,10 @@ class Series:
         return None
 
     def _is_served(self, served: int) -> bool:
-        """Return whether a few operations have succeeded since the first call after the last strike."""
+        """Return whether the system has served a few operations since the last crash.
+
+        They are counted from the first time that this method is called after that crash.
+        """
         if self._served_goal is None:
             self._served_goal = served + self._random.randint(2, 8)
         return served >= self._served_goal
@@ -270,7 +283,11 @@ class Series:
         return round(longest * float(fraction ** self._random.random()), 3)
 
     def _conditions(self, now: int, *, recovering: bool) -> dict[str, Any] | None:
-        """Draw what a strike waits for, None for a blind one, and whether the next one hits its recovery."""
+        """Draw the conditions on the disk call at which the next crash happens.
+
+        Return None for a crash that waits for no call. Also decide whether the crash after it hits the node's
+        recovery.
+        """
         random = self._random
         given = self._when.where
         if given.get("recovery"):
@@ -289,7 +306,10 @@ class Series:
         return {**where, "phase": "after"} if random.random() < AFTER_SHARE else where
 
     def _node(self, down: Collection[str]) -> str:
-        """Pick one node: if all were armed, the one that waits for the commonest point would always win."""
+        """Choose the one node whose disk calls the next crash waits for.
+
+        If it waited on all nodes, the node that makes the most common call would always be hit.
+        """
         aim = read_aim(self._when.node, self._cluster)
         if aim is not None and aim.kind:
             return self._when.node

@@ -165,9 +165,12 @@ def links_were_used(observations: Sequence[Observation]) -> bool | None:
 
 def _messages_met(observations: Sequence[Observation]) -> int | None:
     """Return how many of the nodes' messages or packets a fault of links has met, if they were counted."""
-    lifted = [each.outcome for each in observations if isinstance(each.action, ClearLinks)]
+    lifted = [seen.outcome for seen in observations if isinstance(seen.action, ClearLinks)]
     counts = [
-        each[kind] for each in lifted for kind in ("lines", "packets", "server_packets") if kind in each
+        outcome[kind]
+        for outcome in lifted
+        for kind in ("lines", "packets", "server_packets")
+        if kind in outcome
     ]
     return sum(counts) if counts else None
 
@@ -181,7 +184,7 @@ def links_alive(observations: Sequence[Observation]) -> bool | None:
 
 
 def slower_than(seconds: float) -> Judge:
-    """Return a judge of a delay: what arrived took at least `seconds`."""
+    """Return a check that a delay took effect: the test messages that arrived took at least `seconds`."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         delayed = _delayed(observations, "on", seconds)
@@ -191,7 +194,7 @@ def slower_than(seconds: float) -> Judge:
 
 
 def fast_again(seconds: float) -> Judge:
-    """Return a judge of a lifted delay: a probe took less than `seconds`."""
+    """Return a check that a delay has ended: a test message took less than `seconds`."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         return None if all(_delayed(observations, "off", seconds)) else True
@@ -200,7 +203,7 @@ def fast_again(seconds: float) -> Judge:
 
 
 def counter_rose(name: str) -> Judge:
-    """Return a judge of a lossy or duplicating link: that counter rose since the fault began."""
+    """Return a check that the links' count of lost or duplicated messages rose since the fault began."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         readings = [
@@ -220,21 +223,21 @@ def packets_hit(observations: Sequence[Observation]) -> bool:
 
     Probes show only that a rule works. If such packets are not counted, the fault is not refuted.
     """
-    lifted = [each.outcome for each in observations if isinstance(each.action, ClearLinks)]
-    return all(each.get(kind) != 0 for each in lifted for kind in ("server_packets", "client_packets"))
+    lifted = [seen.outcome for seen in observations if isinstance(seen.action, ClearLinks)]
+    return all(outcome.get(kind) != 0 for outcome in lifted for kind in ("server_packets", "client_packets"))
 
 
 def messages_struck(observations: Sequence[Observation]) -> bool | None:
-    """Judge lost replies and resets: by its end, the fault had struck."""
+    """Confirm a fault that loses replies or resets connections: by its end, it had broken a connection."""
     lifted = [seen.outcome for seen in observations if isinstance(seen.action, ClearLinks)]
     return any(outcome.get("strikes") for outcome in lifted) if lifted else None
 
 
 def every(*judges: Judge) -> Judge:
-    """Combine judges: refuted if any refutes, and confirmed if all confirm."""
+    """Combine checks of a fault's effect: refuted if any refutes, and confirmed if all confirm."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
-        verdicts = [each(observations) for each in judges]
+        verdicts = [part(observations) for part in judges]
         if False in verdicts:
             return False
         return None if None in verdicts else True
@@ -261,7 +264,7 @@ def calls_hit(observations: Sequence[Observation]) -> bool:
     """Judge a slow or full disk of a server: it is refuted if it delayed or refused none of its calls."""
     stages: tuple[Stage, Stage] = ("begin", "end")
     before, after = (
-        [each.outcome.get("hits") for _, each in sorted(_node_actions(observations, stage, SetDisk).items())]
+        [seen.outcome.get("hits") for _, seen in sorted(_node_actions(observations, stage, SetDisk).items())]
         for stage in stages
     )
     return not after or None in after or before != after
@@ -270,7 +273,7 @@ def calls_hit(observations: Sequence[Observation]) -> bool:
 def call_failed(observations: Sequence[Observation]) -> bool | None:
     """Judge a disk error: by its end, the disk had failed a call."""
     ends = _node_actions(observations, "end", FailCall)
-    return any(each.outcome.get("failed") for each in ends.values()) if ends else None
+    return any(end.outcome.get("failed") for end in ends.values()) if ends else None
 
 
 def syncs_lost(observations: Sequence[Observation]) -> bool | None:
@@ -284,9 +287,9 @@ def syncs_lost(observations: Sequence[Observation]) -> bool | None:
 def records_spoiled(observations: Sequence[Observation]) -> bool | None:
     """Judge bit rot or a wiped disk: records are unreadable or gone. An empty disk had none to spoil."""
     spoiled = _node_actions(observations, "begin", SpoilDisk)
-    if any(each.error for each in spoiled.values()):
+    if any(damage.error for damage in spoiled.values()):
         return False
-    return True if any(each.outcome.get("spoiled", 0) > 0 for each in spoiled.values()) else None
+    return True if any(damage.outcome.get("spoiled", 0) > 0 for damage in spoiled.values()) else None
 
 
 def answered(stage: Stage) -> Judge:
@@ -302,9 +305,9 @@ def answered(stage: Stage) -> Judge:
 def hostile_requests_refused(observations: Sequence[Observation]) -> bool | None:
     """Judge hostile clients: the nodes refused their attempts."""
     seen = _in_stage(observations, "end", Harass)
-    if not any(each.outcome.get("tried") for each in seen):
+    if not any(report.outcome.get("tried") for report in seen):
         return None
-    return any(each.outcome.get("refused") for each in seen)
+    return any(report.outcome.get("refused") for report in seen)
 
 
 def action_to_json(action: Action | Ask) -> dict[str, Any]:
@@ -336,7 +339,7 @@ def _in_stage(observations: Sequence[Observation], stage: Stage, kinds: Any) -> 
 
 
 def _node_actions(observations: Sequence[Observation], stage: Stage, kinds: Any) -> dict[str, Observation]:
-    """Return the last observation of such an action for each node."""
+    """Return, for each node, the last observation of an action of one type in a stage of the fault."""
     return {
         seen.action.node: seen
         for seen in observations
@@ -355,4 +358,4 @@ def _delayed(observations: Sequence[Observation], stage: Stage, delay: float) ->
     slow.
     """
     arrivals = [probe.outcome for probe in _probes(observations, stage) if probe.outcome["arrived"]]
-    return [each["seconds"] >= delay - min(each.get("margin", 0), delay / 2) for each in arrivals]
+    return [arrival["seconds"] >= delay - min(arrival.get("margin", 0), delay / 2) for arrival in arrivals]

@@ -170,7 +170,7 @@ class Nemesis:
         self._refresh()
 
     def deliver(self, event: BackendEvent | Served | AddFault | EndFault | EndAll, now: int) -> None:
-        """Handle an event of the backend, or an order. The backend's events for clients are ignored."""
+        """Handle an event of the backend, or an order such as `AddFault`. Events for clients are ignored."""
         if isinstance(event, Served):
             self._count_served(event.node, now)
             return
@@ -223,7 +223,7 @@ class Nemesis:
         return None if self._wake == NEVER else self._wake
 
     def leading(self) -> Mapping[str, tuple[str, ...]]:
-        """Return the leaders by kind, one for each group, as a fault's target would find them."""
+        """Return the current leaders, by the name of their elected position, with one for each group."""
         return self._nodes.leading()
 
     def down(self) -> frozenset[str]:
@@ -272,7 +272,7 @@ class Nemesis:
         return occurrence
 
     def _leaders(self) -> tuple[str, ...]:
-        """Return the nodes that hold the first elected position in the system's `leaders`."""
+        """Return the nodes that lead now. If the system has several elected positions, the first counts."""
         return next(iter(self._nodes.leading().values()), ())
 
     def _end_all(self, now: int) -> None:
@@ -303,7 +303,7 @@ class Nemesis:
                 self._wake = now
 
     def _plan_strikes(self, now: int) -> None:
-        """Move the faults that are due into `status.current`, including new ones of repeating entries."""
+        """Move the faults that are due into `status.current`, and plan the next of each repeating fault."""
         self.status.take_up(now)
         for series in self.status.series:
             self._advance_series(series, now)
@@ -312,7 +312,11 @@ class Nemesis:
         self.status.take_up(now)
 
     def _advance_series(self, series: Series, now: int) -> None:
-        """Start a series' next crash if that is due, and disarm the previous one if it is not wanted."""
+        """Plan the next crash of a repeating fault if that is due.
+
+        If the previous crash still waits for its trigger, it is cancelled when it is replaced or no longer
+        wanted.
+        """
         wake = series.next_wake()
         last = series.last
         due = wake is not None and wake <= now
@@ -340,7 +344,7 @@ class Nemesis:
         return watched(occurrence.entry.when, self._cluster) if occurrence.entry.when is not None else ()
 
     def _arm(self, occurrence: Occurrence, when: Trigger, now: int) -> None:
-        """Arm a trigger on every watched node that runs; the others are armed when they are up."""
+        """Set a fault's trigger in each running node that may fire it; others get it when they are up."""
         occurrence.phase = Phase.ARMED
         self._log(occurrence, "armed", now, effect=when.effect, where=dict(when.where), node=when.node)
         for node in self._watched_nodes(occurrence):
@@ -373,7 +377,10 @@ class Nemesis:
             self._performer.submit(Release(node), lambda *_outcome: None, now, at_once=on_disk)
 
     def _handle_trigger(self, event: Triggered, now: int) -> None:
-        """Begin the fault for the first matching node. Any other node is released at once."""
+        """Handle a node that has stopped at a fault's trigger.
+
+        The first such node begins the fault. Any other node is let go on at once.
+        """
         self._nodes.stopped(event.node)
         occurrence = self.status.occurrences.get(event.trigger)
         if occurrence is None or occurrence.phase is not Phase.ARMED or occurrence.entry.when is None:

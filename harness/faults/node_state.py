@@ -36,7 +36,7 @@ Incarnation: TypeAlias = Literal["up", "paused", "down", "returning", "resuming"
 
 @dataclass
 class _Node:
-    """One node. `clocks` and `disks` hold the share of each fault in its settings."""
+    """One node's state. `clocks` and `disks` hold what each fault has set its clock and its disk to."""
 
     group: tuple[str, str]
     """Its role and group, within which one node leads."""
@@ -113,7 +113,7 @@ class Nodes:
     # Changes made by faults.
 
     def hold(self, fault: str, action: Kill | PowerCut | Pause) -> bool:
-        """Register a fault's hold on a node; return whether the action has to be performed."""
+        """Record that a fault keeps a node down or paused; return False if the node is down already."""
         node = self._nodes[action.node]
         node.held_by.add(fault)
         if node.incarnation == "down":
@@ -127,7 +127,10 @@ class Nodes:
         return True
 
     def let_go(self, name: str, fault: str) -> Restart | Resume | None:
-        """Release a fault's hold; return the action that revives the node, or None if it is still held."""
+        """Record that a fault no longer keeps a node down or paused.
+
+        Return the action that revives the node, or None if it needs none or another fault still keeps it so.
+        """
         node = self._nodes[name]
         node.held_by.discard(fault)
         if node.held_by:
@@ -140,7 +143,7 @@ class Nodes:
         return Resume(name)
 
     def set(self, fault: str, action: SetClock | SetDisk) -> SetClock | SetDisk:
-        """Record an action as a fault's share; return the action that sets the sum of all shares."""
+        """Record how one fault sets a node's clock or disk; return the action that combines all faults."""
         node = self._nodes[action.node]
         if isinstance(action, SetClock):
             node.clocks[fault] = action
@@ -182,7 +185,7 @@ class Nodes:
         node.stops = 0
 
     def noted(self, event: NodeNoted) -> None:
-        """Record a note, if it is of a leader kind."""
+        """Remember a node's note if it is of a kind that tells who leads."""
         if event.kind in self._told:
             self._count += 1
             self._nodes[event.node].notes[event.kind] = (self._count, event.fields)

@@ -39,7 +39,7 @@ class Sight(NamedTuple):
 
 
 def sight_over(nodes: Nodes, others: Callable[[], Sequence[Occurrence]], *, ended: bool) -> Sight:
-    """Return what one fault may probe while `others` are active.
+    """Return which links can be probed to see the effect of one fault, while the `others` are active.
 
     After the fault has ended, links that other faults disturb give no evidence about it.
     """
@@ -61,7 +61,7 @@ def sight_over(nodes: Nodes, others: Callable[[], Sequence[Occurrence]], *, ende
 
 @dataclass(eq=False)
 class Watch:
-    """One stage of one fault: "on" (does it take effect?) or "off" (has it ended?).
+    """Observes the cluster to see whether one fault took effect (stage "on"), or has ended ("off").
 
     `observations` is the fault's own list, which grows here. `patience` is how long to go on, in
     nanoseconds, from the moment at which there is something to look at; None is without bound.
@@ -112,7 +112,7 @@ class Watch:
             self.performer.submit(action, partial(self._seen, action, self._state(action)), now)
 
     def _links_to_probe(self) -> Sequence[Link]:
-        """Return the links of the next round. If it `insists`, those that have only lost probes come first.
+        """Return the links to probe next. With `insists`, those that have only lost probes come first.
 
         A probe is lost if its link is just reconnecting, and the fault counts as ended only once each link
         that was probed has carried one.

@@ -52,7 +52,7 @@ class FaultRecord(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def ended_early(self) -> str:
-        """Why it ended before `ended`, as a sentence, or "". Then `took_effect` is false.
+        """Why the fault ended before `ended`, as a sentence, or "". Then `took_effect` is false.
 
         Nobody knows when such a fault was on, so its run can't be valid.
         """
@@ -97,7 +97,7 @@ class Occurrence:
     due: int | None = None
     watch: Watch | None = None
     triggered: str | None = None
-    """The node at which its trigger fired."""
+    """The node at which the fault's trigger fired."""
     triggered_by: Mapping[str, Any] | None = None
     began: int | None = None
     ended: int | None = None
@@ -109,33 +109,33 @@ class Occurrence:
 
     @property
     def on_disk(self) -> bool:
-        """Whether its trigger waits for a call on the faulty disk."""
+        """Whether the fault waits for a call on a node's disk, such as a write or a sync."""
         return self.entry.when is not None and self.entry.when.on_disk
 
     @property
     def lasts(self) -> int:
-        """How long it lasts, in nanoseconds."""
+        """How long the fault lasts, in nanoseconds."""
         return round(self.entry.lasts * SECOND)
 
     def ends(self, now: int) -> int:
-        """Return its planned end. A triggered or slow fault begins now, so it ends `lasts` from now."""
+        """Return when the fault is to end: for one with a trigger or a slow start, `lasts` from now."""
         return (
             now if self.entry.at is None or self.fault.is_slow_to_begin else round(self.entry.at * SECOND)
         ) + self.lasts
 
     @property
     def nodes(self) -> tuple[str, ...]:
-        """The nodes that it touches, once it has begun."""
+        """The nodes that the fault hits, once it has begun."""
         return self.injection.nodes if self.injection is not None else ()
 
     @property
     def links(self) -> frozenset[Link]:
-        """The links to which it applies a policy."""
+        """The links whose messages the fault disturbs."""
         begin = self.injection.begin if self.injection is not None else ()
         return frozenset(link for action in begin if isinstance(action, SetLinks) for link in action.links)
 
     def next_wake(self) -> int | None:
-        """Return when it needs attention, None while it waits for an event or is over."""
+        """Return when the nemesis next has to act on the fault; None if that awaits an event or is over."""
         times: list[int | None] = []
         if self.phase is Phase.WAITING:
             times = [self.wake]
@@ -146,7 +146,7 @@ class Occurrence:
         return min((time for time in times if time is not None), default=None)
 
     def record(self) -> FaultRecord:
-        """Return its record so far. Of repeated observations of one thing, the last one counts."""
+        """Return the fault's record so far. Of repeated observations of one thing, the last one counts."""
         last = {repr((each.stage, each.action)): each for each in self.observations}
         return FaultRecord(
             id=self.entry.id,
@@ -168,7 +168,11 @@ class Occurrence:
 
 
 def disturbance(injection: Injection | None) -> dict[str, Any]:
-    """Derive the `silent`, `impaired` and `strained` sets from a fault's actions."""
+    """Return what a fault's actions disturb, as three fields of its `FaultRecord`.
+
+    `silent` has the nodes that don't run normally, and `impaired` the links that lose, hold or slow messages.
+    `strained` has those of these links that still deliver some.
+    """
     if injection is None:
         return {}
     silent = dict.fromkeys(injection.lost)

@@ -51,11 +51,14 @@ SERVED, MOVED = "served", "moved"
 
 
 class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
-    """The effect that a triggered fault waits for: its name, and what its fields must hold.
+    """The event at which a fault begins, such as a node sending some message or syncing a file.
 
-    `node` is "any", a member, a role, a group or a kind of leader; `skip` matching effects (counted on each
-    node) pass first; it is armed `after` seconds into the run. With `until`, a trigger on the disk, `served`
-    or `moved` fires again and again until that second of the run.
+    `effect` names the event, and `where` says what its fields must hold. `node` is "any", a member, a role, a
+    group or a kind of leader. The trigger is set `after` seconds into the run, and lets the first `skip`
+    matching events on each node pass.
+
+    With `until`, a trigger on the disk, `served` or `moved` fires again and again until that second of the
+    run.
     """
 
     effect: str
@@ -72,7 +75,7 @@ class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def is_of_chase(self) -> bool:
-        """Whether the trigger's fault follows the node that serves the clients, or begins when one moves."""
+        """Whether the fault follows the node that serves clients, or begins when such a fault moves on."""
         return self.effect in (SERVED, MOVED)
 
 
@@ -91,7 +94,10 @@ class ChaseConditions(Struct, forbid_unknown_fields=True):
 
 
 class CompanionConditions(Struct, forbid_unknown_fields=True):
-    """The option (`where`) of the trigger `moved`: at what share of another fault's moves it fires."""
+    """The options of a fault that begins when another fault moves on to the newly serving node.
+
+    They are the `where` of the trigger `moved`, and say at what share of those moves the fault begins.
+    """
 
     share: Share = 1.0
 
@@ -136,7 +142,7 @@ class PlannedFault(Struct, frozen=True, forbid_unknown_fields=True, rename={"las
 
     @property
     def instant(self) -> float:
-        """Seconds into the run at which the fault begins, or its trigger is armed."""
+        """Seconds into the run at which the fault begins, or begins to wait for its trigger."""
         if self.at is not None:
             return self.at
         return self.when.after if self.when else 0.0
@@ -152,7 +158,7 @@ class PlannedFault(Struct, frozen=True, forbid_unknown_fields=True, rename={"las
 
 
 class Plan(Struct, frozen=True, forbid_unknown_fields=True):
-    """All faults of a run, in the order of their instants; `duration` and `recovery` are in seconds.
+    """All faults of a run, in the order of their times; `duration` and `recovery` are in seconds.
 
     The main phase lasts `duration`; then every fault ends, and operations go on for `recovery`. If the
     plan is `paced`, a real run goes on when clients are served again (`runner/pacing.py`). That delays its
@@ -163,7 +169,8 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
     `safety_only` has settings or a load under which a slow machine may not keep up. So the system need not
     serve, and no probes add to the load.
 
-    A plan with `trials` runs those one after another, in place of the workload's load.
+    The plan of a sweep has `trials`, each an operation with faults at its messages. They run one after
+    another, in place of the workload's load.
     """
 
     seed: Count
@@ -211,7 +218,10 @@ class Plan(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def fault_names(self) -> set[str]:
-        """The names of the faults that the nemesis injects. Of a sweep's faults, it injects only kills."""
+        """The names of the faults that the nemesis has to inject for this plan.
+
+        Of the faults that a sweep puts at single messages, only the kills are injected by the nemesis.
+        """
         at_messages = {fault.fault for trial in self.trials or () for fault in trial.faults}
         return {entry.fault for entry in self.faults} | (at_messages & {KILL})
 
@@ -274,7 +284,10 @@ def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> 
 
 
 def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
-    """Check an entry that waits for `served` or `moved`. It needs an end, and may not choose its nodes."""
+    """Check a planned fault that follows the serving node, or that begins when such a fault moves on.
+
+    Those have the triggers `served` and `moved`. They need an end, and may not choose their nodes.
+    """
     if when.until is UNSET or when.until <= when.after:
         raise UsageError(
             f"{entry.id}: the trigger `{when.effect}` needs an `until` that is later than `after`."

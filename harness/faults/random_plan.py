@@ -93,7 +93,10 @@ class _Planned(NamedTuple):
 
 @dataclass
 class _Slot:
-    """One or two faults. `window` is the time for which all of them are active."""
+    """A part of a random plan in which one fault is on, or two that overlap, and the quiet `gap` after it.
+
+    `window` is the time for which all of its faults are on.
+    """
 
     members: tuple[_Planned, ...]
     window: float = SHORT_WINDOW
@@ -295,7 +298,10 @@ def _arrange_periods(
     paced: bool,
     may_pair: bool,
 ) -> list[_Slot]:
-    """Divide the duration into equal periods, and return the slots of all. Turns count on across periods."""
+    """Divide a plan's duration into equal periods, and return the slots for faults in all of them.
+
+    A slot holds one fault or two that overlap. The count of each fault's occurrences goes on across periods.
+    """
     long_round = len(named) * (2 * recovery + SLACK_WINDOW + SLACK_GAP)
     periods = max(1, int(duration / max(PERIOD_SECONDS, ROUNDS_IN_A_PERIOD * long_round)))
     arrange = _arrange_paced if paced else _arrange
@@ -313,7 +319,10 @@ def _arrange_periods(
 def _arrange(
     named: Mapping[str, Fault], random: Random, duration: float, recovery: float, *, may_pair: bool
 ) -> list[_Slot]:
-    """Choose how many faults there are, which share a slot, and which windows and gaps are long."""
+    """Choose how many faults a plan has, and which of them overlap.
+
+    Also choose which faults, and which gaps between them, last long enough to test that the system recovers.
+    """
     window = max(SHORT_WINDOW, recovery + SLACK_WINDOW)
     gap = max(SHORT_GAP, recovery + SLACK_GAP)
     rounds = int((duration - QUIET_START_SECONDS) / (window + gap) / len(named))
@@ -339,9 +348,10 @@ def _arrange(
 def _arrange_paced(
     named: Mapping[str, Fault], random: Random, duration: float, recovery: float, *, may_pair: bool
 ) -> list[_Slot]:
-    """Choose the slots of a paced plan: the first few have long windows, and all have short gaps.
+    """Arrange the faults of a paced plan, whose run waits by itself until the system has recovered.
 
-    If fewer than two rounds would fit, the slots are arranged as in an ordinary plan.
+    So all gaps between faults are short, and only the first few faults last long. If each kind of fault would
+    not fit twice, they are arranged as in an ordinary plan.
     """
     window = max(SHORT_WINDOW, recovery + SLACK_WINDOW)
     long_windows = _count_long_windows(len(named), duration, window)
@@ -362,7 +372,7 @@ def _arrange_paced(
 
 
 def _count_long_windows(kinds: int, duration: float, window: float) -> int:
-    """Return how many fit into half of a paced plan, at most one for each kind of fault."""
+    """Return how many faults of `window` seconds fit into half of a plan, at most one of each kind."""
     fitting = int(duration / 2 / window)
     if not fitting and window <= 0.6 * duration:  # a single one may take a little more than half
         return 1
@@ -370,19 +380,25 @@ def _count_long_windows(kinds: int, duration: float, window: float) -> int:
 
 
 def _may_give_half_to_one_fault(kinds: int, duration: float) -> bool:
-    """Return whether half of a paced plan makes a useful window, and each kind would still occur twice."""
+    """Return whether one fault may last for half of a plan.
+
+    That half must be long enough to be useful, and each kind of fault must still fit in twice.
+    """
     half = duration / 2
     return half >= LEAST_CUT_WINDOW and _paced_occurrences(duration, 1, half) >= 2 * kinds
 
 
 def _paced_occurrences(duration: float, long_windows: int, window: float) -> int:
-    """Return how many faults fit into a paced plan, if some of them have a long window."""
+    """Return how many faults fit into a plan with short gaps, if some last for `window` seconds."""
     short_windows = (duration - QUIET_START_SECONDS - long_windows * window) / (PACED_WINDOW + PACED_GAP)
     return int(long_windows + short_windows)
 
 
 def _draw_rounds(named: Mapping[str, Fault], random: Random, rounds: int) -> list[_Planned]:
-    """Shuffle each round so that it doesn't begin with the kind that the last one ended with."""
+    """Return a random order of faults, in `rounds` that each have every kind of fault once.
+
+    No round begins with the kind that the previous one ended with, if there are several kinds.
+    """
     order: list[_Planned] = []
     for turn in range(rounds):
         names = random.sample(sorted(named), len(named))
@@ -393,7 +409,10 @@ def _draw_rounds(named: Mapping[str, Fault], random: Random, rounds: int) -> lis
 
 
 def _pair(order: Sequence[_Planned], pairs: int) -> list[tuple[_Planned, ...]]:
-    """Put neighbours of different kinds together, from the front, until there are `pairs` pairs."""
+    """Group a sequence of faults into single ones and up to `pairs` pairs, which will overlap.
+
+    Pairs are made of neighbours of different kinds, beginning at the front.
+    """
     groups: list[tuple[_Planned, ...]] = []
     rest = deque(order)
     while rest:
@@ -411,12 +430,15 @@ def _may_share_slot(first: _Planned, second: _Planned) -> bool:
 
 
 def _total_seconds(slots: Sequence[_Slot]) -> float:
-    """Return the total seconds of the slots. The recovery phase serves as the last slot's gap."""
+    """Return how long a plan's faults and the gaps between them take. The last fault needs no gap."""
     return QUIET_START_SECONDS + sum(slot.length + slot.gap for slot in slots) - slots[-1].gap
 
 
 def _lengthen(slots: list[_Slot], duration: float, window: float, gap: float) -> bool:
-    """Make windows and gaps long while they fit, in order of importance; return whether all did."""
+    """Lengthen faults to `window` seconds, and the gaps between them to `gap`, while they fit the plan.
+
+    The first fault of each kind comes first, then the gaps, then the other faults. Return whether all fitted.
+    """
     first_round = [slot for slot in slots if any(member.turn == 0 for member in slot.members)]
     later_rounds = [slot for slot in slots if slot not in first_round]
     steps = (
@@ -436,7 +458,7 @@ def _lengthen(slots: list[_Slot], duration: float, window: float, gap: float) ->
 
 
 def _spread_time(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps: bool = True) -> float:
-    """Distribute the remaining time randomly over windows and gaps; return the extra time at the start."""
+    """Spread a plan's unused time at random over its faults and gaps; return what goes before the first."""
     # Slot n has share 2n for its window and 2n + 1 for its gap. The last share is for the quiet start.
     shares = [random.random() for _ in range(2 * len(slots) + 1)]
     if not gaps:
@@ -450,7 +472,7 @@ def _spread_time(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps
 
 
 def _divide_spare_nodes(slot: _Slot, spare: int, random: Random) -> list[int]:
-    """Return how many nodes each of a slot's faults may take."""
+    """Return how many nodes each of some overlapping faults may take, so that the system still serves."""
     if len(slot.members) == 1:
         return [spare]
     for_first = random.randint(1, spare - 1)

@@ -27,15 +27,15 @@ class PlanStatus:
     """
 
     occurrences: dict[str, Occurrence] = field(default_factory=dict)
-    """By id, each planned fault and each strike of a series."""
+    """By id, each planned fault and each single crash of a repeating fault."""
     current: list[Occurrence] = field(default_factory=list)
-    """Those whose time has come and that are not over, in the order of their planned times."""
+    """The faults whose time has come and that are not over, in the order of their planned times."""
     past: list[Occurrence] = field(default_factory=list)
-    """Those that were injected and are over, in the order of their ends."""
+    """The faults that were injected and are over, in the order of their ends."""
     series: list[Series] = field(default_factory=list)
-    """The series whose time has come, until they are closed."""
+    """The faults that repeat at disk calls, from when their time has come until they are closed."""
     strikes: list[Occurrence] = field(default_factory=list)
-    """Those of the occurrences that chases have planned."""
+    """The single faults that were added by a fault that follows the serving node (`chase.py`)."""
     last_change: int | None = None
     """When a fault was last fully injected or undone."""
     is_acting: bool = False
@@ -49,14 +49,14 @@ class PlanStatus:
     _planned: int = 0
 
     def plan(self, planned: Occurrence | Series) -> None:
-        """Keep a fault or a series until its time comes."""
+        """Keep a single or a repeating fault until its time comes."""
         if isinstance(planned, Occurrence):
             self.occurrences[planned.entry.id] = planned
         self._planned += 1
         heappush(self._upcoming, (round(planned.entry.instant * SECOND), self._planned, planned))
 
     def take_up(self, until: int) -> None:
-        """Make current what is planned up to a time."""
+        """Move the faults that are planned up to a time into `current`, or if they repeat into `series`."""
         while self._upcoming and self._upcoming[0][0] <= until:
             _, _, planned = heappop(self._upcoming)
             if isinstance(planned, Occurrence):
@@ -65,14 +65,14 @@ class PlanStatus:
                 self.series.append(planned)
 
     def put_away(self) -> None:
-        """Take what is over out of `current` and `series`."""
+        """Remove the faults that are over from `current` and `series`."""
         self.past += [fault for fault in self.current if fault.phase is OVER and fault.injection]
         self.current = [fault for fault in self.current if fault.phase is not OVER]
         self.series = [series for series in self.series if series.next_wake() is not None]
 
     @property
     def next_planned(self) -> int | None:
-        """The time of the first fault or series that is not current yet."""
+        """The time of the first planned fault whose time has not come yet."""
         return self._upcoming[0][0] if self._upcoming else None
 
     def in_phase(self, *phases: Phase) -> list[Occurrence]:

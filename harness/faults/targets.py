@@ -76,16 +76,16 @@ class Cluster:
     @property
     def nodes(self) -> tuple[str, ...]:
         """The names of all members."""
-        return tuple(each.name for each in self.members)
+        return tuple(member.name for member in self.members)
 
     @property
     def sets(self) -> dict[str, tuple[str, ...]]:
         """The members of each role and of each group, by its name."""
         found: dict[str, tuple[str, ...]] = {}
-        for each in self.members:
-            for name in dict.fromkeys((each.role, each.group)):
+        for member in self.members:
+            for name in dict.fromkeys((member.role, member.group)):
                 if name:
-                    found[name] = (*found.get(name, ()), each.name)
+                    found[name] = (*found.get(name, ()), member.name)
         return found
 
 
@@ -98,7 +98,10 @@ class Aim(NamedTuple):
 
 
 def split_aim(fault: str) -> tuple[str, str | None]:
-    """Return the name of a generated fault and its aim (`aimed.py`). A file's path may have an `@` too."""
+    """Split a fault's name, such as `kill@worker`, into the fault and what it is aimed at.
+
+    A file's path may have an `@` too.
+    """
     plain, at, aim = fault.rpartition("@")
     return (plain, aim) if at and ":" not in aim else (fault, None)
 
@@ -154,7 +157,7 @@ def check_target(entry: PlannedFault, cluster: Cluster) -> None:
     aim = read_aim(target, cluster)
     if aim is None:
         sets = [name for name in cluster.sets if len(cluster.sets) > 1]
-        parts = ", ".join(f"`of {each}`" for each in sets)
+        parts = ", ".join(f"`of {name}`" for name in sets)
         words = ", ".join((*cluster.leaders, *QUANTITIES, OTHERS, TRIGGERED, CUT_OFF))
         raise UsageError(
             f"{entry.id}: there is no target {target!r}. It can be a list of nodes "
@@ -166,7 +169,10 @@ def check_target(entry: PlannedFault, cluster: Cluster) -> None:
 
 
 def _means_cut_off(target: str, cluster: Cluster) -> bool:
-    """Return whether a target is that word, and not a role or a node of this name."""
+    """Return whether a target is the keyword for the nodes that a partition has cut off (`CUT_OFF`).
+
+    It is not if the system has a role or a node of that name.
+    """
     return target == CUT_OFF and read_aim(target, cluster) is None
 
 

@@ -105,12 +105,15 @@ class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_default
 
     @property
     def is_known_by_reply(self) -> bool:
-        """Whether it is a poll that found work. Its request has passed by the time that is known."""
+        """Whether the request is picked by its reply, as a poll that found work is.
+
+        By the time that is known, the request itself has passed.
+        """
         return self.only in (REPLY_NAMES_KEY, REPLY_HAS_DATA) or self.unlike is not None
 
     @property
     def kind(self) -> MessagePoint:
-        """Its roles and its label."""
+        """This request without what selects one occurrence of it: only its two roles and its label."""
         return MessagePoint(self.asker, self.asked, self.label)
 
     def __str__(self) -> str:
@@ -121,7 +124,7 @@ class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_default
 
 
 class MessageFault(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=True):
-    """A fault at a message point. `seconds` is the length of a stall."""
+    """A fault of a sweep, which hits one request or its reply. `seconds` is the length of a stall."""
 
     fault: FaultName
     at: MessagePoint
@@ -152,7 +155,10 @@ class TrialCall(Struct, frozen=True, forbid_unknown_fields=True, omit_defaults=T
 
 
 class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """One experiment. Its calls run in the order `before`, `operation`, `reads`, `then`, and `reads` again.
+    """One experiment of a sweep: an operation with faults at its messages, and the calls around it.
+
+    The calls run in the order `before`, `operation`, `reads`, `then`, and `reads` again. The `rival` is a
+    second operation that competes with the first.
 
     The `rival` runs while a message is held, or else after the operation. `reads` have to succeed for the
     trial to count. A trial that `listens` waits until the work that it caused in the background has ended.

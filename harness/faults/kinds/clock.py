@@ -55,7 +55,7 @@ class _ClockFault(Fault):
     asks = ("clocks",)
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        """Check that the target includes a node without `true_clock`."""
+        """Check that the fault's target includes a node whose clock may be changed (no `true_clock`)."""
         check_target(entry, _without_true_clocks(cluster))
 
     def _target(self, random: Random, room: Room) -> Target:
@@ -66,7 +66,7 @@ class _ClockFault(Fault):
         return (random.choice(free),)
 
     def _hit(self, entry: PlannedFault, view: ClusterView, random: Random) -> tuple[str, ...]:
-        """Resolve a target, a random node by default."""
+        """Return the nodes whose clocks to change: the target's, by default a random node."""
         free = replace(view, cluster=_without_true_clocks(view.cluster))
         if entry.target == TRIGGERED and view.triggered not in free.nodes:
             return choose(free, random, 1)
@@ -102,7 +102,7 @@ class ClockSkew(_ClockFault):
     by_hand = ("let the clock of {nodes} run at another rate", "correct it")
     drift: Drift | None = None
     offset: Offset | None = None
-    """A plan that names neither means an offset of 1 s."""
+    """Seconds by which wall clocks are wrong. If a plan gives neither this nor `drift`, it is 1 s."""
 
     @property
     def _skew(self) -> tuple[float, float]:
@@ -119,7 +119,7 @@ class ClockSkew(_ClockFault):
         return Draw(target, parameters)
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        """Reject parameters that have no effect."""
+        """Raise `UsageError` if `drift` and `offset` are both 0, since the fault would do nothing."""
         super().check(entry, cluster)
         if self._skew == (0, 0):
             raise UsageError(f"{entry.id}: `drift` and `offset` can't both be 0.")
@@ -149,7 +149,7 @@ class ClockJump(_ClockFault):
     by: Offset = 60.0
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw how far, forwards or backwards: from a millisecond to five hours."""
+        """Draw a target, and how far its clock jumps forwards or backwards: from 1 ms to five hours."""
         return Draw(self._target(random, room), {"by": _drawn_offset(random, room, JUMP_MAGNITUDES)})
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
@@ -164,7 +164,10 @@ class ClockJump(_ClockFault):
 
 
 def too_small(records: Sequence[FaultRecord]) -> dict[str, str]:
-    """Return a reason, by id, for each clock fault whose kind never moved a clock enough to count."""
+    """Return the clock faults that moved clocks too little to count, each as its id and the reason.
+
+    They are returned only if no fault of their kind, jump or skew, moved a clock enough.
+    """
     found: dict[str, str] = {}
     for kind in (ClockJump.name, ClockSkew.name):
         effective = [each for each in records if each.fault == kind and each.took_effect]

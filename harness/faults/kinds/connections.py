@@ -42,9 +42,10 @@ SILENT_SHARE = 0.25
 
 @dataclass(frozen=True)
 class _Striking(Fault):
-    """Strikes the links of the target, to nodes and to clients, or else the directed `links`.
+    """The base of faults that lose single messages, and break the connection of each.
 
-    On each link, strikes are about `every` seconds apart, and there are at most `strikes`. Before the first,
+    It hits the links of the target, to nodes and to clients, or else the directed `links`. On each link, the
+    losses (strikes) are about `every` seconds apart, and there are at most `strikes`. Before the first,
     `skip` messages pass.
     """
 
@@ -56,14 +57,15 @@ class _Striking(Fault):
     skip: Annotated[int, Meta(ge=0)] = field(default=0, kw_only=True)
 
     def rule(self) -> dict[str, Any]:
-        """Return the fields of `Strikes` that say what is struck, and how."""
+        """Return the fields of `Strikes` that say which messages are lost, and how connections break."""
         raise NotImplementedError
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Strike every link often at first: nobody knows in advance which ones carry requests.
+        """Choose the links for a random plan, and how often their connections break.
 
-        Under that, few operations get as far as their late steps. So later occurrences strike the links of
-        one role or node, less often, or just once.
+        The first occurrence hits every link often, since nobody knows in advance which ones carry requests.
+        Under that, few operations get as far as their late steps. So later occurrences hit the links of one
+        role or node, less often, or just once.
         """
         if not room.turn:
             return Draw("all", {})
@@ -80,7 +82,7 @@ class _Striking(Fault):
                 raise UsageError(f"{entry.id}: {list(link)} is no link; its ends must be two of {ends}.")
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Lay the strikes on the links. They are counted when they are lifted."""
+        """Make the links break connections now and then. The breaks are counted when the fault ends."""
         if self.links is None:
             nodes = resolve(entry, view, random, default=len(view.nodes))
             links = sorted(links_of(nodes, (*view.nodes, CLIENTS)))
@@ -130,7 +132,7 @@ class LostReply(_Striking):
         return {"silent": self.silent, "request_bytes": self.request_bytes}
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """The first occurrence resets, and some later ones are silent."""
+        """Choose links and parameters for a random plan. After the first time, `silent` is sometimes set."""
         target, parameters = super().draw(random, room)
         if room.turn and random.random() < SILENT_SHARE:
             parameters = {**parameters, "silent": True}
@@ -154,7 +156,7 @@ class ConnectionReset(_Striking):
 
 
 def strikes_for(system: type[System], backend: str) -> tuple[str, ...]:
-    """Return those of these faults that a search uses unasked.
+    """Return the faults that break connections which a search uses without being asked to.
 
     They need more of a host than a partition does, and their absence must not keep a search from running. So
     over ssh, where the hosts are not known yet, they have to be named.

@@ -42,10 +42,10 @@ class SlowDisk(Fault):
     implied_by = "pause"
     stall_parameter = "delay"
     delay: Annotated[float, Meta(gt=0)] = 0.05
-    """About a heartbeat."""
+    """The seconds added to each sync. The default is about the time between two heartbeats."""
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a delay from a disk that is busy to one that is about to fail."""
+        """Choose a target for a random plan, and a delay from 5 ms (a busy disk) to 200 ms (a dying one)."""
         return Draw(draw_target(random, room), {"delay": round(random.uniform(0.005, 0.2), 3)})
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
@@ -101,7 +101,7 @@ class DiskError(ProcessFault):
     error: Literal["EIO", "ENOSPC"] | None = None
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        """Refuse a trigger that fires when its call is done."""
+        """Refuse a plan whose trigger fires after a disk call, when it is too late to make that call fail."""
         del cluster
         if entry.when is not None and entry.when.where.get("phase") == "after":
             raise UsageError(
@@ -109,7 +109,7 @@ class DiskError(ProcessFault):
             )
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Fail the next such call of the target, a random node by default."""
+        """Make the next write, sync or rename fail on the target, a random node by default."""
         nodes = resolve(entry, view, random, default=1)
         return Injection(
             nodes=nodes,

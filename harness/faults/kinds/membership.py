@@ -55,7 +55,7 @@ class Membership(Fault):
         return WipedDisk.asks if self.empty_disk else self.asks
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw the leader and a random server in turn."""
+        """Choose the server to remove: by turns the leader and a random one."""
         del random
         return Draw(room.cluster.leaders[0] if room.turn % 2 == 0 and room.cluster.leaders else "one", {})
 

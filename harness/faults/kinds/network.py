@@ -110,7 +110,7 @@ class Slow(LinkFault):
     asks = ("delay",)
     implied_by = "partition"
     delay: Annotated[float, Meta(gt=0)] = 0.1
-    """Longer than a heartbeat, shorter than an election."""
+    """Seconds. The default is longer than a usual heartbeat, and shorter than an election timeout."""
     jitter: Seconds = 0.0
     rate: Annotated[float, Meta(ge=1e-9)] | None = None
     """Bytes a second that each link carries at most."""
@@ -119,7 +119,7 @@ class Slow(LinkFault):
         return LinkPolicy(delay=self.delay, jitter=self.jitter, rate=self.rate)
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a delay from a tenth of an election to about one."""
+        """Draw a target, and a delay from a tenth of a usual election timeout to about a whole one."""
         target = draw_target(random, room)
         delay = round(random.uniform(0.03, 0.2), 3)
         return Draw(target, {"delay": delay, "jitter": round(delay * random.uniform(0, 0.5), 3)})
@@ -141,7 +141,7 @@ class Lossy(LinkFault):
         return LinkPolicy(loss=self.loss)
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a loss that leaves some lines to arrive."""
+        """Draw a target, and a probability of loss at which some messages still arrive."""
         return Draw(draw_target(random, room), {"loss": round(random.uniform(0.1, 0.5), 2)})
 
 
@@ -149,15 +149,15 @@ class Lossy(LinkFault):
 class _Tolerable(LinkFault):
     """The base of faults that any system on an asynchronous network must tolerate without losing a node.
 
-    Each line on the links is affected with probability `probability`.
+    Each message on the links is affected with probability `probability`.
     """
 
     probability: Probability = 0.3
     lateness: Annotated[float, Meta(ge=0, le=60)] = 0.0
-    """The most seconds by which such a line comes late. By default that is some milliseconds."""
+    """The most seconds by which an affected message comes late. By default that is some milliseconds."""
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a probability; every link is hit."""
+        """Draw the probability that a message is affected. The fault hits every link."""
         del room
         return Draw("all", {"probability": round(random.uniform(0.1, 0.9), 2)})
 

@@ -117,7 +117,7 @@ class Partition(Fault):
             )
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Cut the links under the entry's id, by which the cut is later removed."""
+        """Cut the links, and label the cut with the planned fault's id, by which it is later removed."""
         cut = self.cut(entry, view, random)
         smaller = outside(cut, view.nodes)
         if self.clients:
@@ -138,7 +138,7 @@ class Partition(Fault):
         )
 
     def cut(self, entry: PlannedFault, view: ClusterView, random: Random) -> frozenset[Link]:
-        """Return the directed links that a checked entry cuts now.
+        """Return the directed links that a planned partition cuts if it begins now.
 
         Raises:
             UnresolvedTargetError: it needs a leader, and there is none at the moment.

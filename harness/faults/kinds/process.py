@@ -48,7 +48,10 @@ class ProcessFault(Fault):
     stops_nodes = True
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Choose the target: by turns the leader and random nodes, or all or a majority if `room.wild`."""
+        """Choose the fault's target for a random plan: by turns the leader and random nodes.
+
+        If the fault may take more nodes than the system can spare (`room.wild`), choose all or a majority.
+        """
         size = len(room.nodes)
         if room.wild and size > 1:
             return Draw(room.target(random.choice(["all", "majority"])), {})
@@ -113,7 +116,11 @@ class CrashStop(ProcessFault):
     needs_true_time = False
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw the leader, a minority or one node. If the role can spare none, any other node will do."""
+        """Choose the target for a random plan: the leader, a minority or one node.
+
+        If the role that is aimed at can spare no node, the target is left open, and a node of any role will
+        do.
+        """
         if room.spare == 0:
             return Draw(None, {})
         is_leaders_turn = not room.aim and room.turn % 2 == 0
@@ -123,7 +130,10 @@ class CrashStop(ProcessFault):
         return Draw(room.target("minority" if may_take_several and random.random() < 0.5 else "one"), {})
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
-        """Refuse a system that needs each of its nodes, or those that the entry lists."""
+        """Raise `UsageError` if the system doesn't claim to serve without the nodes that would be killed.
+
+        That is so if it can spare no node at all, or not the nodes that the plan names as the target.
+        """
         if isinstance(entry.target, tuple) and not cluster.can_spare(entry.target):
             needed = " and ".join(entry.target)
         elif not any(cluster.can_spare([node]) for node in cluster.nodes):
@@ -145,7 +155,7 @@ class CrashStop(ProcessFault):
 
 
 def _nodes_to_lose(entry: PlannedFault, view: ClusterView, random: Random) -> tuple[str, ...]:
-    """Return as many of the nodes that a target means as the system can spare."""
+    """Return the nodes to kill for good: those of the fault's target, as far as the system can spare them."""
     candidates = resolve(entry, view, random, default=1)
     wanted = len(candidates)
     target = entry.target or "one"

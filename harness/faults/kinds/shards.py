@@ -30,7 +30,7 @@ class MoveShards(Fault):
     needs = "placement"
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a group, in turn."""
+        """Choose the group that hands over its shards: another one each time that the fault occurs."""
         del random
         groups = _groups(room.cluster)
         return Draw(groups[room.turn % len(groups)] if groups else None, {})
@@ -47,7 +47,7 @@ class MoveShards(Fault):
             )
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Have the target leave, by default any group."""
+        """Ask the target group, by default any, to hand its shards to the others."""
         group = entry.target or random.choice(_groups(view.cluster))
         leader = view.cluster.leaders[0]
         return Injection(
