@@ -173,7 +173,7 @@ def left_out(summary: CampaignSummary) -> Iterator[str]:
 
 
 def looked(tests: Sequence[CountedTest]) -> Iterator[tuple[str, str]]:
-    """Yield the simulated tests that found nothing, each with its search coverage."""
+    """Yield each simulated test that found nothing, as its description and what its search covered."""
     for test in tests:
         if test.extent is not None and not test.invalid:
             few = f" It had {test.too_few}." if test.too_few else ""

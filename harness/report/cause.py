@@ -82,7 +82,7 @@ def cause_to_json(cause: Cause) -> dict[str, Any]:
 
 
 def opening(cause: Cause) -> str:
-    """Return the introductory sentences."""
+    """Return the sentences that introduce the chart of a cause analysis, and explain its reruns."""
     return (
         f"Each of {plural(cause.futures, 'rerun')} repeats the run up to some point, and continues with a "
         "new random seed. The higher the bar, the more reruns from there fail."
@@ -90,7 +90,7 @@ def opening(cause: Cause) -> str:
 
 
 def failure_rates(decision: Decision) -> str:
-    """Describe the share of reruns that failed before and after a turning point."""
+    """Describe the share of reruns that failed before and after a moment that decided the failure."""
     start = (
         "this point" if decision.until - decision.time < SECOND // 10 else f"{decision.until / SECOND:.3f} s"
     )
@@ -101,7 +101,7 @@ def failure_rates(decision: Decision) -> str:
 
 
 def undecided(cause: Cause) -> str:
-    """Explain why no turning point is named."""
+    """Return a sentence on why no moment was found at which a run's failure became inevitable."""
     first = [curve.shares()[0].value for curve in cause.curves.values() if curve.shares()]
     if first and min(first) > 0.5:
         return "No single event caused the failure: the run fails from the start, with most random seeds."

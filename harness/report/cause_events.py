@@ -25,7 +25,7 @@ FAULT_END = re.compile(r" ends$| is released| resumes| restarts")
 
 
 class Decision(NamedTuple):
-    """A described turning point: its time, its events, and the failing share before and after."""
+    """A moment that decided a failure: its time, its events, and the share of failing reruns around it."""
 
     time: int
     text: str
@@ -39,7 +39,7 @@ class Decision(NamedTuple):
 
 
 def decisions(cause: Cause) -> list[Decision]:
-    """Return the turning points of a run in words, the largest first."""
+    """Describe the moments after which many more reruns of a run fail, the largest rise first."""
     describer = _StepDescriber(cause)
     told = []
     for point in cause.turning_points:

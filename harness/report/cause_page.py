@@ -40,7 +40,10 @@ def render_cause_page(cause: Cause, file: str) -> str:
 
 
 def draw_cause(cause: Cause, found: Sequence[Decision]) -> str:
-    """Draw the curves of all continuations on one time axis, with the turning points across them."""
+    """Return a chart of the share of reruns that fail, by the time at which they leave the original run.
+
+    Each way to continue the run has a row. Vertical lines mark the moments that decided the failure.
+    """
     end = max(cause.times[-1], 1)
 
     def across(time: int) -> float:
@@ -68,7 +71,7 @@ def draw_cause(cause: Cause, found: Sequence[Decision]) -> str:
 
 
 def _draw(curve: Curve, across: Sequence[float], top: float) -> str:
-    """Draw the shares as stairs: each holds from its step until the next one that was measured."""
+    """Draw the share of failing reruns as stairs: each value holds until the next measured step."""
     shares = curve.shares()
     if not shares:
         return ""

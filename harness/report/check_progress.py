@@ -44,7 +44,10 @@ def _showing_step(step: SlowStep) -> AbstractContextManager[None]:
 
 @contextmanager
 def _showing(describe: Callable[[float], tuple[str, str]], after: float) -> Iterator[None]:
-    """`describe` takes the seconds so far. It returns the line, and the state whose changes a log shows."""
+    """Show a line of progress on standard error while a block runs, once it has taken `after` seconds.
+
+    `describe` takes the seconds so far. It returns the line, and the state whose changes a log shows.
+    """
     done = Event()
     teller = Thread(target=_tell, args=(describe, after, done), daemon=True)
     teller.start()

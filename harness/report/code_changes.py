@@ -18,12 +18,15 @@ def changes_file(campaign: Path, system: str) -> Path:
 
 
 def read_changes(file: Path) -> str:
-    """Return such a difference, or "" if there is none. A link is not followed: it may leave the store."""
+    """Return the stored diff of a system's code from the night before, or "" if there is none.
+
+    A symbolic link is not followed, since it may lead out of the store.
+    """
     return file.read_text("utf-8", errors="replace") if file.is_file() and not file.is_symlink() else ""
 
 
 def changed_files(difference: str) -> list[str]:
-    """Return the files that a difference is of."""
+    """Return the paths of the files that a unified diff changes."""
     return [line.removeprefix("+++ b/") for line in difference.splitlines() if line.startswith("+++ b/")]
 
 

@@ -48,7 +48,7 @@ class ExplorationLine(LiveLine):
         )
 
     def pilots(self, seconds: float) -> None:
-        """Show that the pilot runs go on, if they are slow enough to notice."""
+        """Show that the runs which prepare a search are still going on, if they are slow enough to notice."""
         if seconds >= LOG_LINE_SECONDS:
             self.say("Preparing the search: trial runs show where it can crash the nodes", seconds)
 

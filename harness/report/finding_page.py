@@ -83,7 +83,11 @@ def _night(store: Path, night: Night) -> dict[str, Any]:
 
 
 def _commands(store: Path, finding: Finding, folder: Path | None) -> Iterator[tuple[str, str]]:
-    """A page is often read on a machine that has never allowed the code, so its commands do."""
+    """Yield the commands that a finding's page suggests, each after its purpose.
+
+    They include the option that allows running the stored code, since a page is often read on a machine that
+    has never allowed it.
+    """
     allowed = allowing([str(folder / CODE)] if folder and (folder / CODE).is_dir() else [])
 
     def command(verb: str, *words: object) -> str:

@@ -67,7 +67,10 @@ def state_of(finding: Finding) -> str:
 
 
 def _counted_as(finding: Finding) -> str:
-    """Return the state under which a finding is summed up. As in `state_of`, a later night replaces "new"."""
+    """Return the state, such as "new", under which a finding is counted in the totals.
+
+    As in `state_of`, what the latest nightly campaign saw of the finding replaces "new".
+    """
     if finding.state == "new" and finding.nights and finding.nights[-1].change != "gone":
         return finding.nights[-1].change
     return "caused by a seeded bug" if finding.state == "seeded" else finding.state

@@ -106,7 +106,10 @@ def _of_verdict(verdict: ReportedVerdict, context: object) -> JunitCase:
 
 
 def _message(verdict: ReportedVerdict) -> str:
-    """Begin with the titles. A search has those of its findings, and a run or a file has the evidence."""
+    """Return the message of a JUnit test case: the titles of the violations, then the verdict's reason.
+
+    A search has the titles of its findings. For a run or a file, the title is made from the evidence.
+    """
     violations = verdict.violations
     titles = "; ".join(dict.fromkeys(found.title for found in violations if found.title))
     heading = capitalized(titles) or title_of_run(

@@ -57,7 +57,7 @@ class Summary:
         return coloured([text], word)[0]
 
     def render(self) -> str:
-        """Return the table, if there are several folders, and the total."""
+        """Return how many files got each verdict: in total, and in a table by folder if there are several."""
         folders: dict[str, Counter[int]] = defaultdict(Counter)
         for file, code in zip(self._files, self.codes, strict=True):
             folders[str(Path(file).parent)][code] += 1

@@ -62,7 +62,7 @@ def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
 
 
 def _describe_reach(system: str, coverage: RuleCoverage) -> dict[str, str]:
-    """Return how much of a system its controls reached."""
+    """Return a table row on how many of a system's milestones and rules its runs without bugs reached."""
     row = {"system": system}
     for kind, names in (("milestones", coverage.milestones.keys()), ("rules", coverage.rules.keys())):
         row[kind] = f"{len(names - set(coverage.unreached))} of {len(names)}"
@@ -83,7 +83,7 @@ def _row(bug: BugRow, cell: Cell) -> dict[str, str]:
 
 
 def where(cell: Column) -> str:
-    """Return the backend, and the faults if they were chosen."""
+    """Return the heading of a matrix's column: its backend, and its faults if they were chosen."""
     faults = cell.faults
     return cell.on if faults is None else f"{cell.on}: {', '.join(faults) or 'no faults'}"
 

@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 
 
 class Files(NamedTuple):
-    """The output paths. None means not requested."""
+    """Where a check writes its certificate, page, graph and JUnit report. None means not requested."""
 
     certificate: Path | None = None
     witness: Path | None = None

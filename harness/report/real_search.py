@@ -103,7 +103,10 @@ def _describe_limits(verdict: RealSearch, width: int) -> list[str]:
 
 
 def _places_to_look(verdict: RealSearch) -> list[str]:
-    """Return the commands and folders for the undecided runs, the open suspicions and the cleared ones."""
+    """Return the commands and folders with which a user can look into a search's unclear runs.
+
+    Those are the runs without a verdict, those with an unproved outage, and those whose outage did not recur.
+    """
     undecided = [group.run for group in verdict.undecided.reasons if group.run]
     lines = [
         command_line("report", "report", run) if is_run(Path(run)) else f"logs:   {run}" for run in undecided
@@ -123,7 +126,10 @@ def _describe_what_passed(verdict: RealSearch, width: int) -> list[str]:
 
 
 def _commands_without_findings(verdict: RealSearch) -> list[str]:
-    """Return what to do after a search without findings. An open suspicion comes before more searching."""
+    """Return the commands to suggest after a search that found nothing.
+
+    Searching on is not suggested while an outage still has to be confirmed or cleared.
+    """
     commands = []
     if verdict.valid_run:
         commands.append(command_line("valid", "report", verdict.valid_run))
@@ -143,7 +149,7 @@ def _describe_other_findings(findings: Sequence[RealFinding], width: int) -> lis
 
 
 def _describe_cleared_outages(suspicions: Sequence[Suspicion]) -> list[str]:
-    """Tell of the outages that a follow-up has cleared."""
+    """Return a sentence on the runs that had an outage but passed when repeated, if there are any."""
     cleared = [suspicion for suspicion in suspicions if suspicion.state == "cleared"]
     if not cleared:
         return []
@@ -322,7 +328,7 @@ def what_is_needed(shrunk: Shrunk) -> str:
 
 
 def which_files(shrunk: Shrunk) -> str:
-    """Say whose lost data was shown to bring a failure about."""
+    """Return a sentence on which files have to lose unsynced data for a failure to occur, or ""."""
     files = shrunk.harmful_files
     if files is None:
         return ""
@@ -336,7 +342,7 @@ def which_files(shrunk: Shrunk) -> str:
 
 
 def on_ext4(shrunk: Shrunk) -> str:
-    """Say whether a shrunk failure also shows on the milder disk, if that was tried."""
+    """Return a sentence on whether a shrunk failure also shows on a disk like ext4, or "" if untried."""
     if not shrunk.on_ext4:
         return ""
     failed, tried = shrunk.on_ext4

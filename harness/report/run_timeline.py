@@ -38,7 +38,11 @@ def lanes(
     leaders: Mapping[str, Leader],
     ended: int,
 ) -> list[dict[str, Any]]:
-    """Return the lanes, each with its name and its spans [begin, end, kind, text]."""
+    """Return the rows of a run's timeline, for faults and for nodes.
+
+    Each has its name and its spans [begin, end, kind, text], in which a fault was on, or a node led, was down
+    or was cut off.
+    """
     verdict = typed(StoredVerdict, verdict)
     on: dict[str, list[list[Any]]] = defaultdict(list)
     down: dict[str, list[list[Any]]] = defaultdict(list)

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 
 def _missing(clause: str) -> Callable[[Mapping[str, Any]], str]:
-    """Return what describes the `missing` faults of a check; those with the same problem share a clause."""
+    """Return a function that describes the faults for which a sanity check found something `missing`.
+
+    Faults with the same problem share one `clause`.
+    """
 
     def describe(observed: Mapping[str, Any]) -> str:
         faults: dict[str, list[str]] = {}

@@ -56,7 +56,10 @@ def render_located(located: Located, *, width: int = DEFAULT_WIDTH, with_places:
 
 
 def story_of_run(located: Located) -> Story:
-    """Return what a run keeps of its story."""
+    """Return the step-by-step account of a simulated failure, as it is stored with the run.
+
+    It has the whole text, a short version, and the deciding events with their lines of code.
+    """
     text = render_narrative(located.case, located.outcome, located.assessment)
     located = replace(located, assessment=_nearest_to_cause(located.assessment))
     events = deciding(located)

@@ -41,13 +41,16 @@ class Story(Struct, frozen=True, kw_only=True):
 
 
 def write_story(run: Path, story: Story) -> None:
-    """Keep a story in a run directory, as data and for reading."""
+    """Store the step-by-step account of a failure in a run's directory, as JSON and as `story.txt`."""
     replace_file(run / STORY, json.dumps(to_json(story), indent=1) + "\n")
     replace_file(run / "story.txt", story.text)
 
 
 def read_story(replay: Path) -> Story | None:
-    """Return the story of a replay file or run, if it was shrunk. Earlier releases kept only the text."""
+    """Return the stored step-by-step account of a replay file or run, which it has if it was shrunk.
+
+    Earlier releases kept only the text.
+    """
     run = replay if replay.is_dir() else run_of_replay(replay)
     if run is not None and (run / STORY).is_file() and not (run / STORY).is_symlink():
         with suppress(UsageError):
