@@ -64,7 +64,7 @@ class Actions:
         self.clocks = ClockReadings(supervisor.loop, self._complete)
 
     def begin(self, command: dict[str, Any]) -> None:  # noqa: C901  a case for each action
-        """Begin the action of a `do` command; `done` follows, now or later."""
+        """Begin an action that the controller has ordered. The reply `done` is sent now or later."""
         ticket = command["ticket"]
         node = self._supervisor.nodes.get(command.get("node", ""))
         done = partial(self._complete, ticket)
@@ -96,7 +96,7 @@ class Actions:
                     done({}, str(error))
 
     def _act_on_node(self, node: NodeProcess, command: dict[str, Any]) -> Mapping[str, Any]:  # noqa: PLR0911  as above
-        """Carry out an action on a node that need not wait, and return its outcome."""
+        """Carry out one of the actions on a node that finish at once, and return its outcome."""
         devices = node.devices
         match command["action"]:
             # A trigger waits for an effect, such as a message or a disk call, and holds the node there until
@@ -142,7 +142,10 @@ class Actions:
         self._supervisor.pipe.write({"done": {"ticket": ticket, "outcome": outcome, "error": error}})
 
     def _kill(self, ticket: int, node: NodeProcess, how: str, power_cut: dict[str, Any] | None) -> None:
-        """Kill a node. `power_cut` is the command of a power cut, whose loss `died` applies to the disk."""
+        """Kill a node, and complete the action once the node's process is dead.
+
+        For a power cut, `power_cut` is the controller's command. `died` then drops unsynced data as it says.
+        """
         incarnation = node.incarnation
         if incarnation is None:
             node.is_due = False  # the fault holds it down, whatever its restart policy says
@@ -175,7 +178,7 @@ class Actions:
             self._supervisor.start(node)  # the restart was requested before the old incarnation was reaped
 
     def _restart(self, ticket: int, node: NodeProcess) -> None:
-        """Start a node unless it is up. If it is starting or being killed, the ticket only waits."""
+        """Start a node unless it is up. If it is starting or being killed, only wait until it is up."""
         incarnation = node.incarnation
         if incarnation is not None and incarnation.ready is not None and incarnation.ending is None:
             self._complete(ticket, {"pid": incarnation.pid})
@@ -211,7 +214,10 @@ class Actions:
             self._early_ends[ticket] = f"something else let {node.name} continue (SIGCONT)"
 
     def advance_pauses(self, node: NodeProcess) -> None:
-        """Complete the pauses and resumes that the last observed state satisfies; begin the next."""
+        """Work through a node's queue of pauses and resumes, after its process has stopped or gone on.
+
+        Those whose state the process has reached are completed, and the signal for the next one is sent.
+        """
         waiting = self._pause_queues[node.name]
         while waiting:
             ticket, stopped = waiting[0]

@@ -78,8 +78,9 @@ GRACE_SECONDS = 0.5
 class Supervisor:
     """Runs the nodes that one cluster has on this host, from the command `open` to the end.
 
-    A node has at most one process, and keeps it as its `incarnation` until that is reaped. The guard knows
-    each such process, so it can kill them if the supervisor dies. Once `_closing` is set, no node is started.
+    A node has at most one process, and keeps it as its `incarnation` until that is reaped. A separate
+    process, the guard, knows each such process, so it can kill them if the supervisor dies. Once `_closing`
+    is set, no node is started.
     """
 
     def __init__(self, guard: Guard) -> None:
@@ -164,9 +165,10 @@ class Supervisor:
         self._kill_all_and_close()
 
     def start(self, node: NodeProcess) -> None:
-        """Start a node, and later report `up` or `ended`. Either completes the restarts that wait for it.
+        """Start a node's process, and later report to the controller that it is `up` or has `ended`.
 
-        Once the cluster is closing, nothing is started, and those restarts fail.
+        Either report completes the `Restart` actions that wait for the node. Once the cluster is closing,
+        nothing is started, and those actions fail.
         """
         if self._closing:
             self._actions.started(
@@ -192,7 +194,10 @@ class Supervisor:
         self._allow_startup(node, incarnation)
 
     def _allow_startup(self, node: NodeProcess, incarnation: Incarnation) -> None:
-        """Give a process its `startup` seconds to come up. `skipped` is the idle time skipped so far."""
+        """Kill a node's new process if it is not up after the node's `startup` seconds.
+
+        `skipped` is the idle time that `--skip-idle` has skipped so far.
+        """
         skipped = node.devices.skipped
         self.loop.after(node.launch["startup"], lambda: self._kill_if_not_up(node, incarnation, skipped))
 
@@ -322,8 +327,9 @@ class Supervisor:
     def _report_exit(self, node: NodeProcess, status: str, log: str, error: str, **how: bool) -> None:
         """Report a node that exited by itself, or could not be started.
 
-        That refuses the start if the cluster is not open yet, unless the node restarts. It aborts the run if
-        it shows that the run tests nothing (`breach`). Otherwise it is reported as `ended`.
+        If the cluster is still starting, and the node won't be restarted, the cluster's start fails. If the
+        exit shows that the run tests nothing (`breach`), the run is aborted. Any other exit is reported as
+        `ended`.
         """
         if node.devices.disk is not None:
             node.devices.disk.catch_up()

@@ -87,7 +87,7 @@ class Restart:
 
 @dataclass(frozen=True)
 class Terminate:
-    """Send a server its stop signal, once. After its grace period, what is left of it is killed.
+    """Send a server its stop signal once, and kill its remaining processes after its grace period.
 
     A `Kill` has to follow. Outcome: {"signal": name}, or with `wait` {"stopped": how it ended}.
     """
@@ -98,7 +98,7 @@ class Terminate:
 
 @dataclass(frozen=True)
 class ChangeBuild:
-    """Ask a server to stop (SIGTERM), and have it restart on the upgraded build, or else on the first.
+    """Ask a server to stop (SIGTERM), and choose whether it restarts on the `upgraded` or the old build.
 
     A `Kill` has to follow. Outcome: {"build": what it will run, "stopped": how it ended, if it did}.
     """
@@ -123,10 +123,11 @@ class Resume:
 
 @dataclass(frozen=True)
 class Arm:
-    """Set a trigger that stops the node right after the `skip + 1`-th matching effect.
+    """Set a trigger in a node, which stops the node right after it has done something, such as send a vote.
 
-    `effect` is a name such as `send vote` (`systems/outbox.py`), and `where` has the required field values.
-    The stop is reported as `Triggered`. The node waits until `Release`, or until a fault kills it.
+    `effect` names what the node does, such as `send vote` (`systems/outbox.py`), and `where` has the required
+    field values. The first `skip` matches are let pass. The stop is reported as `Triggered`. The node waits
+    until `Release`, or until a fault kills it.
     """
 
     node: str
@@ -138,7 +139,7 @@ class Arm:
 
 @dataclass(frozen=True)
 class Disarm:
-    """Remove the named trigger from the node."""
+    """Remove a trigger that `Arm` has set in a node, so that the node no longer stops there."""
 
     node: str
     trigger: str
@@ -146,7 +147,7 @@ class Disarm:
 
 @dataclass(frozen=True)
 class Release:
-    """Resume a node that a trigger stopped."""
+    """Let a node go on that has stopped at a trigger, the point that `Arm` has set for a fault."""
 
     node: str
 
@@ -269,10 +270,11 @@ class Harass:
 
 @dataclass(frozen=True)
 class Maintain:
-    """Start a maintenance task of a server's adapter under the name of a fault, or `stop` it.
+    """Start or `stop` an operator's task on a server, such as a compaction, for the fault named `fault`.
 
-    It is called until it succeeds, and then again after each `every` seconds. Outcome of stopping:
-    {"successes": n}, and of the last success {"on": node, "attempts": n, "result": what it returned}.
+    `task` names a method of the server's adapter. It is called until it succeeds, and then again after each
+    `every` seconds. Outcome of stopping: {"successes": n}, and of the last success {"on": node, "attempts":
+    n, "result": what it returned}.
     """
 
     node: str
@@ -354,7 +356,7 @@ class Backend(Protocol):
 
     @property
     def clocks(self) -> Sequence[HostClock]:
-        """The clocks of all hosts but the controller's own."""
+        """How the clock of each remote host compares with that of the machine that runs the test."""
 
     def open(self) -> None:
         """Deploy and wait until every node is ready.

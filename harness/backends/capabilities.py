@@ -110,11 +110,15 @@ def check_simulable(
 
 
 def usual_backend(system: type) -> str:
-    """Return where a system runs unless `--on` says otherwise. Only our own links work on loopback."""
+    """Return the backend on which a system runs unless `--on` says otherwise.
+
+    That is `local` for nodes whose messages splitbrain carries. Others need `netns` for network faults to
+    work.
+    """
     return LOCAL if can(system, STEPS) else NETNS
 
 
 def backends_with(capabilities: Iterable[str]) -> tuple[str, ...]:
-    """Return the backends that have all of these."""
+    """Return the backends that have all of the given capabilities."""
     wanted = tuple(capabilities)
     return tuple(backend for backend in BACKENDS if all(backend in WHERE.get(name, ()) for name in wanted))

@@ -137,13 +137,13 @@ class NodeClients(Clients):
             sink(lines)
 
     def lay(self, fault: str, policies: Mapping[tuple[str, str], LinkPolicy]) -> None:
-        """Apply a fault's policies to client links."""
+        """Begin to disturb the links between clients and nodes, as a fault's policies say."""
         for ends, policy in policies.items():
             self._links[ends].lay(fault, policy, self._clock())
             self._pump(self._links[ends])
 
     def lift(self, fault: str) -> dict[str, Any]:
-        """Remove a fault's policies from all client links, and return the evidence of its strikes."""
+        """End a fault on the links between clients and nodes, and return which connections it broke."""
         evidence = lift_all(self._links.values(), fault, self._clock())
         self.pump()
         return evidence

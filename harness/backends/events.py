@@ -39,7 +39,7 @@ class ClientDisconnected(NamedTuple):
 
 
 class NodeNoted(NamedTuple):
-    """A watched note of a node, as it was emitted (`watch` names the kinds)."""
+    """A node has made a note, a report of its state, of a kind that the run watches (`watch`)."""
 
     node: str
     kind: str
@@ -134,7 +134,7 @@ BackendEvent: TypeAlias = (
 
 
 class Skip(NamedTuple):
-    """From `start` to `end` of a run's time, `skipped` nanoseconds did not truly pass."""
+    """Idle time that a run skipped: between `start` and `end`, `skipped` nanoseconds did not truly pass."""
 
     start: int
     end: int
@@ -143,18 +143,18 @@ class Skip(NamedTuple):
 
 @dataclass(frozen=True)
 class DiskPoint:
-    """A crash point of a server's disk: how often its call was `seen`, and how many faults `hit` it."""
+    """A kind of disk call at which a server can be crashed: how often it was `seen`, and `hit` by a fault."""
 
     effect: str
     follows: str
     seen: int
     hit: int = 0
     serving: int = 0
-    """How often it was seen while the server was up."""
+    """How often the call was seen while the server was up."""
     recovering: int = 0
-    """How often in a restart. The rest were in its first start."""
+    """How often the call was seen during a restart. The remaining calls were in the first start."""
     watched: int = 0
-    """How often while a trigger with `where.watch` only counted calls."""
+    """How often the call was seen while a trigger with `where.watch` only counted calls."""
 
 
 @dataclass(frozen=True)
@@ -189,13 +189,16 @@ class ServerProgram:
     digest: str = ""
     """The SHA-256 of the binary that listened on the node's port."""
     executed: dict[str, str] = field(default_factory=dict, hash=False)
-    """That of each file that the node was seen to execute, by path (`agent/servers/executed.py`)."""
+    """The SHA-256 of each file that the node was seen to execute (`agent/servers/executed.py`)."""
     uploaded: tuple[str, ...] = ()
-    """Which of those came from the controller."""
+    """The executed files that were uploaded from the controller."""
 
 
 def add_program(programs: list[ServerProgram], seen: ServerProgram) -> None:
-    """Add a look at a node to the earlier ones. It gets an entry of its own only if it contradicts them."""
+    """Add an observation of the program that a node runs to the list `programs`.
+
+    It is merged with an earlier observation of the same node and build, unless their files' digests conflict.
+    """
     for number, known in enumerate(programs):
         is_same_build = (known.node, known.path, known.stage) == (seen.node, seen.path, seen.stage)
         if is_same_build and known.executed | seen.executed == seen.executed | known.executed:

@@ -23,7 +23,7 @@ class Placement(ABC):
 
     cluster: ProcessCluster
     supplies: Supplies | None = None
-    """What remote hosts need besides the shipment."""
+    """The files and packages that remote hosts need besides the system's Python code."""
     left_behind: tuple[str, ...] = ()
     """What `close` could not undo, in sentences."""
     errors: tuple[str, ...] = ()
@@ -42,7 +42,7 @@ class Placement(ABC):
         return [node for node, home in self.homes.items() if home == host]
 
     def enter(self) -> None:  # noqa: B027  most places exist already
-        """Make the place, and put this thread into its network."""
+        """Create what the cluster runs in, such as a network namespace, and put this thread into it."""
 
     @abstractmethod
     def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
@@ -104,7 +104,7 @@ class Clients(ABC):
 
     @abstractmethod
     def perform(self, ticket: int, action: Action) -> bool:
-        """Begin or refuse an action, and return True, unless it is one for the agents."""
+        """Begin or refuse an action, and return True. Return False if the hosts' agents must perform it."""
 
     def heard(self, kind: str, what: Mapping[str, Any]) -> bool:  # noqa: ARG002  for subclasses
         """See a message of an agent before the cluster does; return whether it is dealt with."""
@@ -125,10 +125,10 @@ class Clients(ABC):
         return None
 
     def lay(self, fault: str, policies: Mapping[tuple[str, str], LinkPolicy]) -> None:  # noqa: B027  see `applies_policies`
-        """Apply a fault's policies to client links."""
+        """Begin to disturb the links between clients and nodes, as a fault's policies say."""
 
     def lift(self, fault: str) -> dict[str, Any]:  # noqa: ARG002  as above
-        """Remove a fault's policies from all client links, and return any evidence."""
+        """End a fault on the links between clients and nodes, and return any evidence of its effect."""
         return {}
 
     def counts(self) -> Mapping[str, int]:

@@ -76,7 +76,10 @@ ABORT_LOG_LINES = 4
 
 
 class _TimedNote(NamedTuple):
-    """A note that the controller has made for a node. `time` is the cluster's `origin` plus its `now`."""
+    """A note, a report of a node's state, that the harness has made on behalf of that node.
+
+    `time` is the cluster's `origin` plus its `now`.
+    """
 
     time: int
     note: Note
@@ -92,7 +95,7 @@ def stepped(
     clients: int = 0,
     omits_repeats: bool = False,
 ) -> Setup:
-    """Return the setup of sans-IO nodes, whose `step` method our runtime calls with each event.
+    """Return how to launch nodes that do no I/O themselves, but get each event through their `step` method.
 
     `watch` lists the kinds of notes, the nodes' reports of their own state, that `poll` forwards.
     """
@@ -118,11 +121,12 @@ def stepped(
 
 
 class ProcessCluster:
-    """A cluster of processes.
+    """A cluster whose nodes are real processes, on this machine or on other hosts.
 
     `directory` is the run's `nodes/` folder, `needs` has the capabilities that faults require
-    (`capabilities.py`), `skippable` is `--skip-idle`, and `clock` is a monotonic clock, both in nanoseconds.
-    The placement and the clients use the selector, `turn` and `events` too.
+    (`capabilities.py`), `skippable` is the value of `--skip-idle`, and `clock` is a monotonic clock, both in
+    nanoseconds. `placement` says on which hosts the nodes run. It and the clients share this cluster's event
+    loop: `selector`, `turn` and `events`.
 
     Each ticket that `perform` returns gets exactly one `ActionDone`, also if its host is lost. `listening`
     has a node's address from when its agent reports it up, until that reports it down.
@@ -295,7 +299,7 @@ class ProcessCluster:
         self._closed = True
 
     def note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:
-        """Record a note on behalf of a node that writes none itself."""
+        """Record a note, a report of a node's state, on behalf of a node that writes none itself."""
         self._notes[node].append(_TimedNote(self.origin + self.now(), Note(kind, fields)))
 
     def _write_notes(self) -> None:
@@ -313,7 +317,7 @@ class ProcessCluster:
 
     @property
     def clocks(self) -> Sequence[HostClock]:
-        """The clocks of all hosts but the controller's own."""
+        """How the clock of each remote host compares with that of the machine that runs the test."""
         return self.placement.clocks()
 
     @property
@@ -350,7 +354,7 @@ class ProcessCluster:
             self.placement.check(is_starting=False)
 
     def turn(self, seconds: float) -> None:
-        """Wait that long at most for a pipe or a socket, and handle what is ready or due."""
+        """Wait at most `seconds` for a pipe or a socket, and handle what is ready or due."""
         looked = self.clock()
         for key, mask in self.selector.select(seconds):
             key.data(mask)
@@ -392,7 +396,7 @@ class ProcessCluster:
         commands: Mapping[str, Mapping[str, Any]],
         outcome: Mapping[str, Any] | None = None,
     ) -> None:
-        """Give each host its part of an action; what they report is added to `outcome`."""
+        """Send each host its command for an action. What the hosts report is added to `outcome`."""
         self.orders.begin(ticket, commands, outcome or {})
         for host, command in commands.items():
             if host in self.placement.agents:
@@ -411,7 +415,7 @@ class ProcessCluster:
             self.placement.agents[source_host].write({"probe": order})
 
     def _set_links(self, ticket: int, action: SetLinks) -> None:
-        """Send each link's policy to the hosts at both of its ends.
+        """Send each link's policy, such as a cut or a delay, to the hosts at both ends of the link.
 
         `CLIENTS` as an end stands for all clients. They get such a policy too (`lay`), and if they apply it
         themselves, no host does.
@@ -430,7 +434,7 @@ class ProcessCluster:
         self._order(ticket, action, commands, {"links": len(action.links)})
 
     def _clear_links(self, ticket: int, action: ClearLinks) -> None:
-        """Remove a fault's policies from the clients (`lift`) and from all hosts."""
+        """Undo what a fault has done to links, both at the clients and on all hosts."""
         outcome_of_clients = dated(self.clients.lift(action.fault), self.now())
         links = self._links_by_fault.pop(action.fault, ())
         commands = {host: {"fault": action.fault} for host in self.placement.agents}
@@ -509,7 +513,10 @@ class ProcessCluster:
                 self.records[fields["node"]].has_hidden_children = True
 
     def _record_exit(self, node: str, how: Mapping[str, Any]) -> None:
-        """Record how a process ended. If its restart policy covers that, it is only noted."""
+        """Record how a node's process ended, and report that if it leaves the node down.
+
+        If the node's restart policy starts it again, the exit is only recorded in a note.
+        """
         incarnation = self.records[node].update({**how, "ended": self.now()})
         if incarnation is not None and incarnation.restarts:
             self.note(
@@ -531,7 +538,10 @@ class ProcessCluster:
             self._failure = self._error_for_refused_start(host, fields)
 
     def _error_for_refused_start(self, host: str, fields: Mapping[str, str]) -> Exception:
-        """Return the error that fits whom the agent blames: the faults, the harness, or else the user."""
+        """Return the error to raise when a host's agent could not start its nodes.
+
+        The type of the error depends on what the agent blames: the faults, the harness, or else the user.
+        """
         sentence = fields["sentence"]
         if self.placement.addresses and not sentence.startswith(f"{host} "):
             sentence = f"{host}: {sentence}"

@@ -304,7 +304,7 @@ def lift(value: Liftable) -> Generator:
 
 
 def replaced(generators: tuple[Generator, ...], position: int, new: Generator) -> tuple[Generator, ...]:
-    """Return the generators with `new` at a position; the same tuple if that changes nothing."""
+    """Return the generators with `new` at the index `position`; the same tuple if it is there already."""
     same = new is generators[position]
     return generators if same else (*generators[:position], new, *generators[position + 1 :])
 
@@ -312,10 +312,11 @@ def replaced(generators: tuple[Generator, ...], position: int, new: Generator) -
 def first_ready(
     generators: tuple[Generator, ...], turns: Iterable[tuple[int, Context]], waiting: Pending | None = None
 ) -> tuple[Invocation | Pending | None, int, tuple[Generator, ...]]:
-    """Ask the generators at these positions, each in its context, until one has an operation.
+    """Ask some of the `generators` in turn for an operation, until one of them has an operation.
 
-    Return the answer, the position that gave it, and all updated generators. If none has an operation, the
-    position is -1, and the answer is the `Pending` that ends first, `waiting` included, or else None.
+    `turns` has the index of each generator to ask, and the context to give it. Return the answer, the index
+    of the generator that gave it, and all updated generators. If none has an operation, the index is -1. The
+    answer is then the `Pending` that ends first, `waiting` included, or None if there is no `Pending`.
     """
     for position, context in turns:
         answer, following = generators[position].op(context)

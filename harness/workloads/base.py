@@ -80,7 +80,12 @@ class Workload(ABC):
     initial: ClassVar[Any] = None
     """The initial value of each key, if it differs from the model's."""
     assume: ClassVar[str | None] = None
-    """The assumption about each register, as with `check --assume`."""
+    """What the checker of transactions may assume about the order of each register's values.
+
+    The choices are those of `check --assume`, and come from Jepsen's checker Elle. With "linearizable-keys"
+    or "sequential-keys", each key by itself is taken to be linearizable or sequentially consistent. With
+    "wfr-keys", a value that a transaction writes is taken to be newer than one that it has read before.
+    """
     functions: ClassVar[tuple[str, ...]]
     other_functions: ClassVar[tuple[str, ...]] = ()
     """Operations that come only at the end or after certain replies. No sanity check requires them."""
@@ -90,12 +95,12 @@ class Workload(ABC):
     """The properties checked in every run. Without a `model` they replace linearizability."""
     promises: ClassVar[Any] = EarlierName("checked_properties")
     usual_promises: ClassVar[tuple[str, ...]] = ()
-    """Further properties to check if the system claims nothing but a level of consistency."""
+    """Further properties to check by default, if the system claims only a level of consistency."""
     awaited_notes: ClassVar[tuple[str, ...]] = ()
     """The kinds of notes that `take_note` gets during a run."""
     options: ClassVar[Mapping[str, Any]] = {}
     wide_options: ClassVar[Mapping[str, Any]] = {}
-    """Defaults that override `options` if the run draws from the wider choice of operations in `mix.py`."""
+    """Defaults that override `options` in runs that also send unusual operations (`mix.py`)."""
     cannot_show: ClassVar[str] = ""
     """The kinds of bugs that a user might expect this workload to find, but that it can't."""
     same_operations_as: ClassVar[str] = ""
@@ -108,11 +113,11 @@ class Workload(ABC):
     longest_silence: ClassVar[float] = 30.0
     """Seconds for which the final operations may go on without a new result, before they are cut short."""
     most_operations: ClassVar[int] = 240
-    """Roughly how many operations a searched run has. A longer history costs more and rarely finds more."""
+    """Roughly how many operations each run of a search has. Longer runs rarely find more bugs."""
     needs_every_answer: ClassVar[bool] = False
     """Whether the workload's model counts an error or a timeout as a violation in a run without faults."""
     run_mix: Mix = Mix()
-    """Which operations a built-in workload draws. A run sets it."""
+    """Whether a built-in workload draws only its usual operations, or unusual ones too. A run sets it."""
     supported: Collection[str] = ()
     """Those of the `optional_functions` that the system has. A run sets it."""
     expects_refusals: bool = False
@@ -139,7 +144,10 @@ class Workload(ABC):
         return cls.final_generator is not Workload.final_generator
 
     def until_ready(self, options: Mapping[str, Any]) -> Liftable:
-        """Return operations that repeat until the system is back. Idle time may be skipped between them."""
+        """Return operations that are repeated until the system serves again, or None if there are none.
+
+        They are used with `--skip-idle`, which may skip the idle time between them.
+        """
         return None
 
     def take_note(self, node: str, kind: str, fields: Mapping[str, Any]) -> None:  # noqa: B027  few need it
@@ -190,7 +198,7 @@ class Workload(ABC):
         return cls.name if cls.name in listed else cls.same_operations_as or cls.name
 
     def settle(self, options: Mapping[str, Any]) -> dict[str, Any]:
-        """Return `options` completed by the defaults.
+        """Return the user's workload options, with the default for each option that was left out.
 
         Raises:
             UsageError: there is no such option, or its value is of another type than the default.

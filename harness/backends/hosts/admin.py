@@ -110,7 +110,7 @@ class _AdminTask:
             key.data(mask)
 
     def turn_and_renew(self) -> None:
-        """Take a turn, and keep the agents waiting while other hosts install packages."""
+        """Handle the hosts' messages, and renew the agents' leases so that they wait for slower hosts."""
         self.turn()
         if time.monotonic() > self._renewed + KEEP_ALIVE_SECONDS:
             self._renewed = time.monotonic()

@@ -82,15 +82,18 @@ def projects_of(system: type) -> list[Path]:
 
 @dataclass
 class Bundle:
-    """The files of one run. Each method that takes a text returns it as a host needs it."""
+    """The files that one run uploads to its hosts.
+
+    Each method that takes a text, such as a command, returns it with its paths as a host needs them.
+    """
 
     projects: Sequence[Path] = ()
     system_files: Sequence[Path] = ()
     files: set[Path] = field(default_factory=set)
     folders: set[Path] = field(default_factory=set)
-    """Those that have to exist, even if they are empty."""
+    """The folders that have to exist on the hosts, even if they are empty."""
     listed: list[Path] = field(default_factory=list)
-    """What `ship` names."""
+    """The paths that the system lists in its attribute `ship`."""
     links: dict[Path, str] = field(default_factory=dict)
     """The target of each link on the way to a file."""
     environments: set[Path] = field(default_factory=set)
@@ -127,7 +130,7 @@ class Bundle:
         return f"{ON_HOST}{path}"
 
     def add_word(self, word: str) -> str:
-        """Add what a word of a command names."""
+        """Add the files that one word of a command names to the upload; return the word for a host."""
         moved = self.add_text(word)
         if moved != word or not word.startswith("/") or not os.path.isfile(word):  # noqa: PTH113  unlike Path's, it never raises
             return moved
@@ -136,7 +139,7 @@ class Bundle:
         return word if is_installed and file not in self.files else self.add(file)
 
     def add_text(self, text: str) -> str:
-        """Add the paths of the project that stand in a text."""
+        """Add the project's paths that occur in a text to the upload; return the text for a host."""
         folders = "|".join(re.escape(str(folder)) for folder in (*self.projects, *self.listed))
         if not folders:
             return text
@@ -215,7 +218,7 @@ class Bundle:
         return sorted(library for library in loaded if not DISTRIBUTION.match(str(library)))
 
     def used_projects(self) -> list[Path]:
-        """Return the projects in which something is named."""
+        """Return the folders of the user's projects from which the run uses some path."""
         named = (*self.files, *self.folders, *self.environments)
         return [project for project in self.projects if any(path.is_relative_to(project) for path in named)]
 
@@ -245,7 +248,7 @@ class Bundle:
 
 
 def placed(value: Any, place: str, mounted: Sequence[str] = ()) -> Any:
-    """Return a launch, or a part of one, for a host whose bundle is at `place`.
+    """Return a node's launch settings, or a part of them, with the uploaded files' paths under `place`.
 
     The paths in the `mounted` projects stay as the user wrote them.
     """

@@ -44,7 +44,7 @@ def refuse(failures: Mapping[str, HostFailure]) -> UsageError | UndecidedError:
 
 
 def check_setup_factor() -> None:
-    """Raise UsageError if the variable that extends the time limits is invalid."""
+    """Raise UsageError if the environment variable that extends the time limits of setup is invalid."""
     try:
         setup_factor()
     except ValueError as error:

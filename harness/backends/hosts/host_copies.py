@@ -24,16 +24,20 @@ class ProjectView(NamedTuple):
     """What the nodes of one agent see at the paths of the projects."""
 
     mounted: Sequence[str] = ()
-    """The projects at which they see the uploaded files."""
+    """The project folders at which the nodes see the uploaded files."""
     copies: Mapping[str, Sequence[str]] = {}
-    """Those at which they see the host's own copy, each with the files that differ from the uploaded ones."""
+    """The project folders at which the nodes see the host's own copy, with the files that differ."""
 
     def hides(self, path: Path) -> bool:
         return any(map(path.is_relative_to, self.mounted))
 
 
 def mountable(bundle: Bundle, missing: Collection[str]) -> list[str]:
-    """Return the projects whose paths hold nothing that the nodes need from a host, which lacks `missing`."""
+    """Return the project folders over which the uploaded files can be mounted on a host.
+
+    A folder is left out if it is a common one, or if that would hide a file that the nodes need from the
+    host. `missing` has the paths that the host lacks anyway.
+    """
     needed = [Path(name) for name in bundle.of_hosts if name not in missing]
     return [
         str(project)

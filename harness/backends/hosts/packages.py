@@ -46,7 +46,7 @@ class Requirement(NamedTuple):
     programs: tuple[str, ...]
     source: str = ""
     capabilities: Collection[str] = ()
-    """What faults can't have without it. If there are none, the system itself needs it."""
+    """The capabilities for faults that depend on this. If there are none, the system itself needs it."""
     substitute: Path | None = None
     """This machine's copy, which is uploaded to a host that has none."""
 
@@ -102,7 +102,7 @@ class Lack(NamedTuple):
 
     @property
     def caveats(self) -> list[str]:
-        """What to know before relying on those names."""
+        """Warnings for the user about the package names that are suggested for installing with dnf."""
         if self.manager != "dnf" or not self.packages:
             return []
         unverified = (
@@ -112,7 +112,7 @@ class Lack(NamedTuple):
 
     @property
     def stops_the_system(self) -> bool:
-        """Whether more is lost than some faults."""
+        """Whether the host lacks something that the system itself needs, and not only some faults."""
         return not all(needed.capabilities for needed in self.requirements)
 
     def failure(self) -> HostFailure:

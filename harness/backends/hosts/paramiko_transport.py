@@ -135,7 +135,7 @@ class ParamikoTransport:
         return True
 
     def _hand_over(self, command: Sequence[str], streams: tuple[int, int, int]) -> None:
-        """Run the command to its end through the fallback."""
+        """Run the command to its end through the fallback transport, since paramiko could not log in."""
         assert self._fallback is not None
         self._disconnect()
         process = self._fallback.start(command, *streams)

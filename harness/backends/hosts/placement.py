@@ -62,7 +62,7 @@ NEED_PRIVILEGES = frozenset({"disks", "full-disk", "delay", "hold", "strike", "m
 
 
 class _Stall(NamedTuple):
-    """A time in which the controller renewed no leases, in nanoseconds."""
+    """A time, in nanoseconds, in which the harness itself was held up and renewed no agent's lease."""
 
     ended: int
     length: int
@@ -148,7 +148,10 @@ class Hosts(Placement):
         return {"addresses": self.addresses}
 
     def _upload_supplies(self, supplier: Supplier, logins: Logins) -> None:
-        """Upload what servers need, unless a host has failed. Raises UsageError with all that hosts lack."""
+        """Upload the files and packages that servers need, unless a host has failed.
+
+        If hosts lack a package that was not installed, a `UsageError` lists all that they lack.
+        """
         if logins.failures:
             return
         lacks = supplier.look(logins.remotes, lambda: self.cluster.turn(0.1))
@@ -206,7 +209,10 @@ class Hosts(Placement):
     # Messages from agents
 
     def lag(self, source: str, destination: str) -> int:
-        """Return the sum of the latencies to both hosts, each half of the best recent round trip."""
+        """Return the latency from this machine to the `source` plus that to the `destination`.
+
+        Each latency is half of the best recent round trip to that host.
+        """
         return self._latency_to(source) + self._latency_to(destination)
 
     def _latency_to(self, host: str) -> int:
@@ -214,21 +220,21 @@ class Hosts(Placement):
         return min((answer.margin for answer in recent), default=0)
 
     def pump(self) -> int:
-        """Renew the leases if that is due, and return when it is due next."""
+        """Renew the leases without which agents stop their nodes, if due. Return when that is due next."""
         now = self.cluster.clock()
         if now - self._renewed_at >= RENEW:
             self._renew(now)
         return self._renewed_at + RENEW
 
     def _renew(self, now: int) -> None:
-        """Renew the leases. Each renewal also reads the host's clock."""
+        """Renew the lease of each host's agent. Each renewal also reads the host's clock."""
         self._note_stall(now)
         self._renewed_at = now
         for pipe in self.agents.values():
             pipe.write({"lease": {"sent": now}})
 
     def _note_stall(self, now: int) -> None:
-        """Remember if the controller itself failed to renew leases in time, so that no host is blamed."""
+        """Remember if the harness itself was too late to renew the agents' leases, so no host is blamed."""
         # A host's last answer is older than the last renewal, by up to the time between two of them.
         if self._renewed_at and now - self._renewed_at > stretched(HOST_TIMEOUT_NS) - 2 * RENEW:
             self._last_stall = _Stall(ended=now, length=now - self._renewed_at)

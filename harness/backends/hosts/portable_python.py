@@ -49,14 +49,20 @@ LOADED_LATER = ("libgcc_s.so.1", "libdl.so.2", "libpthread.so.0")
 
 
 class PortablePython(Struct, frozen=True):
-    """`pieces` are a gzip stream of all files, and `files` says where each is in its `size` bytes."""
+    """A packed copy of this Python, for hosts that have none.
+
+    `pieces` are a gzip stream of all files, and `files` says where each is in its `size` bytes.
+    """
 
     files: str
     size: int
     pieces: list[bytes]
 
     def receiver(self, folder: str | None, seconds: int) -> bytes:
-        """Return the script that receives it in a host's folder, and waits so long for each piece."""
+        """Return the shell script that receives this copy of Python into a `folder` of a host.
+
+        The script waits up to `seconds` for each piece.
+        """
         variables = {
             "name": PYTHON + hashlib.sha256(self.files.encode()).hexdigest()[:16],
             "folder": folder or "",

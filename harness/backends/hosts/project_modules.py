@@ -46,7 +46,10 @@ class _Import(NamedTuple):
 
 
 def project_modules(bundle: Bundle, commands: Iterable[str] = ()) -> dict[str, Path]:
-    """Return the files or folders of those packages by their names, with what they import in turn."""
+    """Return the user's Python packages that the uploaded files or the `commands` import or run.
+
+    Those that they import in turn are included. The result has the file or folder of each by its name.
+    """
     found: dict[str, Path] = {}
     pending = [_Import(name, None) for command in commands for name in _modules_named_in(command)]
     pending += _find_imports(bundle.files)

@@ -164,7 +164,10 @@ class Remote:
         }
 
     def ask(self, step: str, order: Mapping[str, Any]) -> None:
-        """Give the agent an order about packages or files. `step` is pending until `answer` has come."""
+        """Send the host's agent an order about packages or files, and begin to wait for its `answer`.
+
+        `step` names this step of setting up the host, for the message if it fails.
+        """
         self._begin_step(step)
         self._was_asked = True
         self.pipe.write({"supply": order})
@@ -172,7 +175,10 @@ class Remote:
             self._handle_end()
 
     def _send_bootstrap(self, **more: object) -> None:
-        """Send the source of the bootstrap as one line, which `LOADER` runs, and then its order."""
+        """Send the host the Python script that installs the agent, and then that script's arguments.
+
+        The script goes as one line, which the command `LOADER` reads and runs.
+        """
         text = Path(bootstrap.__file__).read_text(encoding="utf-8") + "\nmain()\n"
         self.pipe.send(repr(text).encode() + b"\n")
         self.pipe.write({**self._order, **more})
@@ -204,7 +210,7 @@ class Remote:
             self.pipe.write(self._logins.first(self.host))
 
     def _pass_on(self, message: dict[str, Any]) -> None:
-        """Hand a message of the running agent to `Logins`. Some of them also end a step."""
+        """Hand a message of the host's agent to `Logins`, and record if it ends a step of the setup."""
         if "host" in message:
             self._begin_step("ports")
         elif LAST.intersection(message):
@@ -212,7 +218,10 @@ class Remote:
         self._logins.heard(self.host.name, message)
 
     def _start_python(self, message: Mapping[str, Any]) -> None:
-        """Answer the login's shell, which may have to be sent a Python, or to start it again under sudo."""
+        """Take the next step towards running Python on the host, as the `message` from the host asks.
+
+        The host may need to be sent a Python, or the bootstrap script, which it asks for again under sudo.
+        """
         self._begin_step("python")
         if "python" in message:
             self._send_bootstrap(sudo=self._logins.wants_sudo and self.host.is_remote)
@@ -238,7 +247,10 @@ class Remote:
         self.pipe.send(next(self._python_pieces, b""))
 
     def _offer_python(self) -> None:
-        """Once our Python is packed, send the shell script that receives it, after a line with its size."""
+        """Send the host a shell script that will receive our copy of Python, once that copy is packed.
+
+        A line with the script's size goes first.
+        """
         self._begin_step("python")  # it is not the host that takes long
         if self._logins.python.done():
             self._awaits_python = False
@@ -259,7 +271,10 @@ class Remote:
         self._step_began = self._logins.clock()
 
     def look(self) -> None:
-        """Begin a pending upload of Python once it is packed, and fail the host if its step has timed out."""
+        """Check on the setup of this host, and mark the host as failed if the current step has timed out.
+
+        If the host has no Python and waits for ours, begin the upload as soon as our archive is packed.
+        """
         if self._awaits_python:
             self._offer_python()
         waited = self._logins.clock() - self._step_began
@@ -269,14 +284,17 @@ class Remote:
             self.failure = no_response(self.step, patience)
 
     def _handle_end(self) -> None:
-        """Handle the end of the connection. If a step was pending, that is the host's failure."""
+        """Handle the end of the connection to the host. During a step of its setup, that is a failure."""
         self.ended = True
         if self.step and self.failure is None:
             self.failure = self._explain_broken_connection()
         self._logins.ended(self.host.name)
 
     def _explain_broken_connection(self) -> HostFailure:
-        """Return why the pending step failed. While we upload Python or supplies, another try may help."""
+        """Return the failure of a host whose connection broke during its setup.
+
+        If Python, packages or files were being sent, the failure says that another try may help.
+        """
         is_uploading_python = self.step == "python" and self._python_pieces is not None
         if self._was_asked or is_uploading_python:
             last_line = self.last_words().rpartition("\n")[2]

@@ -119,7 +119,7 @@ class Supplier:
         return [*remarks_on_uploads(self._supplies.bundle, views), *self._supplies.remarks]
 
     def _talk(self, step: str, dialogues: dict[str, Dialogue]) -> None:
-        """Carry on the dialogues until each has ended, or its host has failed."""
+        """Exchange requests and answers with each host's agent, until it is done or the host has failed."""
         begun = set()
         while dialogues:
             for agent, dialogue in tuple(dialogues.items()):

@@ -36,7 +36,10 @@ MAX_UPLOAD_BYTES = 50_000_000
 
 @dataclass
 class Supplies:
-    """`launches` and `site` are for the agents, and have `ON_HOST` before each path of the bundle."""
+    """What the hosts of a run need: the files to upload (`bundle`), and the programs to have installed.
+
+    `launches` and `site` are sent to the agents, and have `ON_HOST` before each path of the bundle.
+    """
 
     bundle: Bundle = field(default_factory=Bundle)
     launches: dict[str, Launch] = field(default_factory=dict)
@@ -47,7 +50,10 @@ class Supplies:
 
 
 def supplies_of_nodes(system: type, classes: Mapping[str, Any], launches: Mapping[str, Launch]) -> Supplies:
-    """Return the supplies of the node classes, given by role. Raises UsageError if they are too large."""
+    """Return the files and packages that hosts need for the node classes, which are given by role.
+
+    Raises UsageError if they are too large.
+    """
     bundle = Bundle.for_system(system)
     programs = {}
     packages: dict[str, str | None] = {}
