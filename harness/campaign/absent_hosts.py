@@ -38,7 +38,10 @@ class HostLostError(Exception):
 
 
 class Absence(Struct):
-    """A time in which a host could not be used. `until` is empty while it lasts."""
+    """A period in which one of a campaign's hosts could not be used.
+
+    `until` is empty as long as the host is still away.
+    """
 
     host: str
     why: str

@@ -149,7 +149,10 @@ def _key(command: str, campaign: Campaign) -> str:
 def _measured(
     campaign: Campaign, runs: Iterable[RunResult] | None
 ) -> dict[tuple[int, str], list[float | None]]:
-    """Return the measurements in time order, by index of the test and name of the measurement."""
+    """Return what a campaign's runs measured, such as latency, by test index and measurement name.
+
+    The values are in time order. Runs that a busy machine left undecided are skipped.
+    """
     found: dict[tuple[int, str], list[float | None]] = defaultdict(list)
     for run in read_runs(campaign.folder) if runs is None else runs:
         if run.verdict == "unknown" and Cause.BUSY_MACHINE in run.causes:

@@ -32,7 +32,10 @@ MAX_COMMITS = 30
 
 
 def keep_changes(systems: Iterable[str], folder: Path, before: Path | None) -> None:
-    """Copy the systems' source files into a campaign's folder, with a diff from the campaign `before`.
+    """Copy the source files of the systems under test into a campaign's folder.
+
+    `before` is the folder of the previous campaign, if any. A diff against its copies is stored too, and
+    those copies are then deleted.
 
     Raises:
         UsageError: the folder can't be written.

@@ -180,9 +180,10 @@ class DaskCluster:
         return run
 
     def _last_runs(self, task: _SliceTask) -> list[Done]:
-        """Return the runs that have not been fetched yet from a task that is over.
+        """Return the runs of a finished Dask task that have not been fetched yet.
 
-        If tasks with the same first run keep losing their worker before any result, a failed run is returned.
+        If the task's worker was lost, there are none. But if the same batch keeps losing its worker before it
+        has any result, its first run is returned as failed.
         """
         if (done := task.result()) is not None:
             return done[task.fetched :]

@@ -24,13 +24,19 @@ if TYPE_CHECKING:
 def identity_of(
     tests: Collection[Test], *, only_loaded: bool = False, with_splitbrain: bool = False
 ) -> CodeIdentity:
-    """Load the code of a plan's tests, and return its identity. Raises UsageError."""
+    """Load the code that a campaign's tests run, and return a record that identifies its version.
+
+    Raises UsageError if the code can't be loaded.
+    """
     files = [file for test in tests for file in _files_of(test)]
     return identify(_systems_of(tests), files, only_loaded=only_loaded, with_splitbrain=with_splitbrain)
 
 
 def identity_with_checkout(tests: Collection[Test], plan: Path) -> CodeIdentity:
-    """Return the identity that must not have changed if a campaign is to resume. Raises UsageError."""
+    """Return a record that identifies the code of a campaign's tests and the checkout around it.
+
+    A campaign can resume only if this record is unchanged. Raises UsageError if the code can't be loaded.
+    """
     return add_checkout(identity_of(tests), _systems_of(tests), without=plan)
 
 

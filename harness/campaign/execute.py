@@ -81,7 +81,10 @@ class Campaign(NamedTuple):
 
     @property
     def known_until(self) -> dict[str, dt.date]:
-        """The expiry date of each known finding that the campaign file lists by ID."""
+        """The date until which each finding is accepted as known, by the finding's ID.
+
+        Only the `[[known]]` entries of the campaign file that name an ID are included.
+        """
         return {current_id(entry.finding): entry.until for entry in self.plan.known if entry.finding}
 
 
@@ -155,9 +158,9 @@ def conduct(
     searches: Searches | None = None,
     totals: Totals | None = None,
 ) -> Schedule:
-    """Replay the open findings, and execute the remaining runs. After an interrupt it can resume.
+    """Run a campaign: replay the open findings of earlier nights, and then make the remaining runs.
 
-    The campaign has ended only once `results.finish` has written its reports.
+    An interrupted campaign can be resumed. It has ended only once `results.finish` has written its reports.
 
     Args:
         campaign: the campaign.
@@ -300,8 +303,9 @@ def _kept_on_earlier_nights(store: Path) -> Counter[str]:
 def keep(
     campaign: Campaign, run: RunResult, *, often: bool, record: Callable[[RunResult], object] = lambda _: None
 ) -> RunResult:
-    """Move the directory of a finished run into the store, or delete it if its finding is seen `often`.
+    """Move the directory of a finished run into the store, and return the result with its new path.
 
+    With `often`, enough runs of the same finding are stored already, and the directory is deleted instead.
     `record` is called with the result first, so that a failure is on record even if the campaign is killed.
     """
     if run.where and Path(run.where).name == FAILED_START:

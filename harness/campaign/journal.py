@@ -66,9 +66,9 @@ def read_runs(folder: Path) -> Iterator[RunResult]:
 
 
 def fold_journal(folder: Path, *, dry_run: bool = False) -> int:
-    """Replace the lines of a finished campaign by counts of the runs that were alike; return the bytes saved.
+    """Compact a finished campaign's journal to one line for each group of similar runs.
 
-    What remains is what findings and the coverage of a store are counted from.
+    Returns how many bytes that saves. The lines keep what is needed to count a store's findings and coverage.
 
     Raises:
         UsageError: the journal is damaged, or can't be written.

@@ -44,9 +44,10 @@ def move_to(directory: RunDirectory, store: Path, where: str) -> None:
 
 
 def rescue(campaign: Path, store: Path, journal: CampaignJournal) -> None:
-    """Check the runs that were in progress, keep those that failed, and remove the others.
+    """Check the runs that were in progress when a campaign was killed, and keep those that failed.
 
-    Simulated runs repeat exactly, and those with a seeded bug are expected to fail. Both are made again.
+    The other runs are removed. So are simulated runs, which repeat exactly, and runs with a seeded bug, which
+    are expected to fail. The campaign makes both kinds again.
 
     Raises:
         UsageError: the store can't be written.

@@ -137,7 +137,7 @@ class Canary(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
 
 class CampaignPlan(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, rename="kebab"):
-    """The content of a campaign file, before its entries are expanded into tests."""
+    """The parsed content of a campaign file, such as its time budget and its `[[tests]]` entries."""
 
     hours: More | None = None
     runs: Positive | None = None
@@ -198,7 +198,11 @@ class Test(Struct, frozen=True, kw_only=True):
 
     @property
     def has_usual_runs(self) -> bool:
-        """Whether the test needs real runs as `splitbrain run` makes them, such as of a set length."""
+        """Whether the test needs real runs just as `splitbrain run` makes them, not only generated ones.
+
+        That is so if it sets a time limit or a fault interval, uses a seeded bug's own fault plan, or may not
+        vary its runs.
+        """
         has_plan_of_bug = bool(self.bugs) and self.faults is None
         is_timed = not {"time_limit", "fault_interval"}.isdisjoint(dict(self.numbers))
         return has_plan_of_bug or is_timed or not self.is_searched
@@ -217,7 +221,10 @@ class Test(Struct, frozen=True, kw_only=True):
 
     @property
     def shares_machine(self) -> bool:
-        """Whether the test is simulated. Its runs then measure no speed, and can be made in parallel."""
+        """Whether the test's runs may share the machine with other runs, which is so if it is simulated.
+
+        A simulated run measures no speed, so other work doesn't distort it.
+        """
         return is_simulated(self.on)
 
     def options(self, seed: int | None) -> RunOptions:

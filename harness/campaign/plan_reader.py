@@ -128,12 +128,11 @@ class _Reader:
             raise self.mistake(_for_a_plan(error, system), path) from error
 
     def _check(self, test: Test, entry: Entry, number: int, *path: str | int) -> None:
-        """Validate a test to which the key at `path` of its entry has just been applied.
+        """Validate a test just after the key at `path` of its `[[tests]]` entry was applied to it.
 
-        Raises UsageError with a position in the file.
-
-        The keys that all tests of an entry share can be checked only once there is a system. So if the test
-        would do without one of those, the error points there.
+        Raises UsageError with the position of that key in the campaign file. Some keys, which all tests of an
+        entry share, can be checked only once there is a system. If the test would be valid without one of
+        them, the error points at that key instead.
         """
         try:
             test.check()

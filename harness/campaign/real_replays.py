@@ -36,10 +36,10 @@ class Tried:
 def replays_of_a_night(
     finding: Finding, rate: ReplayRate, replay: Callable[[float | None], Mapping[str, Any]], tried: Tried
 ) -> list[Mapping[str, Any]]:
-    """Replay an open finding as often as is of use, and return the verdicts.
+    """Replay an open finding on real processes as often as is useful tonight, and return the verdicts.
 
-    `replay(None)` makes one run. With a number of seconds, it repeats the run until that fails, or has passed
-    about ten times. Whatever goes beyond `REAL_TRIES` takes its time from `tried`.
+    `replay(None)` makes one run. `replay(seconds)` repeats the run until it fails, or has passed about ten
+    times. Replays beyond the first `REAL_TRIES` use up the time that is left in `tried`.
     """
     verdicts: list[Mapping[str, Any]] = []
 

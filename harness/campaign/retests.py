@@ -122,9 +122,10 @@ def replay_finding(
     tell: Callable[[str], object] = lambda _: None,
     tried: Tried | None = None,
 ) -> Night | None:
-    """Replay a finding, and record and return the result. Return None if it was gone or fixed, and still is.
+    """Replay a finding, record the result in the store, and return it.
 
-    One real run may have several findings. Calls that share `tried` replay its plan only once.
+    Returns None if the finding was already gone or fixed, and did not show again. One real run may have
+    several findings, so calls that share `tried` replay its plan only once.
 
     Raises:
         UsageError: the store can't be written.

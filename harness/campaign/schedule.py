@@ -79,7 +79,10 @@ class Share:
 
     @property
     def used(self) -> float:
-        """Core seconds used, including an estimate for runs in progress, divided by the weight."""
+        """The core seconds that the test has used, divided by its weight in the campaign.
+
+        Runs in progress are included by an estimate.
+        """
         ahead = self.under_way * self.each
         if self.slices:
             ahead = min(ahead, sum(piece.seconds for piece in self.slices))

@@ -44,7 +44,10 @@ JOURNALED = (
 def simulate_one(
     test: Test, run: RunResult, store: Path, marks: Marks, *, check_determinism: bool
 ) -> RunResult:
-    """Carry out the run of a seed; one that fails is simulated once more, and left in `store`."""
+    """Simulate one run of a campaign's test, and return its result.
+
+    A run that fails is simulated once more to write its directory into `store`, unless the test is a canary.
+    """
     space = surveyed(test.system, test.bugs, test.limits)
     task = Task(test.system, test.bugs, test.limits, space.vocabulary, sample=0, marks=marks)
     if check_determinism and (divergence := repeats(task, run.seed)):

@@ -210,9 +210,10 @@ def _conclude(
 
 
 def _settling(run: RunResult, folder: Path) -> str:
-    """Return the command that repeats a run to prove or clear its outage.
+    """Return the command that repeats a run, to tell whether its suspected outage is a real one.
 
-    A run against a running system has no longer version of its plan, so its command is a plain replay.
+    For a system that was already running, the run has no longer fault plan to try, so the command is a plain
+    replay.
     """
     return settling_command(run, folder) if run.settle else shlex.join(["splitbrain", "replay", str(folder)])
 

@@ -181,7 +181,10 @@ class Totals:
 
     @property
     def recurring_outages(self) -> list[RunResult]:
-        """The runs of all tests with an unproved outage that nothing explains, if there is more than one."""
+        """The runs of all tests that had a suspected outage which nothing explains.
+
+        The list is empty if there is only one such run.
+        """
         outages = [run for search in self._searches for run in search.markable_outages]
         return outages if len(outages) > 1 else []
 

@@ -74,11 +74,14 @@ class CampaignFinding:
 
     @property
     def is_wanting(self) -> bool:
-        """Whether the finding showed in this campaign, and is new, has returned or is overdue."""
+        """Whether the finding needs attention: it showed in this campaign, and is not accepted as known.
+
+        It may be new, have returned, or be past the date until which it was known.
+        """
         return self.night.is_failing and self.finding.state in OPEN_STATES
 
     def to_json(self) -> dict[str, Any]:
-        """Return what `splitbrain findings --json` has, and what is true of this campaign alone."""
+        """Return the finding as `splitbrain findings --json` has it, plus what this campaign saw of it."""
         story = read_story(self.finding.replay)
         return {
             **as_document(self.finding),

@@ -45,9 +45,10 @@ def searches(
     seeds: int | None = None,
     controls: Collection[str] | None = None,
 ) -> list[Search]:
-    """Return all searches, ordered by try, and within a try the bugs before the controls.
+    """Return all searches that a bug matrix needs: for each seeded bug, and for each system without it.
 
-    `controls` are the systems that are also searched without a bug, by default those of the targets.
+    Each search is listed `tries` times. All first tries come first, and among them those with a bug.
+    `controls` are the systems that are also searched without a bug, by default those of the `targets`.
     """
     controlled = dict.fromkeys(target.system for target in targets) if controls is None else controls
     listed = []

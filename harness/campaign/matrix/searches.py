@@ -37,11 +37,9 @@ SEEDS_BETWEEN_TRIES = 1_000_000
 class Search(Struct, frozen=True, kw_only=True):
     """The options of one search for a seeded bug.
 
-    If `bugs` is empty, it is a control: a search without the bug.
-
-    `faults` are those to draw from, None for the usual ones. `plan_of` is the bug whose plan a control on
-    local processes carries out. `number` counts the tries, and `seeds`
-    is how many runs one may take.
+    If `bugs` is empty, the search is a control, which should find nothing. A control on local processes uses
+    the fault plan of the bug `plan_of`. `faults` are those to draw from, or None for the default ones.
+    `number` says which repetition of the search this is, and `seeds` is how many runs it may take.
     """
 
     system: str

@@ -38,7 +38,7 @@ WORST_FIRST = (SURVIVED, OTHERWISE, MASKED, FOUND, NOT_TRIED)
 def summarise(
     targets: Sequence[Target], columns: Sequence[Column], found: Sequence[BugSearchResult], *, cut_short: bool
 ) -> dict[str, Any]:
-    """Return the matrix as the plain data that `--json` prints, survivors first."""
+    """Return the bug matrix as the plain data that `--json` prints, the undetected bugs first."""
     rows = [_row(target, columns, found) for target in targets]
     rows.sort(key=_hardness)
     controls = [_control(result) for result in found if not result.search.bugs]
@@ -148,7 +148,11 @@ def _cell(target: Target, column: Column, found: Sequence[BugSearchResult]) -> d
 
 
 def _hardness(row: Mapping[str, Any]) -> tuple[Any, ...]:
-    """Order rows by their worst cell, and then by how rarely the bug was hit."""
+    """Return a sort key for a bug's row in the matrix, which puts the hardest bugs to find first.
+
+    Rows are ordered by their worst result, then by the searches that missed the bug, and then by how rarely a
+    run hit it.
+    """
     missed = [cell["tries"] - cell["found"] for cell in row["cells"]]
     rates = [cell["per_1000"] for cell in row["cells"] if cell["per_1000"] is not None]
     return (
