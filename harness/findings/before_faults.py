@@ -28,10 +28,11 @@ WHOLLY_IN_NOTES = (*INTERNAL, "ATOM")
 
 
 def earlier_in_run(violations: Sequence[Violation], context: Mapping[str, Any]) -> Violation | None:
-    """Return the violation of a run that came before any fault, by the times in the verdict's `context`.
+    """Return a violation that came before a run's first fault, if the first one listed came after it.
 
-    A message that the simulator lost, duplicated or delayed (`mishaps`) counts as a fault too. The times of
-    mishaps and crashes are in nanoseconds, and all others in seconds.
+    Otherwise return None. The times are from the verdict's `context`. A message that the simulator lost,
+    duplicated or delayed (`mishaps`) counts as a fault too. The times of mishaps and crashes are in
+    nanoseconds, and all others in seconds.
     """
     mishaps = context.get("mishaps", {})
     mishap_times = [mishaps.get("first_loss"), mishaps.get("first_copy")]

@@ -213,7 +213,11 @@ class _Failures(NamedTuple):
 
 
 class _Replay(NamedTuple):
-    """What to replay for a finding, and how many of how many equal real runs showed it (see `Finding`)."""
+    """The file or run with which a finding is replayed.
+
+    For a real run, `repeated` says how many runs with the same seed and plan showed the finding, and how many
+    there were.
+    """
 
     path: Path
     repeated: tuple[int, int] | None = None
@@ -222,8 +226,8 @@ class _Replay(NamedTuple):
 def findings(index: Index, today: dt.date, *, without: str | None = None) -> list[Finding]:
     """Return the findings of a store, first those that need attention, then the most frequent.
 
-    The nights that the campaign `without` has recorded are left out. A running campaign passes its own name,
-    to compare its results with the earlier ones.
+    What the campaign named `without` has recorded about them is ignored. A running campaign passes its own
+    name, to compare its results with the earlier ones.
 
     Raises:
         UsageError: `findings.toml` can't be understood.
@@ -395,7 +399,8 @@ def findings_of_store(store: Path, *, without: str | None = None) -> list[Findin
 def failing_change(finding: Finding, revision: str, store: Path) -> Change:
     """Return "returned" or "still failing" for an earlier finding that has just shown in `revision`.
 
-    It has returned if it was last gone or fixed, or if no night has reported its return yet.
+    It has returned if it had been gone or declared fixed, and no campaign has reported its return yet. In a
+    revision that lacks the fix, it is only still failing.
     """
     if finding.remark.fixed_by and lacks(revision, finding.remark.fixed_by, store):
         return "still failing"
@@ -503,7 +508,10 @@ def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[
 
 
 def _regroup(index: Index, grouping: Grouping) -> None:
-    """Fill the index's temporary tables `moved` and `found`."""
+    """Fill the index's temporary tables that say to which finding each failed run belongs today.
+
+    The tables are `moved` and `found`.
+    """
     journaled = (row["finding"] for row in index.ask("SELECT DISTINCT finding FROM others"))
     given = {
         "moved": json.dumps({name: grouping.of_id(name) for name in journaled}),

@@ -100,7 +100,10 @@ class Fingerprint:
 
     @property
     def ranked_title(self) -> Title:
-        """The title with its rank, by which the most informative title among several runs is chosen."""
+        """The finding's title, with a rank that says how informative it is.
+
+        Among the titles of several runs, one of the highest rank is chosen.
+        """
         return Title(self.title, self.title_rank)
 
     def failure(self, faults_of_run: Iterable[str]) -> Failure:
@@ -218,7 +221,10 @@ def _is_signed(violation: Mapping[str, Any]) -> bool:
 
 
 def _may_cause(leading: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
-    """Return whether one violation may cause the other: both break safety, or neither does."""
+    """Return whether one violation of a run may be the cause of another.
+
+    That is assumed if both are violations of safety, or if neither is.
+    """
     of_safety = (IN_NOTES, IN_HISTORY)
     return (_where_it_shows(leading) in of_safety) == (_where_it_shows(other) in of_safety)
 
@@ -282,14 +288,18 @@ def _put_leading_first(violations: Sequence[Mapping[str, Any]]) -> Sequence[Mapp
 
 
 def _distance_from_cause(violation: Mapping[str, Any]) -> tuple[int, int]:
-    """Return a sort key: where a violation shows, and then its place in `FIRST`."""
+    """Return a sort key that puts first the violation that is likely nearest to the root cause.
+
+    A crash comes first, then a violation in the nodes' notes, one in the history, an outage, and a broken
+    invariant. Ties are decided by the order of the kinds in `FIRST`.
+    """
     kind = violation["kind"]
     place_in_first = FIRST.index(kind) if kind in FIRST else len(FIRST)
     return _where_it_shows(violation), place_in_first
 
 
 def _where_it_shows(violation: Mapping[str, Any]) -> int:
-    """Return `CRASH`, `IN_NOTES`, `IN_HISTORY`, `OUTAGE` or `BROKEN_WORD`."""
+    """Return where a violation shows: in a crash, the notes, the history, an outage or an invariant."""
     if violation["kind"] == "CRASH":
         return CRASH
     if violation["kind"] in OUTAGES:

@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 
 
 def nights_of_this_branch(store: Path) -> list[Night]:
-    """Return a store's nights, without those on which a finding was gone by a fix that the checkout lacks."""
+    """Return what campaigns and replays have seen of a store's findings, as it holds for this checkout.
+
+    A record that a finding was gone is left out if it was made with a fix that the checkout lacks.
+    """
     nights = read_nights(store)
     fixes = {night.revision for night in nights if night.change == "gone" and night.revision}
     head = (commit_of("HEAD", store) or "") if fixes else ""

@@ -82,10 +82,10 @@ class Grouping:
         return list(dict.fromkeys(self.of_runs.get(path or "") or map(self.of_id, recorded)))
 
     def _successor(self, name: str) -> str:
-        """Return the ID that stands for `name` today.
+        """Return the ID that the finding which was recorded as `name` has today.
 
-        That is `name`, unless all its stored runs have got other IDs, as by shrinking. Then it is the
-        commonest.
+        That is still `name`, unless all its stored runs have got other IDs, as by shrinking. Then it is the
+        commonest of those IDs.
         """
         successors = self._successors.get(name)
         return name if not successors or name in successors else successors.most_common(1)[0][0]

@@ -197,7 +197,10 @@ def _columns_of_unchecked_run(directory: RunDirectory) -> dict[str, Any]:
 
 
 def _columns_of_findings(system: str, spec: _Spec, verdict: _Verdict) -> dict[str, Any]:
-    """Return the index columns that describe a run's findings. Without a violation they are blank."""
+    """Return the values for the index's columns about a run's findings, such as ID, kind and title.
+
+    They are blank if the run has no violation.
+    """
     violations = to_builtins(verdict.violations)
     leading, *others = all_fingerprints(system, violations) or [NOTHING]
     planned = _planned_faults(spec)

@@ -66,9 +66,10 @@ class Marks:
         return replace(self, remarks={**self.remarks, **added})
 
     def mark_of(self, finding: str, former_ids: Sequence[str] = ()) -> Remark:
-        """Return the user's entry for a finding, or else that for a former or a shorter ID of it.
+        """Return what the user has declared about a finding, such as that it is known or fixed.
 
-        An entry that only narrows which failures a finding covers is skipped.
+        If its ID has no entry, that of a former ID or of a broader finding is used. An entry that only
+        narrows which failures a finding covers is skipped.
         """
         remarks = (self.remarks.get(name) for name in (finding, *former_ids, *broader_ids(finding)))
         return next((remark for remark in remarks if remark and remark.says_more_than_scope), Remark())
@@ -103,7 +104,10 @@ class Marks:
         return finding
 
     def findings_of(self, failures: Sequence[Failure]) -> list[str]:
-        """Return the finding of each violation of a run. A consequence of the first gets the first's."""
+        """Return the ID of the finding of each violation of a run.
+
+        A violation that counts as a consequence of the first violation gets the same ID as that.
+        """
         findings = [self.finding_of(failure) for failure in failures]
         scope = (self.scope_of(findings[0]) if findings else None) or Scope()
         return [
@@ -130,7 +134,9 @@ class Marks:
         return _rename(fingerprint, self.finding_of(fingerprint.failure(faults)))
 
     def _shrunk_finding(self, failure: Failure) -> str | None:
-        """Return the shrunk finding that an unshrunk failure joins: one whose faults its run also had.
+        """Return the ID of an already shrunk finding to which a new failure belongs, or None.
+
+        A shrunk finding's ID names the faults that it needs, and the failure's run must have had them.
 
         For example, `X` in a run with a kill and a pause joins `X-under-kill`. If `X-under-pause` exists too,
         the choice is unclear, and it joins the first only if both are known.

@@ -78,7 +78,10 @@ def _is_of_real_server(violation: Violation) -> bool:
 
 
 def _simplest_missed_write(leading: Violation, violations: Sequence[Violation]) -> Violation:
-    """Return the easiest to read of the `violations` that have the same finding as `leading`."""
+    """Return the violation with the most readable witness, among those of the same bug as `leading`.
+
+    Only violations in which a read or a cas missed a write are considered.
+    """
     missed_writes = [violation for violation in violations if _is_missed_write(violation)]
     same_finding = [violation for violation in missed_writes if _have_same_finding(violation, leading)]
     return min(_fitting_the_title(same_finding), key=_difficulty)
@@ -113,7 +116,11 @@ def _reasons_of_edges(violation: Violation) -> set[str]:
 
 
 def _difficulty(violation: Violation) -> tuple[bool, int]:
-    """Return a sort key: witnesses without unusual values first, and then those with fewer operations."""
+    """Return a sort key that puts the violation with the most readable witness first.
+
+    Witnesses without long, negative, escaped or empty values come first, and then those with fewer
+    operations.
+    """
     operations = violation.evidence["operations"]
     values = ascii([violation.evidence.get("key"), *((op["value"], op["result"]) for op in operations)])
     return bool(UNUSUAL_VALUE.search(values)), len(operations)

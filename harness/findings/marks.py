@@ -77,9 +77,9 @@ class Remark(
 
     @property
     def says_more_than_scope(self) -> bool:
-        """Whether the entry does more than narrow which failures the finding covers.
+        """Whether the entry declares something about the finding, such as that it is known or fixed.
 
-        An entry that doesn't only adds to a finding that is declared known elsewhere.
+        Otherwise it only narrows which failures are covered by a finding that is declared known elsewhere.
         """
         return replace(self, symptoms=(), needs=None, consequences=None) != Remark()
 
@@ -143,9 +143,10 @@ def _read(path: Path) -> dict[str, Remark]:
 
 
 def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
-    """Combine the entries of IDs from earlier releases that are one finding today.
+    """Return the user's entries about findings, keyed by today's IDs instead of those of earlier releases.
 
-    The entry of today's ID counts first. Then comes a known one: a finding is not fixed while a part is open.
+    If several old IDs are one finding today, their entries are combined. The entry of today's ID has
+    precedence. Next comes one that says "known", since a finding is not fixed while a part of it is open.
     """
     combined: dict[str, Remark] = {}
     for name in sorted(remarks, key=lambda name: (current_id(name) != name, not remarks[name].known_until)):

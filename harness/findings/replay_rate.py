@@ -36,9 +36,10 @@ class ReplayRate(NamedTuple):
     passes: int = 0
 
     def after(self, *, shown: int, passed: int, has_failed: bool = False) -> ReplayRate:
-        """Return the rate after more replays, of which `shown` showed the bug and `passed` passed.
+        """Return these counts updated with more replays, of which `shown` showed the bug and `passed` passed.
 
-        The series of passes also ends if the bug has shown in another run (`has_failed`).
+        The count of passes in a row starts again if a replay showed the bug, or another run did
+        (`has_failed`).
         """
         if shown or has_failed:
             return ReplayRate(self.shown + shown, self.replays + self.passes + shown + passed)
@@ -58,10 +59,11 @@ class ReplayRate(NamedTuple):
 
 
 def rate_of(nights: Iterable[Night], plan: str, last_failure: str = "") -> ReplayRate:
-    """Return the rate of a finding's replays of one run, which `plan` identifies, since it was last gone.
+    """Return how often the replays of one stored run have shown a finding, and how many passed since.
 
-    Passes from before `last_failure`, a time, don't count as a series. Earlier releases recorded no `plan`,
-    so their nights say nothing about the rate.
+    `plan` identifies that run. Only the `nights` after the finding was last recorded as gone are counted.
+    Passes from before the time `last_failure` don't count as passes in a row. Earlier releases recorded no
+    `plan`, so their replays are not counted.
     """
     rate = ReplayRate()
     for night in nights:

@@ -78,7 +78,7 @@ class Failure(NamedTuple):
 
     @property
     def as_consequence(self) -> str:
-        """The name under which another known finding lists this violation among its `consequences`."""
+        """The name by which a known finding lists this violation as one of its `consequences`."""
         return self.finding + (WITH + UNWRITTEN_VALUE) * (self.symptom == UNWRITTEN_VALUE)
 
 
@@ -95,7 +95,7 @@ class Scope(NamedTuple):
     """The IDs of further violations that the finding covers in its runs. None if not yet found out."""
 
     def explains(self, other: Failure) -> bool:
-        """Return whether a further violation, in a run that shows the known finding, is covered with it."""
+        """Return whether another violation in a run counts as a consequence of the known finding."""
         return other.may_follow if self.consequences is None else other.as_consequence in self.consequences
 
     def difference(self, failure: Failure) -> str:

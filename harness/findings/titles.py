@@ -92,9 +92,10 @@ BY_KIND = {
 
 
 class Title(NamedTuple):
-    """A violation's title, and a rank that is higher the more the title says.
+    """A violation's title, such as "lost write", and a rank that says how informative the title is.
 
-    The rank is that of the symptom, plus `SEEN_BY_CLIENTS` and `SHRUNK` where they apply.
+    A precise symptom ranks above a vague one. `SEEN_BY_CLIENTS` is added to the rank if the title says what
+    clients saw, and `SHRUNK` if it names the faults that are needed.
     """
 
     text: str
@@ -102,7 +103,10 @@ class Title(NamedTuple):
 
 
 def ranked_title(violation: Mapping[str, Any]) -> Title:
-    """Return the title of a violation as `verdict.json` has it, with its rank."""
+    """Return a short title for a violation, such as "lost write", and a rank of how informative it is.
+
+    `violation` is in the form of `verdict.json`.
+    """
     kind = str(violation.get("kind"))
     evidence = violation.get("evidence") or {}
     symptom = _symptom(kind, evidence) or BY_KIND.get(kind) or kind.replace("-", " ")
@@ -112,18 +116,21 @@ def ranked_title(violation: Mapping[str, Any]) -> Title:
 
 
 def title_of(violation: Mapping[str, Any]) -> str:
-    """Return the title of a violation as `verdict.json` has it."""
+    """Return a short title, such as "lost write", for a violation in the form of `verdict.json`."""
     return ranked_title(violation).text
 
 
 def best_title(titles: Iterable[Title]) -> Title:
-    """Return the title for several witnesses or runs of one finding: the commonest of those that say most."""
+    """Choose a finding's title from those of its runs or witnesses: the commonest of the highest rank."""
     counts = Counter(titles)
     return max(counts, key=lambda title: (title.rank, counts[title]), default=Title(""))
 
 
 def agreeing_with_title(violations: Sequence[Mapping[str, Any]]) -> list[Mapping[str, Any]]:
-    """Return those violations of one finding whose title is the finding's best, or a vaguer one."""
+    """Return those violations of one finding that don't contradict the title chosen for the finding.
+
+    Their own title is either the same or a vaguer one.
+    """
     best = best_title(map(ranked_title, violations))
     return [found for found in violations if (own := ranked_title(found)) == best or own.rank < best.rank]
 
