@@ -49,7 +49,10 @@ RULES = (HELLO, EFFECTS, SERVES, DETERMINISTIC, FORGETS, UNKNOWN_FIELDS, RESTART
 
 
 class Result(NamedTuple):
-    """Whether a rule held, and why not. `held` is None if it was not checked."""
+    """Whether a program kept one rule of the lockstep protocol, and if not, why.
+
+    `held` is None if the rule was not checked.
+    """
 
     rule: str
     held: bool | None
@@ -70,7 +73,7 @@ class _BrokenError(Exception):
 
 
 def check_conformance(system: str, runs: int = RUNS) -> list[Result]:
-    """Return a result for each of `RULES`.
+    """Test whether a program keeps the rules of the lockstep protocol, and return a result for each rule.
 
     Raises:
         UsageError: the system can't be loaded, or has no lockstep program.
@@ -123,7 +126,10 @@ def _checked(rule: str, check: Callable[[], object]) -> Result:
 
 
 def _record(space: Space, seed: int, incarnations: list[_Incarnation]) -> bool:
-    """Simulate a run, add its incarnations to the list, and return whether any operation succeeded."""
+    """Simulate a run, and return whether any operation succeeded.
+
+    For each start of a node, the events that it got and its answers are appended to `incarnations`.
+    """
 
     def recording(program: type[Lockstep]) -> type[BaseNode]:
         def exchange(node: Any, event: dict[str, Json]) -> list[Effect]:

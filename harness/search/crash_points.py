@@ -97,7 +97,7 @@ class CrashTask:
 
 
 def scenario(space: Space, seed: int = 0) -> RunSpec:
-    """Return a small case of a system without faults: an election or so, and some operations."""
+    """Return a short case without faults, long enough for an election and some operations."""
     sizes = {role: WARY if WARY in allowed else allowed[0] for role, allowed in space.sizes().items()}
     case = RunSpec(
         system=space.system,

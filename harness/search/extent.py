@@ -45,7 +45,11 @@ def too_few(runs: int) -> str:
 
 
 def states_of(outcome: SimulatedOutcome) -> frozenset[State]:
-    """Return the abstract states of a run: each kind of note with its flags, and each pair in a row."""
+    """Return the abstract states that a run reached, by which the coverage of a search is measured.
+
+    A state is a kind of note that a node made, with the note's boolean fields, or two different such notes in
+    a row.
+    """
     found: set[State] = set()
     for notes in outcome.notes.values():
         events = [

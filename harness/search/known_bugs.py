@@ -74,11 +74,12 @@ LAST_TO_EXCUSE_RUNS = (0, 10, 0)
 def marks_for_search(
     store: Path, also_known: Mapping[str, dt.date] | None = None, *, before: str | None = None
 ) -> Marks:
-    """Return today's known findings, after working out which failures each covers if that is not stored.
+    """Return what the user has declared about a store's findings, for a search to recognise known bugs.
 
-    That is done for findings with stored runs. It concerns those of earlier releases, those that were made
-    known without the store, and those of a campaign file, which are `also_known`. Only runs from `before` a
-    time count, since the later ones are to be judged.
+    A known finding may lack a record of which failures it covers: if it is from an earlier release, was made
+    known without the store, or is from a campaign file (`also_known`). That record is first derived from the
+    finding's stored runs, if it has any. Only runs from `before` a time are used, since the later ones are to
+    be judged.
 
     Raises:
         UsageError: the known findings can't be understood, or the store can't be written.
@@ -107,7 +108,8 @@ def completed_scope(
 ) -> Scope | None:
     """Return which failures a known finding covers, with any missing parts derived from its stored runs.
 
-    If it `is_marked` already, the finding goes on covering all that it did in the runs of earlier releases.
+    `is_marked` says that the finding was declared known earlier. It then goes on covering all the violations
+    that it covered in the runs of earlier releases.
     """
     scope = grouping.marks.scope_of(finding)
     if _is_complete(scope):
@@ -200,7 +202,11 @@ class _Experiments:
         """The groups of faults of each run that has shown the finding, including the runs made here."""
 
     def needs(self) -> tuple[Need, ...]:
-        """Return each group of faults that the bug needs, or else the fewest groups of which it needs one."""
+        """Return which faults the bug needs, as groups of interchangeable faults.
+
+        Each item is one requirement, which any of its groups meets. If no single group is needed, the result
+        is one requirement with as few groups as possible, or nothing.
+        """
         for fault in SUBSTITUTES:
             self._try_alone(fault)
         groups = sorted(frozenset.union(*self._failed_under))

@@ -42,7 +42,10 @@ MOST_THREADS = 12
 
 @dataclass(frozen=True)
 class Reproduction:
-    """A search result: a failing case or None, the number of runs, and other violations seen."""
+    """The result of trying to reproduce a real run's violation in the simulator.
+
+    `case` shows the violation, or is None. `others` counts the other kinds of violation that were seen.
+    """
 
     case: RunSpec | None
     runs: int
@@ -135,7 +138,10 @@ def search(
 
 
 def variation(base: RunSpec, number: int) -> RunSpec:
-    """Return the numbered variation. Number 0 is the case itself under a lighter load."""
+    """Return the variation of a case that has this number, with another load, network and timing.
+
+    Number 0 is the case itself under a lighter load.
+    """
     load = draws(base.seed, "try", number, "load")
     densest = min(DENSEST, base.rate) if base.rate else DENSEST
     case = replace(

@@ -140,14 +140,14 @@ class Task:
 
 
 def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
-    """Return the result that stands for all the cases of one seed.
+    """Return the one result that is reported for a seed that has several cases.
 
-    That is the first with a new violation. Failing that, it is the first with an unproved outage or a
+    It is the first result with a new violation. Failing that, it is the first with an unproved outage or a
     malformed reply, and then the first with a known violation.
 
-    Otherwise all passed, and the result is the first with a cleared outage, or else `first`. It gets the
-    longest outage that did not count in any of the cases, and the fault `crash-stop` if one had that, since
-    only further cases do.
+    If all cases passed, it is the first in which a suspected outage was cleared, or else `first`. That result
+    then gets the longest outage that did not count, from any of the cases. It also gets the fault
+    `crash-stop` if any case had it, since `first` never does.
     """
     known = None
     suspicious = None

@@ -132,7 +132,7 @@ def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
 def _paced(
     space: Space, case: RunSpec, cluster: Cluster, periodic_plan: PeriodicPlan | None, these: Draws
 ) -> RunSpec:
-    """Return the case with regularly repeated faults in place of its own, and a load to match."""
+    """Return the case with its faults replaced by regularly repeated ones, and a load that suits those."""
     duration = these.uniform(*DURATION)
     faults = list(periodic_plan(space, these, cluster, duration)) if periodic_plan else []
     faults += changes(space, these, cluster, duration)
@@ -199,7 +199,7 @@ def _phases(space: Space, these: Draws) -> list[Interference]:
 
 
 def _saved(space: Space, these: Draws) -> list[Interference]:
-    """Draw message types that arrive late instead of being lost between partition groups."""
+    """Draw the types of message that a partition delays instead of dropping them."""
     if "reorder" not in space.faults or not these.sometimes(SAVED):
         return []
     cues: tuple[Cue, ...] = these.choice([("turns",), ("turns", "anyone", "later")])
@@ -279,7 +279,10 @@ def stale_messages(space: Space, these: Draws, *, copied: bool, crashing: bool) 
 def _with_faults(
     space: Space, case: RunSpec, cluster: Cluster, faults: list[PlannedFault], duration: float
 ) -> RunSpec:
-    """Return the case on a quick network, with those of the faults that the system supports."""
+    """Return the case with these faults in place of its own, on a fast network.
+
+    Faults that the system or the cluster doesn't support are left out.
+    """
     allowed = tuple(
         planned
         for planned in sorted(faults, key=lambda fault: fault.instant)

@@ -242,7 +242,10 @@ def _with_load(space: Space, seed: Seed, case: RunSpec, *, is_crowded: bool) -> 
 
 
 def _sizes(space: Space, seed: Seed, shape: Draws, kind: CaseKind | None) -> dict[str, int]:
-    """Draw how many members each role has, for a kind of case or (None) for a pilot run."""
+    """Draw how many nodes each role has in a case of this `kind`.
+
+    `kind` is None for a pilot run, which only learns what the nodes do.
+    """
     sizes = space.sizes()
     larger = draws(seed, "larger")
     growing = space.growing()
@@ -383,7 +386,7 @@ def draw_crash_points(space: Space, seed: Seed, nodes: tuple[str, ...]) -> tuple
 
 
 def draw_overrides(space: Space, seed: Seed, nodes: tuple[str, ...]) -> tuple[Override, ...]:
-    """Return overrides that delay single messages, or duplicates of them, until after later messages."""
+    """Draw single messages that are delayed, or get a late duplicate, so that later ones overtake them."""
     types = space.vocabulary.messages
     if "reorder" not in space.faults or not types or len(nodes) < 2:
         return ()

@@ -118,10 +118,10 @@ def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, pa
 
 
 def with_aims(space: Space, seed: Seed, plan: Plan, cluster: Cluster) -> Plan:
-    """Give each fault that is confined to a role (`kill@worker`) a target there, and its plain name.
+    """Return the plan with a target drawn for each fault that is confined to a role, as `kill@worker` is.
 
-    Crash points, outage patterns and the network adversary look faults up by their plain names, so they never
-    use a confined fault.
+    Such a fault also gets its plain name, `kill`. Crash points, outage patterns and the network adversary
+    look faults up by their plain names, so they never use a confined fault.
     """
     faults = []
     for number, entry in enumerate(plan.faults):
@@ -209,7 +209,10 @@ def _recipe(space: Space, own: Draws, cluster: Cluster, names: list[str], waitin
 
 
 def room_of(cluster: Cluster, own: Draws, *, wild: bool, clock_bound: float) -> Room:
-    """Return the nodes of one random role as a fault's possible targets, however few can be spared."""
+    """Return the nodes that a random fault may hit, which are those of one randomly chosen role.
+
+    A role may be chosen however few of its nodes the system can spare.
+    """
     roles = list(dict.fromkeys(member.role for member in cluster.members))
     aim = own.choice(roles) if len(roles) > 1 else ""
     nodes = cluster.sets[aim] if aim else cluster.nodes
@@ -217,7 +220,7 @@ def room_of(cluster: Cluster, own: Draws, *, wild: bool, clock_bound: float) -> 
 
 
 def possible(fault: Fault, entry: PlannedFault, cluster: Cluster) -> bool:
-    """Return whether the fault accepts the entry's target and parameters."""
+    """Return whether the target and the parameters of a planned fault are valid for it in this cluster."""
     try:
         check_target(entry, cluster)
         fault.with_parameters(entry).check(entry, cluster)

@@ -35,5 +35,5 @@ The length is odd, so that runs sampled at every sixteenth seed are of all kinds
 
 
 def kind_of(seed: Seed) -> CaseKind:
-    """Return the kind of a seed's case."""
+    """Return which kind of case is generated for a seed. The kinds take turns in a fixed order."""
     return ORDER[(seed if isinstance(seed, int) else seed["scenario"]) % len(ORDER)]

@@ -122,10 +122,11 @@ def _first_write(lines: Any) -> int | None:
 
 
 def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
-    """Return a case slowed down to suit a program's timers, and with what its workload needs.
+    """Return a case slowed down to suit a program's timers, with the options that its workload needs.
 
-    Times grow by a drawn scale, and the rate shrinks by it, so that the case keeps its number of operations.
-    A `lasting` case has to outlast the time that the program may take to recover, and grows as that does.
+    Times are multiplied by a drawn factor, and the rate is divided by it, so the number of operations stays
+    the same. A `lasting` case has to outlast the time that the program may take to recover, so it grows by
+    the same factor as that time.
     """
     resolved = space.resolved[case.workload]
     given = space.settings.get(TIME_SCALE, 0)

@@ -74,7 +74,11 @@ REPLACEMENT_SECONDS = 1.2
 
 
 def kinds_of(space: Space, seed: int) -> list[Callable[[Space, RunSpec, Draws], RunSpec]]:
-    """Return the functions that make this seed's recovery cases, if it has any."""
+    """Return the functions that generate a seed's extra cases about recovery from a failure.
+
+    In such a case, for example, a node returns and has to catch up, or is killed for good. The list is empty
+    if the seed has no such case, or if the system doesn't support the faults for it.
+    """
     system = space.described
     turn = seed % PERIOD
     faults = space.faults.keys()
@@ -113,7 +117,7 @@ def lowest_settings(space: Space, names: Collection[str]) -> dict[str, Any]:
 
 
 class _Script:
-    """Collects the faults of a recovery case, and then builds the case from them."""
+    """Collects the faults of a case that tests recovery from a failure, and then builds the case."""
 
     def __init__(self, space: Space, case: RunSpec, random: Draws) -> None:
         self._space = space

@@ -51,7 +51,10 @@ DIVISIBLE = 4
 
 
 class Scenario(NamedTuple):
-    """The fault plan of a case with one kind of failure. A `crowded` one is short, and needs many clients."""
+    """The fault plan of a case that tests one kind of failure, such as a deposed leader.
+
+    If it is `crowded`, the case is short and needs many clients.
+    """
 
     plan: Plan
     crowded: bool
@@ -119,10 +122,10 @@ class _Script:
 
 
 def _held_up(script: _Script, these: Draws) -> float:
-    """Take out one node after another for seconds each, and return the total duration.
+    """Plan faults that partition or stop one node after another for some seconds, and return when they end.
 
-    A partitioned node gets the slowest tolerated clock, so it is the last to notice that its time is up. A
-    crashed node may return just as all others fail, so that no peer can report what it missed.
+    A partitioned node gets the slowest tolerated clock, so it is the last to notice that a timeout has
+    passed. A crashed node may return just as all others fail, so that no peer can tell it what it missed.
     """
     cluster = script.cluster
     at = SETTLED
@@ -196,7 +199,7 @@ def _deposed(script: _Script, these: Draws) -> float:
 
 
 def _two_changes(script: _Script, these: Draws) -> float:
-    """Plan that each half of a cluster removes a server of the other half.
+    """Plan two concurrent membership changes, by which each half of a cluster removes a server of the other.
 
     Returns the time by which both halves could have gone on alone.
 

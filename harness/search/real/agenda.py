@@ -25,7 +25,10 @@ VARIED = ("workload", "workload_options", "nodes", "settings", "rate", "concurre
 
 
 class FollowUp(NamedTuple):
-    """A pending repeat of a run, to prove or clear its outage, and about how many seconds it will take."""
+    """A run that is to be repeated, to tell whether its suspected outage is a real one.
+
+    `seconds` is about how long the repeat will take.
+    """
 
     case: RealCase
     planned: PlannedRun
@@ -52,9 +55,9 @@ class FollowUp(NamedTuple):
 
     @staticmethod
     def due_after(run: RunResult, fixed: RunOptions) -> FollowUp:
-        """Return the pending repeat that is stored in a run's journal line.
+        """Rebuild from a run's line in the journal the repeat that is to check the run's suspected outage.
 
-        `fixed` are its search's options.
+        `fixed` are the options that the user gave to the search.
         """
         stored = run.follow_up
         varied: dict[str, Any] = {
@@ -73,7 +76,7 @@ class FollowUp(NamedTuple):
 
 
 class Agenda:
-    """The queue of runs that wait to be repeated, to prove or clear their outages."""
+    """The queue of runs that wait to be repeated, to tell whether their suspected outages are real."""
 
     def __init__(self, progress: Progress) -> None:
         self._progress = progress
@@ -83,7 +86,7 @@ class Agenda:
         self._has_given_up = False
 
     def add(self, follow_up: FollowUp) -> None:
-        """Queue a repeat, if it is worth running. One outage is proved or cleared before the next."""
+        """Queue the repeat of a run, if it is worth running. One outage is decided before the next."""
         if follow_up.planned.is_worth_running:
             self._waiting.append(follow_up)
             self._waiting.sort(key=lambda waiting: -waiting.planned.number)
@@ -92,11 +95,14 @@ class Agenda:
 
     @property
     def may_pass(self) -> bool:
-        """Whether the search can still be valid. Otherwise a follow-up can only add a finding."""
+        """Whether the search can still end as valid.
+
+        If it can't, repeating a run with a suspected outage can only add a finding.
+        """
         return not (self._has_given_up or self._progress.has_new_finding)
 
     def due(self, seconds_left: float, *, has_new_cases: bool) -> FollowUp | None:
-        """Return the follow-up that should be the next run, if any."""
+        """Return the queued repeat that should be the next run, if any."""
         mandatory = next((waiting for waiting in self._waiting if waiting.is_mandatory), None)
         if self.may_pass and mandatory:
             return mandatory

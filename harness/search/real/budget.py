@@ -47,7 +47,8 @@ class Budget:
     def end_of_new_cases(self, spent_on_follow_ups: float) -> float:
         """Return by how many seconds into the search its new cases should end.
 
-        Time spent on follow-ups moves that moment back, by up to half of the overtime.
+        Time that was spent on repeating runs with suspected outages makes that later, by up to half of
+        `overtime`.
         """
         return inf if self.seconds is None else self.seconds + min(spent_on_follow_ups, self.overtime / 2)
 

@@ -72,7 +72,7 @@ class PlannedRun:
         return self.number <= MAX_FOLLOW_UPS and not self.is_futile
 
     def follow_up(self, verdict: Mapping[str, Any], system: type[System], timeout: float) -> PlannedRun:
-        """Return the repeat that can prove or clear the outage in this run's verdict.
+        """Return the repeat of a run that can tell whether the suspected outage in its verdict is real.
 
         `timeout` is the clients' usual timeout for an operation.
         """

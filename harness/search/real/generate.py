@@ -167,7 +167,10 @@ class CaseGenerator:
         return self._with_chase(case, seconds - sum(episode.seconds for episode in case.episodes))
 
     def with_episodes(self, case: RealCase, tasks: Sequence[str], seconds: float) -> RealCase:
-        """Add the least tried groups of faults until a case is long enough, and maybe restart all nodes."""
+        """Add groups of overlapping faults to a case until it is long enough, the least tried ones first.
+
+        Sometimes a restart of all nodes is added at the end.
+        """
         enough = min(CASE_LENGTH * self.space.system.recovery, LONGEST_SECONDS, 0.7 * seconds)
         while self.space.faults and len(case.episodes) < MOST_EPISODES:
             left = seconds - sum(episode.seconds for episode in case.episodes)
@@ -206,7 +209,10 @@ class CaseGenerator:
             del self._tried["fault", name]
 
     def _aimed(self, case: RealCase, seconds: float) -> RealCase:
-        """Maybe add faults at crash points that were never hit, with the maintenance that leads to them."""
+        """Return the case, sometimes with added faults at disk calls at which no run has crashed a node yet.
+
+        The maintenance tasks that lead to those calls, such as compaction, are added too.
+        """
         random = self._random
         strikes = [name for name in self._disruptions if self._can_strike(name)]
         if not (self._points and strikes and seconds > 2 * AIMED_SECONDS and random.random() < AIMED_SHARE):
@@ -254,7 +260,10 @@ class CaseGenerator:
         return _arranged(case, _shuffled(episodes, random))
 
     def _skipped_outage(self, case: RealCase, seconds: float) -> RealCase | None:
-        """Return a case with one very long outage, if the search may skip time and one is due."""
+        """Return a case with one very long outage, through which the run skips while the nodes are idle.
+
+        Returns None if the search may not skip time, or has had its share of such cases.
+        """
         space = self.space
         longest = min(space.usual[case.workload].spec.skip_idle / SECOND, SKIPPING_SPEED * seconds)
         lengths = [length for length in SKIPPED_OUTAGE_SECONDS if length <= longest]

@@ -137,9 +137,9 @@ class RandomCases:
 
 
 def _special_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase | None:
-    """Return a case of lasting network or disk trouble, a scenario or a storm, if it is the turn of one.
+    """Return a case with lasting network or disk trouble, a scripted scenario, or freely overlapping faults.
 
-    Returns None for the first and the last turn of each round, which get ordinary cases.
+    These kinds take turns. The first and the last `turn` of each round return None, and get ordinary cases.
     """
     space = generator.space
     a_round: list[Callable[[CaseGenerator, int, float], RealCase] | None] = [

@@ -119,8 +119,9 @@ class Capacity:
     def recover(self) -> None:
         """Record that a run has served on a machine that was not busy, and maybe allow one more cluster.
 
-        One expensive case must not slow down the whole search. So two such runs in a row allow one more
-        cluster again. Each further reduction doubles that number, since its outage costs a follow-up.
+        One expensive case must not slow down the whole search. So after the number of clusters was reduced,
+        two such runs in a row raise it by one. Each further reduction doubles the runs that are needed, since
+        each outage on a busy machine costs a repeated run.
         """
         self._calm_runs += 1
         if self._calm_runs >= 2**self._setbacks:

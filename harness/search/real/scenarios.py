@@ -60,9 +60,10 @@ def scenarios_of(space: RealSpace) -> list[Scenario]:
 
 
 def scenario_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase:
-    """Return a scenario's case, of at most about `seconds`. `turn` counts these cases, and picks which.
+    """Return the case of a scripted fault scenario, such as a cut-off leader, of at most about `seconds`.
 
-    Each scenario first has the default settings, so that a bug which an unusual one brings can't hide it.
+    `turn` counts these cases, and picks the scenario. Each scenario first runs with the default settings, so
+    that a bug which an unusual setting brings can't hide what it would show.
     """
     space = generator.space
     scenarios = scenarios_of(generator.space)

@@ -167,10 +167,11 @@ class RealSearch:
         unsettled: Sequence[RunResult] = (),
         has_come_up: bool = False,
     ) -> None:
-        """Continue the search from a seed, with all that it has learnt. `progress` forgets the earlier runs.
+        """Continue the search from a seed for one batch of a campaign, with all that it has learnt so far.
 
-        `unsettled` are the runs of each outage whose follow-up is due. They may be from another process, as
-        may the knowledge that a cluster `has_come_up`. Interrupts and errors are left to the caller.
+        `progress` forgets the earlier runs. `unsettled` are runs with a suspected outage that still have to
+        be repeated. `has_come_up` says that a cluster has started successfully before. Both may be from
+        another process. Interrupts and errors are left to the caller.
         """
         progress = self.progress
         progress.case_runs = []
@@ -211,7 +212,10 @@ class RealSearch:
             self._running.clear()
 
     def _start_next(self, records: Records) -> bool:
-        """Start a follow-up or a new case, if one is due and the machine has room. Return whether it did."""
+        """Start a new case or the repeat of a run, if one is due and the machine is not too busy.
+
+        Returns whether a run was started.
+        """
         # A run that is only being checked has no cluster any more, so the next one may begin.
         clusters = {
             process: run for process, run in self._running.items() if not _is_torn_down(process.store)
@@ -425,7 +429,10 @@ class RealSearch:
         return structs.replace(result, settle=tuple(run_words(following.options)))
 
     def _leave_out(self, lacks: Sequence[str], why: str, refused: _Running) -> bool:
-        """Go on without the faults that need what a host lacks. Return whether that can help."""
+        """Drop from the search the faults that need a capability which a host `lacks`.
+
+        Returns whether the search can go on, which it can't if nothing changes or no fault is left.
+        """
         before = self._possible
         after = self._possible.without(lacks)
         gone = {*before.faults, *before.weather} - {*after.faults, *after.weather}
@@ -452,7 +459,11 @@ class RealSearch:
         return {**verdict, **judge_and_keep(run).to_json(), "run": verdict["run"]}
 
     def _raise_if_hopeless(self, verdict: Mapping[str, Any]) -> None:
-        """Raise an error if the run that has just ended with this verdict shows that none can work."""
+        """Raise an error if the verdict of the latest run shows that further runs would be useless.
+
+        That is so after a usage error before any run was decided, if the very first cluster never served, or
+        if the harness has failed in several runs in a row and nothing was found.
+        """
         *earlier, latest = (case_run.result for case_run in self.progress.case_runs)
         has_decided = any(result.verdict in ("valid", "invalid") for result in earlier)
         # After a run has worked, a usage error is a slow start or the like.

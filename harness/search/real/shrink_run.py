@@ -74,9 +74,9 @@ class ShrinkStep(NamedTuple):
 
 
 class _Reruns:
-    """Runs plans in a scratch store, and remembers a failing run of each.
+    """Runs the fault plans that shrinking tries, in a scratch store, and remembers a failing run of each.
 
-    `anomalies` has those of the original run, each with whether it counts as the failure.
+    `anomalies` are those of the original run, each with whether it counts as the failure to preserve.
     """
 
     def __init__(
@@ -274,7 +274,10 @@ def _harmful_files(
 
 
 def _telling_folders(example: RunDirectory, kind: str) -> dict[str, dict[str, Any]]:
-    """Return the saved data folders that show the failure by themselves, and the request for each."""
+    """Return the saved data folders on which a newly started node shows the run's failure again.
+
+    The result has, by node, the folder's archive and any request that is needed to show the failure.
+    """
     spec = read_record(example).spec
     verdict = example.read("verdict.json")
     evidence = next(found["evidence"] for found in verdict["violations"] if found["kind"] == kind)
@@ -332,7 +335,10 @@ def _suspects(
 
 
 def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
-    """Return faults that each repeatedly hit one of the first few crash points that these faults hit."""
+    """Return candidates for shrinking: faults that each hit only one crash point, again and again.
+
+    The crash points are the first few that the faults in `records` have hit.
+    """
     entries = {fault.id: fault for fault in plan.faults}
     found = [
         at_one_point(entries[record.series], by)
@@ -346,11 +352,11 @@ def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
 
 
 def anomalies_to_repeat(violations: Sequence[Mapping[str, Any]]) -> dict[str, bool]:
-    """Return the anomalies among violations of one kind, each with whether it is the failure to shrink.
+    """Return the anomalies among violations of one kind, each with whether shrinking must preserve it.
 
-    That failure is the first violation. Another anomaly may be easier to show, and would lead away from this
-    one. But one loss of data shows on several keys at once, as a stale read here and an empty one there.
-    Which of those came first is chance.
+    Shrinking preserves the first violation. Another anomaly may be easier to show, and would lead away from
+    that. But anomalies that show at the same moment count too: one loss of data shows on several keys at
+    once, as a stale read here and an empty one there, and which came first is chance.
     """
     if not violations:
         return {}

@@ -201,7 +201,11 @@ def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> di
 
 
 def _final(faults: Mapping[str, Fault], run: Prepared, usual: Mapping[str, Prepared]) -> dict[str, Fault]:
-    """Return `crash-stop` if tolerating `kill` implies it under some workload, or else nothing."""
+    """Return the fault `crash-stop` by its name, if a case may end by killing a node for good.
+
+    That is so if the system's tolerance of `kill` implies it under some workload. Otherwise the result is
+    empty.
+    """
     system = run.resolved.system
     is_implied = Kill.name in faults and implies_crash_stop(
         system,

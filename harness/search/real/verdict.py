@@ -177,10 +177,10 @@ def _valid(progress: Progress) -> list[CaseRun]:
 
 
 def _tested(case_run: CaseRun) -> list[tuple[list[str], float]]:
-    """Return the groups of faults that were on together in a valid run, each with the seconds of its first.
+    """Return which faults were on together in a valid run, as groups of names with a duration in seconds.
 
-    If the faults did not wait for each other, the plan has no groups. Then the overlapping pairs are
-    returned, of those faults that were seen to take effect.
+    The groups are those of the plan, and the duration is that of a group's first fault. A plan whose faults
+    overlap freely has no groups. Then each overlapping pair of faults that took effect is returned.
     """
     if not case_run.case.is_dense:
         return [
@@ -242,7 +242,10 @@ def _members(space: RealSpace, nodes: str | None) -> Sequence[Member]:
 
 
 def _coverage(space: RealSpace, progress: Progress) -> dict[str, Any]:
-    """Count what the valid runs tried, and what all runs showed."""
+    """Return the coverage of a search, such as the workloads, faults and pairs of faults that it tried.
+
+    Those count only in valid runs. What was seen, such as kinds of log line, counts in all runs.
+    """
     valid = _valid(progress)
     groups = [group for case_run in valid for group in _tested(case_run)]
     lengths = [seconds for _, seconds in groups]
