@@ -47,7 +47,10 @@ PREFIXES = {"watch": watches.PREFIX, "lease": leases.PREFIX}
 
 
 class OddValue(NamedTuple):
-    """An operation of a test whose value has another type than the workload's. `sentence` explains that."""
+    """A value that a test has sent, whose type differs from that of the workload's own values.
+
+    The adapter may not be able to handle it. `sentence` is the warning that says so.
+    """
 
     place: Place
     sentence: str

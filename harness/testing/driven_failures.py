@@ -58,10 +58,10 @@ NO_REPLAY = (
 
 
 def _finish(run: DrivenRun, *, closes: bool) -> tuple[SimulatedOutcome, Assessment]:
-    """End a run that a test has driven, and judge it.
+    """End a simulated run that a test has driven step by step, and judge it.
 
     With `closes`, the faults then end and the system must serve again. That is skipped if the test's steps
-    already show a violation, since it would only lengthen the story.
+    already show a violation, since it would only lengthen the account of the failure.
     """
     outcome = run.finish()
     assessment = assess(run.resolved, outcome)

@@ -32,7 +32,7 @@ class ScenarioRun(Protocol):
         """Return the nodes that are not down."""
 
     def leading(self) -> Mapping[str, tuple[str, ...]]:
-        """Return the nodes that claim to lead, by kind."""
+        """Return the nodes that claim to lead, by the kind of leader."""
 
     def history(self) -> Sequence[Mapping[str, Any]]:
         """Return the history so far, which is not a copy."""

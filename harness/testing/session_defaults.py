@@ -38,7 +38,7 @@ def first_seed() -> int:
 
 
 def chosen_folder(directory: Path | str | None) -> Path | None:
-    """Return where failures are kept, by the call or else by pytest's option; None if neither says."""
+    """Return the folder for a failure's files: `directory`, or else that of pytest's option, or None."""
     return Path(directory) if directory else _stack[-1].directory
 
 

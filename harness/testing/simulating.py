@@ -207,14 +207,20 @@ def is_tried_by_hypothesis() -> bool:
 
 
 def violation_of(case: RunSpec, kinds: tuple[str, ...], directory: Path | str | None) -> ViolationFound:
-    """Return the failure of a case. Of Hypothesis's examples, only the reported one gets files."""
+    """Return the `ViolationFound` error for a failing case, after writing its files.
+
+    Under Hypothesis, files are written only for the example that it finally reports.
+    """
     if is_tried_by_hypothesis():
         return ViolationFound(", ".join(kinds), kinds=kinds, seed=case.seed, narrative="", path=Path())
     return found(case, seed=case.seed, kind=kinds[0], directory=failure_folder(directory))
 
 
 def found(case: RunSpec, *, seed: int, kind: str, directory: Path) -> ViolationFound:
-    """Write a case's replay file, story, diagram and page, and return the failure that names them."""
+    """Write the files of a failing case, and return a `ViolationFound` error that lists their paths.
+
+    The files are a replay file, a step-by-step account of the failure, a diagram and an HTML page.
+    """
     name = re.sub(r"[^\w-]+", "-", f"{case.system.rpartition(':')[2]}-{kind}-{seed}")
     path = directory / f"{name}.json"
     replayed, narrative = write_failure(case, path)
@@ -248,7 +254,7 @@ class Subject:
 
 
 def subject_of(tested: Any, client: type[Client] | None = None) -> Subject:
-    """Return the subject of a test, given a system class, a node class or the name of a system.
+    """Return the system that a test means by a system class, a node class or the name of a system.
 
     Raises:
         UsageError: it is neither a system nor a node, or a client is given for a system, which has its own.

@@ -70,7 +70,7 @@ class Deployer:
         directory: Path | str | None = None,
         **options: Unpack[RunKeywords],
     ) -> Deployment:
-        """Deploy; the options are those of `splitbrain.testing.deploy`."""
+        """Run a system on real processes, with the options of `splitbrain.testing.deploy`."""
         __tracebackhide__ = True
         from .deploying import DEFAULT_SECONDS, deploy
 

@@ -273,7 +273,7 @@ class Faults(Messages):
 
 
 def _node_to_watch(target: Target) -> str:
-    """Return the `node` of a trigger for the target that was given with `when`."""
+    """Return the node or role whose effects trigger a fault, given the target that came with `when`."""
     __tracebackhide__ = True
     if not isinstance(target, tuple):
         return target or "any"

@@ -89,7 +89,7 @@ class Inspection(Lifecycle):
         return run.address(self._node(node))
 
     def others(self, *nodes: str) -> list[str]:
-        """Return the names of all nodes but these."""
+        """Return the names of all nodes of the cluster except the given ones."""
         left_out = self._members(nodes)
         return [node for node in self.nodes if node not in left_out]
 

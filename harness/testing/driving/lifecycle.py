@@ -46,11 +46,11 @@ NOTHING_DEMANDED = (
 
 
 class Lifecycle:
-    """The base of `Cluster`, which starts its run once and ends it once.
+    """The base class of `Cluster`, which starts the cluster's run once and ends it once.
 
-    `case` describes the run, and names its classes by text; `resolved` has those classes. `lent` has the
-    test's own classes among them, which the registry finds only within `registry.lending`. The files of a
-    failure go to `directory`. Only a run on real processes has a `set_up`.
+    `case` describes the run, and refers to classes by name. `resolved` has the loaded classes. `lent` has
+    those that the test itself defines, which the registry finds only within `registry.lending`. The files of
+    a failure go to `directory`. Only a run on real processes has a `set_up`.
     """
 
     def __init__(

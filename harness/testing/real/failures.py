@@ -136,7 +136,10 @@ class RealEnding:
         return ViolationFound(text, kinds=self.kinds, seed=seed, narrative=text, path=self._folder.path)
 
     def _showed_in_the_steps(self, check: CheckResult) -> bool:
-        """Return whether a check has a violation that the test's own steps show, without what followed."""
+        """Return whether a check's violation already shows in the test's own steps.
+
+        Otherwise it shows only afterwards, when the harness ends the faults and reads the data back.
+        """
         ending = self._record.outcome.ending if self._record.outcome else None
         if check.valid is not False or check.checker == CLOSING:
             return False

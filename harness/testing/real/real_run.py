@@ -180,7 +180,10 @@ class RealRun:
     def invoke(
         self, f: str, key: Any, value: Any, nodes: Sequence[str], *, must_succeed: bool = False
     ) -> Mapping[str, Any]:
-        """Begin an operation, and return its line. A replay ends if one that `must_succeed` does not."""
+        """Begin an operation, and return its line of the history.
+
+        If an operation that `must_succeed` fails when the run is replayed, the replay ends there.
+        """
         step = InvokeStep(f=f, key=key, value=value, nodes=tuple(nodes), must_succeed=must_succeed)
         line: Mapping[str, Any] = self._step(step)
         return line
@@ -226,7 +229,7 @@ class RealRun:
             self._step(EndStep(ids=ids))
 
     def found_leader(self, kind: str, among: Sequence[str], found: str) -> None:
-        """Record what a wait for a leader has found, since a replay may find another."""
+        """Record which node a wait for a leader has found, since a replay may find another."""
         self._step(LeaderStep(kind=kind, among=tuple(among), found=found))
 
     # The end

@@ -34,7 +34,10 @@ class Recording:
         """By `repr`, the operation that first returned each value, or None if the test used it first."""
 
     def timed(self, step: Step) -> Step:
-        """Return a step that is about to be taken, with the time and the events since the previous one."""
+        """Return a test's next step with its timing, so that a replay can take it at the same point.
+
+        The timing is the time since the previous step, and the events that have happened since.
+        """
         now = self._stage.run.now()
         reached = dict(islice(self._stage.milestones().items(), self._milestones_seen, None))
         if isinstance(step, InvokeStep):

@@ -41,7 +41,10 @@ class Order(NamedTuple):
 
 
 class Look(NamedTuple):
-    """A request for the run's state. It is answered when something happens, or after `wait` nanoseconds."""
+    """A test's request for the state of its real cluster, sent to the process that runs the cluster.
+
+    It is answered when something happens, or after `wait` nanoseconds.
+    """
 
     wait: int = 0
 
@@ -149,7 +152,10 @@ class Started(NamedTuple):
 
 
 class Answer(NamedTuple):
-    """The answer to the request with that `number`. `refusal` is the text of a `UsageError`."""
+    """The reply of the process that runs a real cluster to the test's request with this `number`.
+
+    If the request raised a `UsageError`, `refusal` is its text.
+    """
 
     number: int
     news: News

@@ -32,7 +32,11 @@ ALWAYS_THERE = frozenset({"files"})
 
 @dataclass(frozen=True)
 class SetUp:
-    """The capabilities (`backends/capabilities.py`) that a test has `asked` for, and the `usual` ones."""
+    """The capabilities, such as cutting links, for which the hosts of a test's real cluster are prepared.
+
+    The faults that the test names need those in `asked`. The `usual` ones are prepared without being asked
+    for. See `backends/capabilities.py`.
+    """
 
     asked: frozenset[str]
     usual: frozenset[str]
@@ -69,9 +73,9 @@ def set_up_for(system: type[System], on: str, faults: NamedFaults) -> SetUp:
 def check_set_up(
     entry: PlannedFault, kind: Fault, system: type[System], needs: frozenset[str], lacks: Mapping[str, str]
 ) -> None:
-    """Raise `UsageError` unless the hosts are prepared for a fault.
+    """Raise `UsageError` unless the hosts of a real cluster were prepared for a fault before it started.
 
-    They are prepared for the `needs`. `lacks` says why they could not be for some others.
+    `needs` are the capabilities that they were prepared for. `lacks` says why some others are not available.
     """
     of_fault = needs_of(kind.with_parameters(entry), system) - needs - ALWAYS_THERE
     of_trigger = {"disks"} - needs if entry.when is not None and entry.when.on_disk else set()
