@@ -48,7 +48,10 @@ def _is_unrecorded(record: RunRecord) -> bool:
 
 
 def _what_releases_knew(record: RunRecord) -> CodeIdentity:
-    """Return the little that every record says of its code. Up to 0.11.0, a run had no identity."""
+    """Return what identifies a run's code, using only the facts that every release has recorded.
+
+    Up to 0.11.0, a run's record had no `CodeIdentity`.
+    """
     executed = []
     programs = record.outcome.programs if record.outcome else ()
     for program in programs:

@@ -30,7 +30,10 @@ WORDLESS = ("sync", "refuse", "replace log")
 
 
 class Addressed(NamedTuple):
-    """An effect that a case names. `by` describes the part of the case that names it."""
+    """An effect of a node, such as "send vote", at which a case aims a fault or a message delay.
+
+    `by` describes the part of the case that does so.
+    """
 
     effect: str
     by: str
@@ -42,7 +45,10 @@ class Addressed(NamedTuple):
 
 
 class Mismatch(NamedTuple):
-    """Named effects that did not occur: `unknown` ones are absent from the source, `unused` ones are not."""
+    """The effects, such as "send vote", at which a replayed case aims, but which did not occur in its run.
+
+    The names of the `unknown` ones don't appear in the system's source code. Those of the `unused` ones do.
+    """
 
     unknown: tuple[Addressed, ...]
     unused: tuple[Addressed, ...]
@@ -55,7 +61,7 @@ def effects_of(outcome: SimulatedOutcome) -> tuple[str, ...]:
 
 
 def addressed(case: RunSpec) -> Iterator[Addressed]:
-    """Yield the effects that a case addresses, each with what names it."""
+    """Yield the effects, such as "send vote", at which a case aims its faults and message delays."""
     for override in case.overrides:
         message = override.message
         if message.destination != DISK and message.source in case.names:
@@ -71,7 +77,7 @@ def addressed(case: RunSpec) -> Iterator[Addressed]:
 
 
 def compare(case: RunSpec, resolved: Resolved, occurred: tuple[str, ...]) -> Mismatch:
-    """Return the effects that a case names but its run did not have, each once."""
+    """Return the effects at which a case aims faults or delays, but which its run did not have, each once."""
     missing = {
         each.effect: each
         for each in addressed(case)
@@ -90,7 +96,11 @@ def compare(case: RunSpec, resolved: Resolved, occurred: tuple[str, ...]) -> Mis
 
 
 def literals(found: type) -> frozenset[str]:
-    """Return every string and handler's name in the modules of a class, its bases and their packages."""
+    """Return all names of messages and records that a class's source code might use.
+
+    These are the string literals, and the names of functions without their prefix, such as `vote` for
+    `on_vote`. They are taken from the loaded modules of the class, of its bases, and of their packages.
+    """
     own = {each.__module__ for each in found.__mro__} - {"builtins", "abc"}
     packages = {name.rpartition(".")[0] for name in own if "." in name}
     modules = {name for name in sys.modules if name in own or name.rpartition(".")[0] in packages}

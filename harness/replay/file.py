@@ -113,7 +113,10 @@ def located(case: RunSpec, folder: Path) -> RunSpec:
 
 
 def pretty(document: Any, indent: int = 0, name: str = "") -> str:
-    """Return JSON text with an entry a line where that reads best; equal documents have equal texts."""
+    """Format a replay file as JSON, with one line for each entry of its long lists.
+
+    Equal documents give equal texts.
+    """
     flat = json.dumps(document, ensure_ascii=False)
     margin = " " * (indent + 1)
     holds_listed = isinstance(document, dict) and any(map(document.get, LISTED))

@@ -49,7 +49,11 @@ class Aim(NamedTuple):
 
 
 class Aims:
-    """The plans of a replay. `recorded_calls` are those of the run that failed."""
+    """Chooses the disk calls at which the replays of a real run inject their fault.
+
+    A fix may add or remove disk calls, so the recorded plan alone may no longer test the bug.
+    `recorded_calls` are the calls of the run that failed.
+    """
 
     def __init__(self, plan: Plan, recorded_calls: Sequence[DiskPoint]) -> None:
         self._plan = plan
@@ -63,10 +67,11 @@ class Aims:
         self._has_looked = False
 
     def look(self, calls: Sequence[DiskPoint], *, has_fired: bool) -> bool:
-        """Learn the calls of the first run with a verdict. Return whether they have changed the aims.
+        """Compare a replay's disk calls with the recorded ones, and return whether faults must aim at others.
 
-        `has_fired` says whether all triggers of that run fired. If one didn't although the server still makes
-        its call, the run teaches nothing, and the next one is looked at.
+        Only the first replay with a verdict is used. `has_fired` says whether all its triggers fired. If one
+        didn't although the server still makes its call, that replay teaches nothing, and the next one is
+        used.
         """
         missing = [fault for fault in self._moving if not any(_fits(fault.when, call) for call in calls)]
         is_telling = has_fired or missing
@@ -87,17 +92,20 @@ class Aims:
         return bool(self.passes or self.removed)
 
     def next_aim(self) -> Aim | None:
-        """Return the aim with the fewest passes, or None if the recorded plan is due."""
+        """Return the disk call to inject the fault at next, or None if the recorded plan should run.
+
+        It is the call at which the server has survived the fault least often.
+        """
         least = min(self.passes, key=self.passes.__getitem__, default=None)
         return least if self.removed or not self.are_covered else None
 
     @property
     def are_covered(self) -> bool:
-        """Whether the server has survived enough strikes at each further aim."""
+        """Whether the server has survived the fault often enough at each newly chosen disk call."""
         return all(passes >= PASSES_AT_EACH_CALL for passes in self.passes.values())
 
     def plan_for(self, aim: Aim) -> Plan:
-        """Return the recorded plan with another aim."""
+        """Return the recorded fault plan with its faults aimed at another disk call."""
         faults = (_aim_fault(fault, aim) if fault in self._moving else fault for fault in self._plan.faults)
         return replace(self._plan, faults=tuple(faults))
 

@@ -59,7 +59,10 @@ OCCURRENCE_STEPS = (-2, -1, -1, 1, 1, 2)
 
 
 def near(case: RunSpec, number: int) -> RunSpec:
-    """Return the `number`-th random neighbour of a case. The cluster may be unable to run it."""
+    """Return a slightly changed copy of a case, with other seeds or timing, or fewer faults.
+
+    `number` seeds the random changes. The result may not be valid for the cluster.
+    """
     random = Random(number)
     around = Neighbourhood(case)
     variation = around.recorded
@@ -72,7 +75,10 @@ def near(case: RunSpec, number: int) -> RunSpec:
 
 
 class Variation(NamedTuple):
-    """How a neighbour differs. `times` has one entry for each instant of the recorded case."""
+    """How a slightly changed copy of a recorded case differs from it, in seeds and timing.
+
+    `times` has the new time for each moment at which the case begins an operation, or begins or ends a fault.
+    """
 
     seeds: tuple[int, ...]
     """Of each node's own random draws."""
@@ -86,7 +92,7 @@ class Variation(NamedTuple):
 
 
 class Neighbourhood:
-    """The cases around one."""
+    """Makes slightly changed copies of a recorded case, with other seeds and timing."""
 
     def __init__(self, case: RunSpec) -> None:
         self._case = case.with_all_steps()
@@ -160,9 +166,10 @@ class Neighbourhood:
         )
 
     def aligned(self, variation: Variation, times: Mapping[ScenarioEvent, int]) -> Variation:
-        """Move each instant to where it was in the recording, measured from the last step before it.
+        """Return a variation whose operations and faults follow the nodes' steps as in the recording.
 
-        `times` says when recorded steps happened in the run of this variation.
+        Each keeps its recorded distance from the last step before it. `times` says when the recorded steps
+        happened in the run of this variation.
         """
         late = sorted((step.at, time - step.at) for step, time in times.items() if NODE in step.what)
 
@@ -177,13 +184,16 @@ class Neighbourhood:
         return self._at(variation._replace(lengths=tuple(lengths)), map(moved, self._instants))
 
     def retimed(self, moment: int, length: int, random: Random) -> Variation:
-        """Keep the instants before `moment`, and spread the others over the next `length` nanoseconds."""
+        """Return a variation in which the operations and faults from `moment` on have new random times.
+
+        Those times lie within the next `length` nanoseconds.
+        """
         kept = [each for each in self._instants if each < moment]
         later = sorted(random.sample(range(moment, moment + length), len(self._instants) - len(kept)))
         return self.recorded._replace(times=(*kept, *later))
 
     def reseeded(self, variation: Variation, random: Random) -> Variation:
-        """Give one node other random draws, or all of them."""
+        """Return the variation with a new random seed for one node, or for all nodes."""
         one = random.randrange(len(variation.seeds)) if random.random() < 0.5 else None
         seeds = (
             random.getrandbits(31) if one in (None, at) else each for at, each in enumerate(variation.seeds)
@@ -191,7 +201,11 @@ class Neighbourhood:
         return variation._replace(seeds=tuple(seeds))
 
     def varied(self, variation: Variation, random: Random) -> Variation:
-        """Make one random change: of the other seeds, the pace, some instants, or the triggered faults."""
+        """Return the variation with one more random change.
+
+        The change is to the seeds that are not the nodes' own, the overall speed, the times of some
+        operations and faults, or the faults that wait for a trigger.
+        """
         times = variation.times
         way = random.random()
         if way < NEW_SEEDS_BELOW:

@@ -63,7 +63,10 @@ class Rate(NamedTuple):
 
 
 class Answer(NamedTuple):
-    """What the repetitions showed. `verdict` is that of the last one, reworded to stand for all."""
+    """The result of repeating a failed real run several times.
+
+    `verdict` is that of the last repetition, reworded to describe all of them.
+    """
 
     result: Result
     now: Rate
@@ -175,7 +178,10 @@ class _Repetitions:
             self._say(self._describe_aims())
 
     def _count_undecided(self, verdict: Verdict, aim: Aim | None, *, was_call_missed: bool) -> None:
-        """Count a repetition without a verdict, unless it only shows that its fault can't strike."""
+        """Count a repetition that has no verdict.
+
+        It is not counted if it only shows that the server doesn't make the disk call at which its fault aims.
+        """
         if aim and was_call_missed and not self.aims.passes[aim]:
             del self.aims.passes[aim]
             self._say(f"The server does not make the call `{aim.effect}` while the fault is due.")
@@ -186,7 +192,7 @@ class _Repetitions:
         self._say(f"This run does not count: {verdict.reason}")
 
     def _is_hopeless(self) -> bool:
-        """Return whether no call is left to strike at, or too many repetitions had no verdict."""
+        """Return whether to give up: no disk call is left to aim at, or too many runs had no verdict."""
         has_no_aim_left = bool(self.aims.removed) and not self.aims.passes
         passes = self._passed + self._passed_elsewhere
         return has_no_aim_left or self._undecided - passes >= MAX_UNDECIDED
@@ -215,7 +221,7 @@ class _Repetitions:
         return f"The server no longer makes the call {removed} at which the plan aims, {instead}."
 
     def answer(self, result: Result, verdict: Verdict, aim: Aim | None) -> Answer:
-        """Return the answer, given the verdict and the aim of the last repetition."""
+        """Return the result of all repetitions, given the last one's verdict and targeted disk call."""
         has_failed = verdict.valid is False
         runs = self._passed + self._passed_elsewhere + int(has_failed)
         now = Rate(int(result == "reproduced"), runs)

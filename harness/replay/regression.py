@@ -124,7 +124,7 @@ class Regression:
 
     @property
     def verdict(self) -> Verdict:
-        """Invalid if it was reproduced, valid only if it is gone."""
+        """The verdict of the retest: invalid if the failure was reproduced, and valid only if it is gone."""
         verdict = verdict_of(self.shown)
         if self.result == "reproduced" or not self.sentence:
             return replace(verdict, remarks=[*verdict.remarks, *filter(None, [self.sentence])])
@@ -163,7 +163,10 @@ class _Tried(NamedTuple):
 def retest(
     replayed: Replay, *, bugs: Sequence[str] | None = None, seconds: float | None = None
 ) -> Regression:
-    """Repeat a replay; if it holds on another schedule than the recorded one, search near it.
+    """Run a replay file again to tell whether its failure is gone.
+
+    If the run passes but went differently than recorded, it may have passed by luck, so similar runs are
+    tried too.
 
     Raises:
         UsageError: it does not fit the code any more; the sentence says what differs.
@@ -224,7 +227,11 @@ def _holds(replayed: Replay, assessment: Assessment) -> bool:
 
 
 class _Search:
-    """Tries other seeds and varies the best runs. A run is aligned as long as that brings it closer."""
+    """Searches for a run that still shows a recorded failure after the code has changed.
+
+    It tries other seeds, and varies the runs that followed the recording best. A run's times are adjusted to
+    the recorded steps for as long as that brings it closer.
+    """
 
     def __init__(self, replayed: Replay, first: Repetition) -> None:
         self._replayed = replayed
@@ -285,7 +292,7 @@ class _Search:
         return None
 
     def final_tally(self) -> Tally:
-        """Return the sums over the runs that reached the scenario and held.
+        """Return the totals of the runs that got into the recorded situation and passed.
 
         A fix may rightly refuse an operation in this scenario, such as a read on a deposed leader. It must
         still serve that operation without faults.
@@ -299,7 +306,7 @@ class _Search:
         return tally
 
     def _passed(self, outcome: SimulatedOutcome) -> RunResult:
-        """Return the result of a run that held, with the operations that succeeded in the recording."""
+        """Return a passing run's result, with only the kinds of operation that succeeded when recorded."""
         functions = {
             f: counts
             for f, counts in functions_of(self._resolved, outcome).items()

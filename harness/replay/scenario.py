@@ -46,7 +46,7 @@ class ScenarioEvent(Struct, frozen=True, array_like=True):
 
 
 class Following(NamedTuple):
-    """How far a run followed a recording."""
+    """How closely a run repeated the steps and faults of the run that a replay file recorded."""
 
     times: Mapping[ScenarioEvent, int]
     """When each recorded step happened in this run, of those that did."""
@@ -76,7 +76,10 @@ def scenario_of(case: RunSpec, outcome: SimulatedOutcome) -> tuple[ScenarioEvent
 def following(
     case: RunSpec, outcome: SimulatedOutcome, scenario: Sequence[ScenarioEvent], effects: Sequence[str]
 ) -> Following:
-    """Compare a run with the steps that were recorded, or else with the kinds of effects."""
+    """Return how closely a run repeated the recorded steps of a replay file.
+
+    If the file has no steps, the run is compared with its kinds of effect, such as "send vote".
+    """
     assert outcome.trace is not None
     happened = _happened(case, outcome)
     anywhere = {what: at for firsts in happened.values() for what, at in firsts.items() if NODE not in what}
@@ -115,12 +118,18 @@ def _in_order(times: Mapping[ScenarioEvent, int]) -> int:
 
 
 def crash_name(number: int) -> str:
-    """Name the crash point at that index of a case, which is also the phase that it begins."""
+    """Return the name, such as "crash point 1", of the crash point with this index in a case.
+
+    The part of the run that follows the crash has the same name.
+    """
     return f"crash point {number + 1}"
 
 
 def override_name(number: int) -> str:
-    """Name the message of the override at that index of a case."""
+    """Return the name under which a replay file's steps mention a message that the case delays or drops.
+
+    `number` is the index of that message in the case's `overrides`.
+    """
     return f"message {number + 1}{OVERRIDDEN}"
 
 
@@ -129,7 +138,7 @@ def _strikes(case: RunSpec) -> list[str]:
 
 
 def _happened(case: RunSpec, outcome: SimulatedOutcome) -> dict[str, dict[str, int]]:
-    """Return the phases in their order, each with what happened in it, and when."""
+    """Split a run into phases wherever a fault begins or ends, and return each phase's events and times."""
     edges = [(0, START, "")]
     for record in outcome.records:
         if record.began is not None:
@@ -155,7 +164,10 @@ def _happened(case: RunSpec, outcome: SimulatedOutcome) -> dict[str, dict[str, i
 
 
 def _of_nodes(case: RunSpec, outcome: SimulatedOutcome) -> Iterator[tuple[int, str]]:
-    """Yield the nodes' sends and writes, and when overridden messages left and arrived."""
+    """Yield, with their times, the nodes' sends and disk writes.
+
+    For each message whose delay the case sets, also yield when it left and when it arrived.
+    """
     assert outcome.trace is not None
     overridden = {each.message: override_name(number) for number, each in enumerate(case.overrides)}
     sent: Counter[tuple[str, str, str]] = Counter()

@@ -171,10 +171,10 @@ def _keep(
     stopped: str | None = None,
     divergence: Divergence | None = None,
 ) -> tuple[Verdict, RunSpec | None]:
-    """Write the files of a simulated run and complete its record, and then judge it from those.
+    """Write the files of a simulated run, complete its record, and return the verdict on those files.
 
-    If it was repeated with longer client timeouts, and that showed a wrong answer or a crash, also return
-    that case.
+    The run may be repeated with longer client timeouts. If that shows a wrong answer or a crash, the case of
+    the repeat is returned too.
     """
     with slow_step("storing the run"):
         write_files(directory, outcome)

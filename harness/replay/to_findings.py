@@ -49,7 +49,9 @@ def store_of(replayed: Path) -> Path | None:
 def record_replay(
     replayed: Path, spec: RunSpec, shown: Night, passed: RunRecord | None = None
 ) -> list[Night]:
-    """Record that the findings of a run or replay file are gone, or have returned, and return those lines.
+    """Record in the store that a replay showed its findings to be gone or to have returned.
+
+    Returns the new entries of `nights.jsonl`.
 
     Args:
         replayed: the run or the file.
