@@ -41,7 +41,10 @@ def thin(items: Sequence[Item], rebuild: Callable[[Sequence[Item]], RunSpec], *,
 
 
 def thinning(part: str, group: Callable[[Any], object] | None = None) -> Callable[[RunSpec, object], Steps]:
-    """Return a pass that thins a list of a case, by items or by whole groups. The items keep their order."""
+    """Return a shrinking pass that removes items from the list `part` of a case, such as its operations.
+
+    With `group`, items with the same group are removed together. The remaining items keep their order.
+    """
 
     def steps(case: RunSpec, _facts: object) -> Steps:
         items = getattr(case, part) or ()

@@ -20,10 +20,12 @@ TRIES = 3
 def harmful_files(
     fails_losing: Callable[[Sequence[str]], bool | None], lost: Sequence[str]
 ) -> list[str] | None:
-    """Return the fewest of the patterns in `lost` that were seen to suffice, or None if nothing was shown.
+    """Find the files whose lost data causes a failure, and return as few of their patterns as possible.
 
-    `fails_losing(patterns)` runs the plan with every other file spared. It returns None if that decided
-    nothing. The result is empty if the plan fails with no loss at all. `lost` has the best guess first.
+    `lost` has the patterns of all files that lost data, the best guess first. `fails_losing(patterns)` runs
+    the plan so that only those files lose data, and returns None if that decided nothing.
+
+    The result is None if no patterns were shown to suffice, and empty if the plan fails with no loss at all.
     """
     for _ in range(CONTROL_RUNS):
         failed = fails_losing(())

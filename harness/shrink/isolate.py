@@ -42,7 +42,10 @@ def applies(case: RunSpec, system: type[System]) -> bool:
 
 
 def with_any_partition(case: RunSpec) -> RunSpec:
-    """Return a case that names every fault that candidates may have. It is resolved, but never run."""
+    """Return the case with a partition added, unless it has one.
+
+    The result is never run. It serves to load every fault that the candidates of shrinking may have.
+    """
     if any(each.fault == PARTITION for each in case.plan.faults):
         return case
     (partition,) = _with_partition(case, case.names[0], 0).plan.faults
@@ -59,7 +62,10 @@ def _with_partition(case: RunSpec, node: str, at: float) -> RunSpec:
 
 
 def one_partition(case: RunSpec, facts: Facts) -> Steps:
-    """Try the evidence alone on an even network, with each node cut off after each of its operations."""
+    """Try to shrink a case to the operations of its witness and one partition, on a network without jitter.
+
+    Each node is tried as the one that is cut off, just after each of those operations.
+    """
     if facts.kind != "LIN" or case.operations is None or not applies(case, facts.outcome.system):
         return
     invocations = [facts.outcome.lines[at] for at in sorted(facts.evidence()[0])]

@@ -59,13 +59,15 @@ class ShrunkPlan:
 
 @dataclasses.dataclass
 class PlanShrinker:
-    """One search, within `seconds` or `runs`.
+    """Shrinks the fault plan of a real run, within a budget of `seconds` or `runs`.
 
     `fails(plan)` runs a plan and returns whether it showed the violation, or None if it could not run.
-    `suspects` are the ids of the faults, in the order in which to try them. `points` are series at one crash
-    point each, in the same order, to replace series at any point. `recovery` is how long the system may need
-    after a fault, in seconds. `seen_before_faults` is the second by which the violation had shown, if no
-    fault had begun by then. The load alone is then tried before the original plan.
+    `suspects` are the ids of the faults, in the order in which to try them. `points` are faults that
+    repeatedly hit a single crash point, in the same order. They may replace a fault that hits any crash
+    point. `recovery` is how long the system may need after a fault, in seconds.
+
+    `seen_before_faults` is the second by which the violation had shown, if no fault had begun by then. The
+    load alone is then tried before the original plan.
     """
 
     fails: Callable[[Plan], bool | None]
@@ -113,7 +115,10 @@ class PlanShrinker:
         )
 
     def _failing_load(self, plan: Plan) -> Plan | None:
-        """Return a short plan without faults, if the violation came before them and shows in that too."""
+        """Return a short plan without faults that still shows the violation, or None.
+
+        That is tried only if the violation came before the first fault in the original run.
+        """
         if self.seen_before_faults is None or not plan.faults:
             return None
         seconds = round(2 * max(LEAD_IN, self.seen_before_faults), 3)
@@ -252,7 +257,7 @@ def _overlapping(faults: Sequence[PlannedFault]) -> list[PlannedFault]:
 
 
 def _until(fault: PlannedFault) -> float | None:
-    """Return when a series of strikes ends; None for any other fault."""
+    """Return when a fault whose trigger fires repeatedly stops doing so, or None for any other fault."""
     return None if fault.when is None or fault.when.until is UNSET else fault.when.until
 
 

@@ -70,7 +70,7 @@ class Facts:
 
 
 def conditions(case: RunSpec, _facts: Facts) -> Steps:
-    """Put network conditions back to even ones: the whole schedule, or network, disks, clocks one by one."""
+    """Try the case without jitter, loss or clock drift: all at once, or network, disks and clocks in turn."""
     if case.environment == EVEN and not case.overrides:
         return
     quiet = replace(case, environment=EVEN, overrides=())
@@ -158,7 +158,10 @@ def single_operations(case: RunSpec, _facts: Facts) -> Steps:
 
 
 def nodes(case: RunSpec, _facts: Facts) -> Steps:
-    """Remove nodes, two at once where a majority stays one. Each role and group keeps a member."""
+    """Try the case with fewer nodes, first with two fewer and then with one.
+
+    Each role and group keeps a member.
+    """
     parts = {member[1:] for member in case.members}
 
     def smaller(count: int) -> list[RunSpec]:
@@ -174,7 +177,10 @@ def nodes(case: RunSpec, _facts: Facts) -> Steps:
 
 
 def preemption(case: RunSpec, _facts: Facts) -> Steps:
-    """Stop preempting a program's threads. This comes early, since a story calls what is left a race."""
+    """Try the case without preempting a program's threads.
+
+    This pass comes early, since the account of a failure calls any remaining preemption a race.
+    """
     if case.settings.get("preemption"):
         calm = replace(case, settings={**case.settings, "preemption": 0.0})
         yield under_seeds([calm], SEEDS)

@@ -19,7 +19,10 @@ MILLISECOND = 1_000_000
 
 
 def spell_out(case: RunSpec, facts: Facts) -> Steps:
-    """Replace the random schedule by even conditions and explicit overrides."""
+    """Try the case with constant latencies, and an explicit entry for each message that differed from them.
+
+    Later passes can then remove these entries (`overrides`) one by one.
+    """
     recorded = facts.outcome.recorded
     if recorded is None or (case.environment.network == Network() and case.environment.disk == Disk()):
         return
@@ -37,7 +40,7 @@ def spell_out(case: RunSpec, facts: Facts) -> Steps:
 
 
 def is_even(override: Override) -> bool:
-    """Return whether an override only repeats the behaviour of `EVEN`."""
+    """Return whether an entry for a single message changes nothing: usual delay, and no duplicate."""
     usual = EVEN.disk.sync if override.message.destination == DISK else EVEN.network.latency
     return override.delay == usual and override.copy is None
 

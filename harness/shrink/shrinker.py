@@ -188,7 +188,10 @@ def processors() -> int:
 
 
 def size_of(case: RunSpec, facts: Facts | None = None) -> Size:
-    """Return the size of a case. With `facts`, every departure from an even schedule is an override."""
+    """Return the size of a case: its numbers of operations, faults, specially treated messages and nodes.
+
+    With `facts`, every message of its run that was lost, duplicated or had an unusual delay is counted.
+    """
     overrides = len(case.overrides)
     if facts is not None and facts.outcome.recorded is not None:
         overrides = sum(not is_even(each) for each in facts.outcome.recorded)
@@ -197,7 +200,7 @@ def size_of(case: RunSpec, facts: Facts | None = None) -> Size:
 
 @dataclass
 class _Search:
-    """The best case so far, and the passes over it."""
+    """The state of shrinking: the smallest failing case so far, to which it applies the passes."""
 
     best: RunSpec
     _resolved: Resolved
@@ -258,7 +261,7 @@ class _Search:
             self._accept(self.best)
 
     def _accept(self, case: RunSpec) -> None:
-        """Make a case the best one, and run it again to update the facts."""
+        """Make a case the smallest failing one so far, and run it again to record its outcome."""
         self.best = case
         outcome = simulate(case, self._resolved, record=True, trace=self._is_tracing, keep="entries")
         self._facts = replace(self._facts, outcome=outcome, assessment=assess(self._resolved, outcome))

@@ -127,7 +127,7 @@ def _with_plainer_point(number: int, case: RunSpec) -> list[RunSpec]:
 
 
 def counted(case: RunSpec, _facts: Facts) -> Steps:
-    """Remove an operation and decrement an ordinal that counted it.
+    """Try to remove an operation while a fault or delay that aims at the nth event aims at one earlier.
 
     Without an earlier operation, the third disk write becomes the second, so both must change together.
     """
@@ -142,7 +142,7 @@ def counted(case: RunSpec, _facts: Facts) -> Steps:
 
 
 def _counting_less(case: RunSpec) -> Iterator[RunSpec]:
-    """Yield the case with one of its counters lower by one."""
+    """Yield copies of the case in which one fault or delay aims at the previous occurrence of its event."""
     for number, fault in enumerate(case.plan.faults):
         if fault.when is not None and fault.when.skip:
             yield _with_fault(

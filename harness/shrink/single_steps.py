@@ -36,7 +36,7 @@ MAX_STEPS = 1_000
 
 
 def applies(resolved: Resolved, kind: str) -> bool:
-    """Return whether a violation still means something when steps are left out."""
+    """Return whether a violation still means something if single messages and timer firings are left out."""
     # Without its messages and timers, a correct system would stall too, and its nodes would never agree.
     needs_progress = kind in OUTAGE_KINDS or can(resolved.workload, CONVERGES)
     # The connections of a whole program send again what is lost.
@@ -45,7 +45,10 @@ def applies(resolved: Resolved, kind: str) -> bool:
 
 
 def single_steps(case: RunSpec, facts: Facts, group: Callable[[Step], object] = lambda step: step) -> Steps:
-    """Confine the run to ever fewer of its steps, or of groups of them. The facts need a trace."""
+    """Try to leave out ever more of a run's message deliveries and timer firings, singly or by `group`.
+
+    The run in `facts` must have kept its trace.
+    """
     assert facts.outcome.trace is not None
     entries = facts.outcome.trace.entries
     until = facts.evidence()[1]
@@ -69,5 +72,8 @@ def single_steps(case: RunSpec, facts: Facts, group: Callable[[Step], object] = 
 
 
 def by_lane(case: RunSpec, facts: Facts) -> Steps:
-    """Leave out all messages of a type on a link, or all firings of a timer: one may stand in for another."""
+    """Try to leave out all messages of a type on a link, or all firings of a timer, at once.
+
+    Leaving out a single one may not help, since the next can take its place.
+    """
     return single_steps(case, facts, lambda step: step[1:])
