@@ -36,7 +36,10 @@ if TYPE_CHECKING:
 
 @dataclass
 class RealRevisions:
-    """A run whose references lead into `tree`. `adapter` is the working copy of its system's file."""
+    """A stored real run that can be repeated with any commit of its system, checked out in `tree`.
+
+    `adapter` is the file that defines the system in the user's own checkout.
+    """
 
     tree: Tree
     record: RunRecord

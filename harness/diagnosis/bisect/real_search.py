@@ -138,7 +138,11 @@ class RealBisection:
         return None
 
     def _shows_it(self, verdict: Mapping[str, Any]) -> bool:
-        """The witness of one bug differs from run to run, but the cause of a crash doesn't."""
+        """Return whether a verdict shows the failure that is being bisected.
+
+        Only the kind of violation is compared, since the witness of one bug differs from run to run. A crash
+        must also have the same cause.
+        """
         return any(
             each.kind == self.wanted.kind and (each.kind != "CRASH" or each.shape == self.wanted.shape)
             for each in fingerprints("", verdict.get("violations", ()))

@@ -233,10 +233,11 @@ class Bisection:
         return before
 
     def _run(self, place: int, enough: Callable[[int, int], bool], *, learning: bool = False) -> None:
-        """Run a revision until it fails, or, if `learning`, only until there was enough.
+        """Run cases with one revision until one fails or `enough` says to stop.
 
-        Known failures come first, then runs near the replay, and then drawn ones: `enough` gets how
-        many of those failed and passed.
+        With `learning`, a failure doesn't stop it. The cases that failed in other revisions come first, then
+        variations of the replay, and then random ones. `enough` gets how many of the random ones failed and
+        passed.
         """
         self.trials.tree.check_out(self.suspects.ids[place])
         seen = self._seen[place]
@@ -276,7 +277,7 @@ class Bisection:
             self._broken[place] = str(error)
 
     def _with_doubts(self, place: int, number: int, shown: Shown) -> Shown:
-        """Object to a valid run while the revision's valid runs prove nothing together.
+        """Return a run's result, with an objection added if the revision's valid runs together prove nothing.
 
         A revision that refuses every read passes each run, whether or not it has the bug.
         """
@@ -287,7 +288,10 @@ class Bisection:
         return shown if summary.valid is True else shown._replace(objection=summary.reason)
 
     def _gives_up(self, place: int, runs: int, last: Shown) -> bool:
-        """Return whether to leave a revision whose last `runs` gave no evidence; note if it is broken."""
+        """Return whether to stop running a revision whose last `runs` neither showed nor ruled out the bug.
+
+        After too many such runs, the revision is recorded as one that can't be tested.
+        """
         if runs < (MAX_RUNS_WITHOUT_EVIDENCE if self._seen[place] else MAX_REFUSED_RUNS):
             return self._over()
         self._broken[place] = last.reason or last.objection

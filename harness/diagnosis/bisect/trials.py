@@ -92,7 +92,7 @@ class RevisionRuns:
         return shows
 
     def number(self, number: int) -> RunSpec:
-        """Return the case of a number."""
+        """Return the case with this number: the replay itself for 0, or else a variation or a random case."""
         if is_drawn(number):
             return draw(self.space(), number)
         if number == 0:
@@ -112,7 +112,7 @@ class RevisionRuns:
 
 @dataclass(frozen=True)
 class Recording:
-    """The worker task that records the same runs as replays."""
+    """A worker task that makes the runs of a `RevisionRuns` again, and returns each as a replay."""
 
     trials: RevisionRuns
 

@@ -25,7 +25,7 @@ MIN_RISE = 0.1
 
 
 class Share(NamedTuple):
-    """How many futures were tried that differ after a step, and how many of them failed."""
+    """How many reruns followed a failing run up to `step` and then were random, and how many failed."""
 
     step: int
     failed: int
@@ -33,12 +33,12 @@ class Share(NamedTuple):
 
     @property
     def value(self) -> float:
-        """The share."""
+        """The fraction of these reruns that failed."""
         return self.failed / self.tried
 
 
 class Rise(NamedTuple):
-    """A lasting rise of the share between two steps."""
+    """Two steps of a failing run between which the chance of the failure rose, and stayed higher."""
 
     before: int
     after: int
@@ -47,7 +47,10 @@ class Rise(NamedTuple):
 
 @dataclass
 class Curve:
-    """The shares measured so far, at steps from 0 to `last`; and where to measure next."""
+    """The chance that a run fails if it is repeated up to a step and is random after that, for each step.
+
+    The steps go from 0 to `last`. The curve also chooses at which step to measure next.
+    """
 
     last: int
     _failed: dict[int, int] = field(default_factory=dict)
@@ -55,16 +58,16 @@ class Curve:
     _asked: dict[int, int] = field(default_factory=dict)
 
     def add(self, step: int, *, fails: bool) -> None:
-        """Record the result of a future."""
+        """Record whether a rerun that was random after `step` failed."""
         self._tried[step] = self._tried.get(step, 0) + 1
         self._failed[step] = self._failed.get(step, 0) + fails
 
     def shares(self) -> list[Share]:
-        """Return what was measured, in the order of the steps."""
+        """Return the counts of failed and tried reruns at each measured step, in the order of the steps."""
         return [Share(step, self._failed[step], self._tried[step]) for step in sorted(self._tried)]
 
     def rises(self) -> list[Rise]:
-        """Return the rises that last, the largest first."""
+        """Return where the chance of the failure rises and stays higher, the largest rise first."""
         shares = self.shares()
         fitted = zip(shares, never_falling(shares), strict=True)
         found = [
@@ -75,9 +78,10 @@ class Curve:
         return sorted(found, key=lambda rise: (-rise.by, rise.before))
 
     def ask(self, rises: int) -> int | None:
-        """Return the step to try another batch of futures from, or None once `rises` rises are located.
+        """Return the step from which to try the next batch of random reruns, or None if no more are needed.
 
-        It samples the whole run coarsely, then the middles of the largest rises, then their ends again.
+        It samples the whole run coarsely. Then it narrows down where the chance of the failure rises most,
+        for the `rises` largest rises: first at their middles, and then at their ends again.
         """
         for part in range(COARSE_INTERVALS + 1):
             step = round(part * self.last / COARSE_INTERVALS)
@@ -98,7 +102,7 @@ class Curve:
 
 
 def never_falling(shares: Sequence[Share]) -> list[float]:
-    """Return the curve nearest to these shares that never falls, by pooling neighbours that violate it."""
+    """Fit a curve that never falls to the measured chances of failure, by pooling adjacent violators."""
     pools: list[tuple[int, int, int]] = []
     for each in shares:
         failed = each.failed

@@ -178,7 +178,7 @@ class _Recorder:
         return self._inside
 
     def _outside(self, frame: FrameType, _event: str, _value: object) -> Callable[..., Any]:
-        """Watch `send`, `note` and the like: a new effect belongs to the system's line that called them."""
+        """Trace calls such as `send` and `note`, to record which line of the system caused each effect."""
         new = len(getattr(self._node, "effects", ())) - len(self._origins)
         if new > 0:
             in_step = takewhile(lambda each: each[0].f_globals is not globals(), walk_stack(frame))

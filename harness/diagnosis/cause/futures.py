@@ -45,10 +45,10 @@ END_MARGIN_SECONDS = 0.001
 def future(
     case: RunSpec, outcome: SimulatedOutcome, moment: int, continuation: Continuation, number: int
 ) -> RunSpec:
-    """Return the `number`-th neighbour of a case that is identical up to `moment` (nanoseconds).
+    """Return a copy of a case that is identical up to `moment` (nanoseconds), and random after it.
 
-    `case` spells out its operations, and `outcome` is its run. A future is as long as the whole case, so
-    that an event is as likely soon after an early moment as after a late one.
+    `number` seeds the changes. `case` must list its operations, and `outcome` is its run. The random part is
+    as long as the whole case, so that an event is as likely soon after an early moment as after a late one.
     """
     random = Random(f"{continuation}/{number}")
     began = {
@@ -56,7 +56,7 @@ def future(
     }
 
     def happens() -> bool:
-        """Draw whether an event that had not begun is part of the future."""
+        """Draw whether a fault or an operation that had not begun by `moment` is kept."""
         return continuation == "same" and random.random() < KEEP_PROBABILITY
 
     faults = [each for each in case.plan.faults if each.id in began or happens()]

@@ -81,7 +81,10 @@ def locate(case: RunSpec, *, seconds: float = SECONDS) -> Located:
 
 
 class _Search:
-    """Compares runs up to their violation only: later steps are effects, not causes."""
+    """Compares the lines that failing and passing runs execute, to find the code that is to blame.
+
+    Runs are compared only up to their violation, since later steps are effects and not causes.
+    """
 
     def __init__(self, case: RunSpec, resolved: Resolved) -> None:
         self._resolved = resolved
@@ -124,7 +127,10 @@ class _Search:
 
 
 def _neighbours(case: RunSpec) -> Iterator[RunSpec]:
-    """Yield in turn the case without one of its parts, which mostly passes, and the case at other times."""
+    """Yield cases to compare with a failing one, of two kinds in turn.
+
+    One kind lacks a single fault, operation or message delay, and mostly passes. The other has other timing.
+    """
     parts = ((with_incidents, incidents(case)), (with_overrides, case.overrides))
     removals = [
         (edit, each, at)

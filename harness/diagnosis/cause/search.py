@@ -42,7 +42,11 @@ DEFAULT_TIME = 50.0
 
 
 class TurningPoint(NamedTuple):
-    """Two steps between which the share of failing futures of one continuation rose for good."""
+    """Two steps of a failing run between which the failure became more likely, and stayed so.
+
+    The chance is measured by reruns that are random after a step. `continuation` says whether faults and
+    messages go on in those reruns, and `by` is how much the chance rose.
+    """
 
     before: int
     after: int
@@ -52,7 +56,11 @@ class TurningPoint(NamedTuple):
 
 @dataclass(frozen=True)
 class Cause:
-    """The result of a search: the run with its trace, the curves, and the turning points."""
+    """The result of a search for the step at which a run's failure became inevitable.
+
+    It has the failing run with its trace. `curves` has, for each step, how often the run still fails if it is
+    random from there on. `futures` counts those reruns.
+    """
 
     case: RunSpec
     outcome: SimulatedOutcome
@@ -71,7 +79,10 @@ class Cause:
 
     @property
     def turning_points(self) -> list[TurningPoint]:
-        """The largest rise of each continuation first, then the other rises."""
+        """The places in the run at which the failure became more likely, and stayed so.
+
+        The largest rise of each curve comes first, and then the other rises.
+        """
         ranked = [
             (place, TurningPoint(rise.before, rise.after, continuation, rise.by))
             for continuation, curve in self.curves.items()
@@ -86,13 +97,16 @@ class Cause:
 
 @dataclass(frozen=True)
 class Futures:
-    """The futures of a case, by number; each is a pure function of it."""
+    """A worker task that reruns a failing case up to some step, and lets it go on randomly from there.
+
+    Each rerun, called a future, is a pure function of its number.
+    """
 
     case: RunSpec
     kind: str
 
     def prepare(self) -> Callable[[int], bool]:
-        """Return the function from the number of a future to whether it shows the kind of violation."""
+        """Return the function from the number of a rerun to whether it shows the kind of violation."""
         resolved = resolve(self.case)
         outcome = simulate(self.case, resolved, trace=True)
         times = step_times(outcome)
@@ -120,8 +134,8 @@ def find_cause(
 ) -> Cause:
     """Find when a case's failure became inevitable, within `seconds`.
 
-    `kind` is the violation, by default the case's first. `progress` gets the number of futures so far and the
-    elapsed seconds.
+    The case is rerun up to various steps, and goes on randomly from there. `kind` is the violation, by
+    default the case's first. `progress` gets the number of reruns so far and the elapsed seconds.
 
     Raises:
         UsageError: the case can't be run, or shows no violation (of that kind).
@@ -144,7 +158,7 @@ def find_cause(
 
 
 def _numbers(curves: Mapping[Continuation, Curve]) -> Iterator[int]:
-    """Yield the futures to try, each chosen lazily from the results so far."""
+    """Yield the numbers of the reruns to try, each chosen lazily from the results so far."""
     drawn: dict[tuple[int, int], int] = {}
     rises = 1
     idle = 0

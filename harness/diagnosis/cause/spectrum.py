@@ -21,7 +21,10 @@ STEP_THRESHOLDS = (1, 2, 3, 4, 6, 8, 16)
 
 
 class Contrast(NamedTuple):
-    """A line that ran in at least `times` steps (returning `result`), with its failing and passing runs."""
+    """A line of code, and how many failing and passing runs executed it in at least `times` steps.
+
+    If `result` is set, only executions that returned it are counted.
+    """
 
     line: int
     result: str
@@ -33,7 +36,7 @@ class Contrast(NamedTuple):
 
 
 class Spectrum:
-    """Counts the failing and passing runs that share each observation of one failure."""
+    """Counts how many failing and passing runs execute each line that one failing run has executed."""
 
     def __init__(self, failure: Sequence[HandledEvent]) -> None:
         self._observed = _observations(failure)
@@ -65,7 +68,10 @@ class Spectrum:
 
 
 def _observations(steps: Sequence[HandledEvent]) -> list[tuple[Visit, int]]:
-    """Return each visit with each number of steps that it reached, in the order of first execution."""
+    """Return what a run executed, as pairs of a line or return value and a number of steps that had it.
+
+    A line has a pair for each of `STEP_THRESHOLDS` that it reached. The order is that of first execution.
+    """
     visits: Counter[Visit] = Counter()
     for path, taken in Counter(step.path for step in steps).items():
         visits.update({each: taken for each in path if each.kind == LINE or each.result})
