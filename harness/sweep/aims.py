@@ -50,7 +50,10 @@ BEST_FIRST: tuple[Mark | None, ...] = (
 
 
 class ScenarioStep(NamedTuple):
-    """A message of a scenario: where to aim, and what has to be struck there."""
+    """One message that an operation causes, at which a sweep injects faults.
+
+    `point` says how to pick the message out, and `expected` what it was like without faults.
+    """
 
     point: MessagePoint
     expected: Expected
@@ -63,12 +66,15 @@ class ScenarioStep(NamedTuple):
 
     @property
     def kind(self) -> tuple[MessagePoint, tuple[str, ...], bool]:
-        """Its request, the kinds of its reply, and whether it may write."""
+        """What makes two steps alike: the request, the kinds of its reply, and whether it may write."""
         return self.point.kind, self.expected.replies, self.expected.may_write
 
 
 def aims_at(message: Message, at_rest: Sequence[Message]) -> list[MessagePoint]:
-    """Return the ways to pick a message out among those like it at rest, the best first."""
+    """Return the ways in which a fault can pick out a message, the most reliable first.
+
+    Each tells it from the similar messages `at_rest`, which the cluster sends without any operation.
+    """
     request, marks = message.kind, message.marks
     if NAMES_OTHER_KEY in marks:  # an ID that all keys share may have been taken for that of another trial
         return [] if at_rest else [replace(request, only=NAMES_OTHER_KEY)]
@@ -87,7 +93,10 @@ def aims_at(message: Message, at_rest: Sequence[Message]) -> list[MessagePoint]:
 def numbered(
     messages: Sequence[Message], aims: Callable[[Message], Iterable[MessagePoint]], since: int
 ) -> Iterator[tuple[MessagePoint, Message]]:
-    """Yield each aim at each message, with the occurrence that `Traffic` counts from the time `since`."""
+    """Yield each way to pick out each message, together with that message.
+
+    Each way gets the number of the matching message that it means, as `Traffic` counts from the time `since`.
+    """
     alike: dict[MessagePoint, list[Message]] = defaultdict(list)
     for message in messages:
         alike[message.kind].append(message)
@@ -98,7 +107,7 @@ def numbered(
 
 
 def is_right_after(message: Message, steps: Iterable[Message]) -> bool:
-    """Return whether a message's node sent it just after it had taken part in one of these."""
+    """Return whether a message was sent just after one of `steps` was answered, by a party to that step."""
     return any(
         message.node == step.node or message.asker == step.asked
         for step in steps
@@ -108,7 +117,7 @@ def is_right_after(message: Message, steps: Iterable[Message]) -> bool:
 
 
 def steps_of(calls: Sequence[BaselineCall]) -> list[ScenarioStep]:
-    """Return the steps that most of these calls have, in the order of their messages."""
+    """Return the messages that most of these calls of an operation caused, in order, as steps for faults."""
     chosen: dict[MessagePoint, list[tuple[BaselineCall, Message]]] = {}
     taken: dict[BaselineCall, dict[int, Message]] = {call: {} for call in calls}
     points = {call: list(numbered(call.messages, _aims_in(call), call.record.began)) for call in calls}
@@ -158,7 +167,10 @@ def _step(point: MessagePoint, seen: Sequence[tuple[BaselineCall, Message]]) -> 
 
 
 def expected_of(messages: Sequence[Message]) -> Expected:
-    """Return what the messages of one step have in common. If some of them wrote, only those count."""
+    """Return what several occurrences of one message have in common, such as their kinds of reply.
+
+    If some of them may have written, only the replies of those count.
+    """
     writes = [message for message in messages if message.may_write]
     replies = Counter(map(reply_of, writes or messages))
     return Expected(

@@ -38,7 +38,7 @@ FROM_SECOND_NODE = (1, 0)
 
 
 class Purpose(Enum):
-    """What a trial without faults is to show."""
+    """Why a sweep makes a call without faults, while it learns the system's steps."""
 
     FIRST = auto()
     """It warms a node up, and shows what an operation does only the first time."""
@@ -55,14 +55,17 @@ class Purpose(Enum):
 
 
 class Planned(NamedTuple):
-    """One trial of a baseline run."""
+    """One planned trial without faults, from which a sweep learns the system's steps."""
 
     purpose: Purpose
     script: Script
 
 
 def on_fresh_keys(calls: Calls, declared: Mapping[str, Declared]) -> list[Script]:
-    """Return each operation after its declared set-up: on the first node, and then on the second."""
+    """Return a trial for each operation, on the first node and then on the second.
+
+    Each begins with the calls that the adapter declares as the operation's set-up.
+    """
     places = [FIRST_TWO_NODES, *[FROM_SECOND_NODE] * calls.has_several_nodes]
     return [
         Script(name, declared.get(name, Declared()).before, nodes=nodes)
@@ -72,7 +75,7 @@ def on_fresh_keys(calls: Calls, declared: Mapping[str, Declared]) -> list[Script
 
 
 def plan_survey(calls: Calls, declared: Mapping[str, Declared], *, is_thorough: bool) -> list[Planned]:
-    """Return the trials of a survey."""
+    """Return the trials of a sweep's first run without faults, which tries the operations in many states."""
     fresh = on_fresh_keys(calls, declared)
     before = {script.operation: script.before for script in fresh}
     planned = [Planned(Purpose.FRESH_KEY, replace(script, listens=True)) for script in fresh]
@@ -94,7 +97,10 @@ def plan_survey(calls: Calls, declared: Mapping[str, Declared], *, is_thorough: 
 def plan_repeats(
     fresh: Sequence[Script], ways: Iterable[Script], controls: Iterable[Script], survey: TrialLog | None
 ) -> list[Planned]:
-    """Return the trials of the second baseline run. Workloads of jobs have had no survey."""
+    """Return the trials of a sweep's second run without faults, which repeats each operation to be swept.
+
+    `survey` is the log of the first run. It is None for a workload of background jobs, which has no such run.
+    """
     planned = [Planned(Purpose.REPEAT, replace(way, listens=True)) for way in ways for _ in range(REPEATS)]
     planned += [Planned(Purpose.CONTROL, script) for script in controls]
     if survey is None:  # the trials wait for their jobs, so none is left over
@@ -107,10 +113,11 @@ def plan_repeats(
 def _framed(
     fresh: Sequence[Script], planned: list[Planned], rest_before: float, rest_after: float
 ) -> list[Planned]:
-    """Put the first calls in front, with a rest before them and one after them.
+    """Return the planned trials after a first call of each operation, with idle time around those calls.
 
-    Polls may get other replies once there is data, so the second rest is needed. The first one lets the first
-    calls wait for their work in the background, which would otherwise be taken for periodic.
+    While idle, the sweep learns what the cluster sends by itself. Polls may get other replies once there is
+    data, so it listens again after the first calls. Listening before them lets them wait for their background
+    work, which would otherwise be taken for periodic.
     """
     firsts = [replace(fresh[0], rest=rest_before), *fresh[1:]]
     firsts[-1] = replace(firsts[-1], listens=bool(rest_before))
@@ -152,7 +159,10 @@ class BaselineCall:
 
     @cached_property
     def messages(self) -> list[Message]:
-        """What was sent from its start until the next call. A blocking pop counts from its reply."""
+        """The messages from the start of this call until the next call, in the order in which they were sent.
+
+        A request that was already waiting, such as a blocking pop, is placed at the time of its reply.
+        """
         record = self.record
         own = (message for message in (*record.messages, *record.others) if message.side == "operation")
         return sorted(own, key=lambda one: one.sent if one.sent >= record.began else one.answered or one.sent)
@@ -166,7 +176,7 @@ class BaselineCall:
         return self.record.began <= message.sent <= self.record.completed and has_ended
 
     def may_cause(self, message: Message) -> bool:
-        """Return whether a message can't be left over from an earlier call."""
+        """Return whether a message may come from this call, and is not left over from an earlier one."""
         if self.may_await(message):
             return True
         return self.is_settled and not (
@@ -179,7 +189,7 @@ class BaselineCall:
 
     @cached_property
     def writes(self) -> list[Message]:
-        """The requests that it waited for, and that may have changed data."""
+        """The requests that the call waited for, and that may have changed data."""
         return [one for one in self.awaited if one.may_write and one.asked not in self.rest.services]
 
     @property
@@ -189,12 +199,15 @@ class BaselineCall:
 
     @property
     def result(self) -> tuple[str, str]:
-        """Its outcome, and the shape of what it returned. A counter has the same result each time."""
+        """The call's outcome, and the shape of what it returned, without the values.
+
+        So a counter has the same result each time.
+        """
         return self.record.outcome, shape_of_result(self.record.result)
 
     @property
     def effect(self) -> tuple[tuple[str, str], bool]:
-        """Its result, and whether it may have written."""
+        """The call's result without its values, and whether the call may have written."""
         return self.result, bool(self.writes)
 
     @cached_property

@@ -34,7 +34,10 @@ FIRST_KEY = 700_001
 
 
 class Sampled(NamedTuple):
-    """The call of the dry run that has this `number` among those of its name."""
+    """A reference to one of the calls that were sampled from a workload's generator in a dry run.
+
+    It is the call with this `number` among those of the operation `name`.
+    """
 
     name: str
     number: int
@@ -87,7 +90,11 @@ class Calls:
         return _dry_run(workload, workload.final_generator(self._options, Random(0)), SAMPLED_FINALS)
 
     def _allows_fresh_keys(self) -> bool:
-        """Final operations that name the workload's keys would never look at others."""
+        """Return whether trials may use new keys instead of the workload's own.
+
+        They may not if the workload's final operations name its keys, since those would never check the new
+        ones.
+        """
         audited = {repr(call.key) for call in self.finals}
         return all(keys.isdisjoint(audited) for keys in self._keys.values())
 
@@ -134,7 +141,7 @@ class Calls:
 
     @property
     def has_results(self) -> bool:
-        """Whether its operations return anything by which a refusal could be told."""
+        """Whether the workload's operations return anything from which a refusal could be recognised."""
         return not self._workload.awaited_notes
 
     def may_overlap(self, name: str, rival: str) -> bool:  # noqa: ARG002  for subclasses
@@ -238,7 +245,7 @@ class CommandCalls(Calls):
 
     @property
     def missing(self) -> list[str]:
-        """A singleton driver may run only once on a cluster."""
+        """The commands that can't be swept: singleton drivers, which may run only once on a cluster."""
         return [command for _, command in self._options["commands"] if kind_of(command) == "singleton_driver"]
 
     @property
@@ -286,7 +293,10 @@ def calls_of(usual: Prepared) -> Calls:
 
 
 def _with_rival_of(trial: Trial, other: Trial) -> Trial:
-    """Return a trial with the rival of another, and with the calls that set up and look at that one's key."""
+    """Return `trial` with the competing operation of the trial `other`.
+
+    The calls that set up and read the key of `other` are added too.
+    """
     return replace(
         trial,
         before=(*other.before, *trial.before),

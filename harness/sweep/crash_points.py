@@ -68,7 +68,11 @@ _TEXT_LOG = re.compile(r"(?:^|/)(?:LOG(?:\.old.*)?|[^/*]*[a-z][^/]*\.(?:log|out|
 
 
 class Tier(IntEnum):
-    """The order of a sweep. Its harshest fault is a power cut, or else a kill, unless its control fails."""
+    """The stages in which a sweep tries its faults at disk calls, the most promising first.
+
+    The harshest fault goes first: a power cut, or else a kill. A fault that also breaks the server away from
+    any crash point goes last.
+    """
 
     DESTROYING = 1
     HARSHEST = 2
@@ -87,7 +91,9 @@ TIERS = {
 
 
 class DiskSteps(Steps):
-    """The crash points of a search's first workload, with those of its faults that can strike there.
+    """The disk calls at which a sweep injects faults, and the faults that can be injected there.
+
+    They are learned under the search's first workload.
 
     Raises:
         UsageError: there is no such fault, or no faulty disk.
@@ -195,7 +201,10 @@ class DiskSteps(Steps):
                 yield Experiment(group=group, step=step, fault=name, how=how)
 
     def _narrower_patterns(self, point: DiskPoint) -> list[str]:
-        """Return the other steps' files that a point's pattern matches too. A strike there is not its own."""
+        """Return the file patterns of other crash points that this point's pattern matches too.
+
+        A fault on one of those files doesn't count for this point.
+        """
         others = {effect for effect, _, _ in self._points if effect != point.effect}
         narrower = (
             one for one in others if fnmatchcase(one, point.effect) and not fnmatchcase(point.effect, one)
@@ -203,7 +212,10 @@ class DiskSteps(Steps):
         return sorted(effect.partition(" ")[2] for effect in narrower)
 
     def arrange(self, experiments: Sequence[Experiment]) -> None:
-        """A fault that breaks the server at any moment would do so at each step, so it goes last."""
+        """Assign each experiment to the stage of the sweep in which it is tried.
+
+        A fault that breaks the server at any moment would do so at each step, so it goes last.
+        """
         failed = {one.fault for one in experiments if one.group == CONTROL and one.found}
         harshest = next((name for name in self._harshest_first if name not in failed), None)
         for experiment in experiments:
@@ -230,7 +242,10 @@ class DiskSteps(Steps):
         )
 
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
-        """Return a series of strikes at the point. One that is rare, or was missed, is awaited for longer."""
+        """Return a plan that injects the fault repeatedly at the experiment's crash point.
+
+        The plan waits longer for a point that is rare, or was missed before.
+        """
         (experiment,) = experiments
         crash = _crash_of(experiment)
         fault = self._space.faults[crash.fault]

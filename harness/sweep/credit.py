@@ -35,7 +35,10 @@ NOVELTY = (REQUEST_IS_NEW, REQUEST_NAMES_ID)
 
 
 def credited_reply(script: Script, record: TrialRecord) -> str | None:
-    """Return the kind of reply for which a trial is credited, or None if it has missed its step."""
+    """Return the kind of reply of the message that a trial's fault hit.
+
+    Returns None if the fault missed the message that it was meant for, so that the trial doesn't count.
+    """
     struck = [message for message in (*record.messages, *record.others) if message.fault]
     if len(struck) < len(script.faults) or (record.was_bypassed and script.expected.is_awaited):
         return None
@@ -52,14 +55,15 @@ def credited_reply(script: Script, record: TrialRecord) -> str | None:
 
 
 def aims_by_novelty(script: Script) -> bool:
-    """Return whether a fault takes a message for the operation's because its values have not come before."""
+    """Return whether a trial's fault recognises its message only by values that no earlier request had."""
     return any(fault.at.only in NOVELTY for fault in script.faults)
 
 
 def may_have_struck_a_timer(script: Script, record: TrialRecord, log: TrialLog) -> bool:
-    """Return whether a fault aimed by novelty before this cluster was heard to send the request by itself.
+    """Return whether a trial's fault may have hit a periodic task's request instead of the operation's.
 
-    The first message of a periodic task has new values too.
+    That can happen if the fault recognises its message by new values, and the cluster was not yet heard to
+    send that request by itself. The first message of a periodic task has new values too.
     """
     outside = (message for message in (*log.between, *log.idle) if message.sent < record.began)
     heard = {(message.asked, message.label) for message in outside}
@@ -86,7 +90,10 @@ def _retrying_roles(record: TrialRecord) -> set[str]:
 
 
 class Races:
-    """What rivals do when nothing is in their way, from the baseline calls and their `scenarios`."""
+    """Knows how competing operations behave without faults, to tell whether one really took part in a race.
+
+    It learns that from the calls without faults, and from their `scenarios`.
+    """
 
     def __init__(self, made: Sequence[BaselineCall] = (), scenarios: Sequence[Scenario] = ()) -> None:
         self._may_fail = {
@@ -102,7 +109,10 @@ class Races:
             self._usual[scenario.title] = awaited
 
     def is_turned_away(self, experiment: Experiment, record: TrialRecord) -> bool:
-        """Return whether the rival ended during a short hold, with an error or without its usual requests."""
+        """Return whether the competing operation was turned away while a message was briefly held.
+
+        It then ended with an error, or without its usual requests.
+        """
         script = script_of(experiment)
         if script.rival is None or record.rival_waited or experiment.fault == STALL:
             return False
@@ -112,12 +122,12 @@ class Races:
         return record.rival_outcome == "info" or self.has_failed(experiment, record) or not usual <= sent
 
     def has_failed(self, experiment: Experiment, record: TrialRecord) -> bool:
-        """Return whether the rival did not succeed, although it always does without faults."""
+        """Return whether the competing operation did not succeed, although it always does without faults."""
         return record.rival_outcome in ("fail", "info") and script_of(experiment).rival not in self._may_fail
 
 
 def doubts_on_rivals(experiments: Sequence[Experiment]) -> Iterator[str]:
-    """Yield a sentence for each rival that failed in all its races with an operation."""
+    """Yield a reason for UNKNOWN for each competing operation that failed in all its races with another."""
     pairs = defaultdict(list)
     for experiment in experiments:
         script = replace(script_of(experiment), nodes=FIRST_TWO_NODES)  # a node may refuse a second request

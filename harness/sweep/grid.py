@@ -27,7 +27,7 @@ RIVAL_PLACES = {
 
 
 class Result(StrEnum):
-    """What became of an experiment, the worst first. Only `OK` is a pass."""
+    """The possible results of trying one fault at one step, the worst first. Only `OK` is a pass."""
 
     BROKEN = "broken"
     NOT_JUDGED = "not judged"
@@ -48,7 +48,10 @@ class Expected(Struct, frozen=True):
 
 
 class Script(Struct, frozen=True, tag="messages"):
-    """A trial whose operations are only named. They get their key and values when a run is planned."""
+    """The outline of a sweep's trial, which has only the names of its operations.
+
+    They get their key and values when a run is planned.
+    """
 
     operation: str
     before: tuple[str, ...] = ()
@@ -75,13 +78,13 @@ class Script(Struct, frozen=True, tag="messages"):
 
     @property
     def calls_on_a_key(self) -> int:
-        """How many calls it makes on one key, if none is repeated."""
+        """How many calls the trial makes on one key, if none is repeated."""
         has_rival = self.rival is not None and not self.has_two_keys
         return len(self.before) + 1 + has_rival + 2 * len(self.reads) + len(self.then)
 
     @property
     def named_rival(self) -> str | None:
-        """The rival as the grid names it."""
+        """The name of the competing operation, as the table of results shows it."""
         is_apart = self.has_two_keys
         is_beside = self.nodes[0] == self.nodes[1]
         if not (is_apart or is_beside):
@@ -90,7 +93,10 @@ class Script(Struct, frozen=True, tag="messages"):
 
 
 class Crash(Struct, frozen=True, tag="disk"):
-    """A fault at a crash point or at none, and the maintenance task that leads there."""
+    """How an experiment on the disk is carried out: its fault, and the crash point `when`, if any.
+
+    `task` is the maintenance task, such as compaction, that leads to the crash point.
+    """
 
     fault: str
     when: Trigger | None
@@ -162,7 +168,11 @@ class Grid(Struct, kw_only=True):
     has_run_load: bool = False
 
     def confirmed(self) -> Iterator[tuple[Found, Experiment | None]]:
-        """Yield what the plain load has shown, and what each experiment has shown alone."""
+        """Yield the violations whose cause is certain, each with its experiment.
+
+        Each showed either in a run without faults, and then has no experiment, or in a run of a single
+        experiment.
+        """
         yield from ((found, None) for found in self.in_shared_runs if not found.has_faults)
         for experiment in self.experiments:
             yield from ((found, experiment) for found in experiment.found if experiment.was_alone)

@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 
 
 class Status(StrEnum):
-    """What became of a kind of message. Of several, the first one counts."""
+    """What a sweep has done with a kind of message, such as injecting a fault at it.
+
+    If several apply, the one that is listed first counts.
+    """
 
     LONG_LOOP = "long-loop"
     STRUCK = "struck"
@@ -73,7 +76,10 @@ OF_OPERATIONS = (
 
 
 class Kind(NamedTuple):
-    """A kind of message. `is_fetch` if its request also comes at rest, but with another reply."""
+    """A kind of message: a request and its kind of reply.
+
+    `is_fetch` means that the idle cluster sends the same request, but gets another reply, as with a poll.
+    """
 
     request: MessagePoint
     reply: str
@@ -92,7 +98,10 @@ class Entry(Struct, frozen=True):
 
 
 class Inventory:
-    """The messages of the baseline runs. `operations` are the names of those that are swept."""
+    """Lists each kind of message that a sweep has seen, and whether a fault was injected at it.
+
+    It starts from the runs without faults. `operations` are the names of those that are swept.
+    """
 
     def __init__(
         self,
@@ -149,7 +158,11 @@ class Inventory:
             self._add(message, call, status)
 
     def _may_be_caused(self, message: Message, call: BaselineCall) -> bool:
-        """Return False only for what a slow timer would send: seldom, with no key, and far from a step."""
+        """Return whether an operation may have caused a message.
+
+        It is ruled out only if the message looks like that of a slow timer: it is rare, names no key, and
+        doesn't closely follow a step of the operation.
+        """
         if message.side == "rival" or message.names_key or NAMES_OTHER_KEY in message.marks:
             return True
         steps = (sent for sent in call.messages if sent.kind in self._requests)
@@ -175,7 +188,10 @@ class Inventory:
         self._statuses[kind] = min(status, self._statuses.get(kind, status), key=list(Status).index)
 
     def add_trial(self, record: TrialRecord) -> None:
-        """List the requests that only a trial with faults has. Those after its end are the drain's."""
+        """Add the requests of a trial with faults that never came without faults.
+
+        Requests after the trial's end are ignored, since they belong to the final wait for background jobs.
+        """
         known = {
             kind.request for kind, status in self._statuses.items() if status is not Status.AFTER_A_FAULT
         }
@@ -190,7 +206,7 @@ class Inventory:
         return next((_sentence_on_unread(link) for link in record.unread if link not in self._unread), "")
 
     def doubts(self) -> Iterator[str]:
-        """Yield a sentence for whatever withholds the pass, with what to do about it."""
+        """Yield a sentence for each gap in the coverage of messages that prevents a pass, with advice."""
         yield from map(_sentence_on_unread, sorted(self._unread, key=str))
         for kind, status in self._statuses.items():
             if status is Status.UNSWEPT:

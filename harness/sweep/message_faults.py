@@ -59,7 +59,10 @@ OCCASIONAL_REPEATS = 12
 
 
 class Tier(IntEnum):
-    """The order of a sweep. Most bugs show in the first two, whose trials are few and quick."""
+    """The stages in which a sweep tries its faults at messages.
+
+    Most bugs show in the first two, whose trials are few and quick.
+    """
 
     ITSELF = 1
     LOSSES = 2
@@ -100,7 +103,7 @@ class MessageFaults:
         self._mortal = {name for name, role in roles_of(system).items() if "kill" in (role.tolerates or ())}
 
     def at_steps(self, scenario: Scenario, survey: Survey, second_node: int | None) -> Iterator[Experiment]:
-        """Yield an experiment for each fault at each step, with each rival.
+        """Yield an experiment for each fault at each message of an operation, with each competing operation.
 
         `second_node` is where further races are run, or None if there is only one node.
         """
@@ -149,7 +152,10 @@ class MessageFaults:
     def in_recovery(
         self, first: Experiment, record: TrialRecord, rest: Rest, usual: Collection[MessagePoint]
     ) -> Iterator[Experiment]:
-        """Yield faults at the steps that only a recovery has. The `usual` requests need no fault to come."""
+        """Yield experiments with a second fault, at the messages that the recovery from a `first` fault sent.
+
+        The `usual` requests are left out, since they also come without a fault.
+        """
         script = script_of(first)
         if len(script.faults) > 1 or first.fault in HOLDS:
             return
@@ -163,7 +169,11 @@ class MessageFaults:
 
 
 def second_node_of(scenario: Scenario, scenarios: Sequence[Scenario]) -> int:
-    """Return where a scenario's further races are run: on the second node, unless that has its own steps."""
+    """Return the index of the node on which an operation's additional races are run.
+
+    That is the second node, unless it sends other requests or the scenario is about a cluster's first call.
+    Then it is the scenario's own node.
+    """
     way = scenario.way
     differs = any(
         other.way.operation == way.operation
@@ -223,9 +233,10 @@ def _further_races(script: Script, survey: Survey, second_node: int | None) -> I
 def _recovery_steps(
     record: TrialRecord, rest: Rest, usual: Collection[MessagePoint]
 ) -> list[tuple[MessagePoint, Message]]:
-    """Return the new messages after a fault that name the key, and the others of a worker that helps.
+    """Return the messages that a trial had only because of its fault, each with a way to pick it out.
 
-    The role that was struck also sends whatever a restart or a new connection takes.
+    They must name the trial's key, or come from a worker that helps to recover that key. The other messages
+    of the role that the fault hit are left out, since they may only be due to a restart or a new connection.
     """
 
     def best_aim(message: Message) -> list[MessagePoint]:

@@ -111,7 +111,10 @@ class MessageSteps(Steps):
     # Learning
 
     def _begin_baseline(self) -> None:
-        """Plan a survey. Jobs need none, since each of them is a key of its own."""
+        """Plan the first run without faults, which finds the states in which to sweep each operation.
+
+        A workload of background jobs skips that run, since each job is a key of its own.
+        """
         self._survey = Survey(self._calls, self._declared)
         self._surveyed: tuple[list[Planned], TrialLog] | None = None
         if self._has_jobs:
@@ -126,7 +129,10 @@ class MessageSteps(Steps):
         self._planned = plan_repeats(on_fresh_keys(self._calls, self._declared), ways, controls, log)
 
     def _controls(self, script: Script) -> Iterator[Script]:
-        """Yield the trials of a scenario without their faults. One with nothing after it has run already."""
+        """Yield the trials of a scenario without their faults, one for each competing operation.
+
+        A trial with no competing operation and no later calls is left out, since it has run already.
+        """
         rivals = self._survey.rivals_of(script.operation)
         if not rivals and (script.reads or script.then):
             yield script
@@ -164,7 +170,10 @@ class MessageSteps(Steps):
             self._plan_repeats()
 
     def _step_back(self, problem: str) -> None:
-        """Begin again on the workload's own keys, since a system need not know others; or else give up."""
+        """Handle a failed run without faults: start again on the workload's own keys, or else give up.
+
+        A system need not accept any other keys.
+        """
         if self._calls.has_fresh_keys and not self._has_jobs:
             self._calls.has_fresh_keys = False
             self.remarks.append(f"The trials use the workload's own keys. With fresh ones, {problem}")
@@ -173,7 +182,11 @@ class MessageSteps(Steps):
             self.doubts.append(f"Nothing was swept: without any fault, {problem}")
 
     def _learn_steps(self, runs: Sequence[tuple[list[Planned], TrialLog]]) -> list[Experiment]:
-        """Return the experiments, or plan a thorough survey if that may explain more."""
+        """Learn the operations' steps from the runs without faults, and return the experiments for them.
+
+        If some writes are unexplained, a more thorough run without faults is first planned, and nothing is
+        returned.
+        """
         logs = [log for _, log in runs]
         # The first calls of a quick survey don't wait for their work, which may then be heard at rest.
         heard = logs if self._is_thorough else logs[-1:]
@@ -278,7 +291,10 @@ class MessageSteps(Steps):
         return experiment.fault == trials.LOSE_REPLY and bool(experiment.attempts)  # see `needs_second_try`
 
     def first_batch(self, experiments: Sequence[Experiment]) -> list[Experiment]:
-        """Slow trials are spread over more clusters, which run side by side and report sooner."""
+        """Return as many of the experiments as fit into the time of one run.
+
+        This spreads slow trials over more clusters, which run side by side and report sooner.
+        """
         batch = super().first_batch(experiments)
         seconds = accumulate(self._pace.seconds_of(script_of(experiment)) for experiment in batch)
         return batch[: max(1, sum(total <= BATCH_SECONDS for total in seconds))]
@@ -315,7 +331,10 @@ class MessageSteps(Steps):
         return observed
 
     def _struck_worker(self, script: Script, record: TrialRecord) -> str | None:
-        """Return the node of a first fault at a write, if other workers could have taken its work."""
+        """Return the worker whose write a trial's fault hit, if another worker could have had that job.
+
+        Otherwise, or if the trial has several faults, return None.
+        """
         role = script.faults[0].at.asker
         is_by_chance = role in self._rest.workers and self._sizes[role] > 1
         if not is_by_chance or len(script.faults) > 1 or not script.expected.may_write:

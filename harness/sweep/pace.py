@@ -53,7 +53,7 @@ class Pace:
         """Whether a service works on after it has answered. That would be taken for the next call's steps."""
 
     def timed(self, trial: Trial, *, is_first: bool = False, is_second_try: bool = False) -> Trial:
-        """Return a trial that knows how long its calls take, and waits for their work in the background."""
+        """Return a trial with the expected duration of its calls, and waits for their background work."""
         names = {call.f for call in (trial.operation, trial.rival) if call is not None}
         seconds = max(self._warm[name] for name in names)
         if is_first:

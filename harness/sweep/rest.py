@@ -18,9 +18,10 @@ if TYPE_CHECKING:
 
 
 def surely_at_rest(logs: Sequence[TrialLog], heard: Sequence[TrialLog]) -> list[Message]:
-    """Return what the runs `heard` had at rest, except for what may be the late work of a call.
+    """Return the messages that the cluster surely sends by itself, from the idle times of the runs `heard`.
 
-    In all `logs`, such a request came only soon after a trial: never before the first, or long after one.
+    A request is left out if it may be the late work of a call. That is so if, in all `logs`, it came only
+    soon after a trial, and never before the first trial or long after one.
     """
     patience = BACKGROUND_SECONDS * SECOND
     periodic = {
@@ -33,7 +34,10 @@ def surely_at_rest(logs: Sequence[TrialLog], heard: Sequence[TrialLog]) -> list[
 
 
 class Rest:
-    """The messages that came in these runs before the first operation, and those of `idle`."""
+    """The messages that a cluster sends by itself, without any operation, such as polls.
+
+    They are those that came before the first operation in the `logs`, and those in `idle`.
+    """
 
     def __init__(self, logs: Sequence[TrialLog], idle: Sequence[Message]) -> None:
         at_start = [message for log in logs for message in log.between if message.sent == 0]
@@ -54,7 +58,7 @@ class Rest:
         return (message.asked, message.label) in self._by_request
 
     def like(self, message: Message, *, is_awaited: bool) -> Sequence[Message]:
-        """Return the messages without an operation that this one could be taken for.
+        """Return the messages that the cluster sends by itself and that could be mistaken for this one.
 
         What only the start of a node sends, such as a BEGIN, is unlikely to fall within an operation.
         """

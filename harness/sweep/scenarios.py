@@ -29,7 +29,10 @@ MOST_CALLS_LISTED = 2
 
 @dataclass(eq=False)
 class Scenario:
-    """An operation to sweep. `calls` are those of the baseline runs in its state."""
+    """An operation in one starting state, with the messages at which a sweep injects faults.
+
+    `calls` are the calls without faults from which those messages were learned.
+    """
 
     way: Script
     calls: Sequence[BaselineCall]
@@ -41,7 +44,7 @@ class Scenario:
 
     @property
     def writes(self) -> bool:
-        """Whether more than our client's request to a service may write."""
+        """Whether any request of the operation may write, apart from our client's to a service."""
         services = {step.point.asker for step in self.steps}
         return any(
             step.expected.may_write and (step.point.asker != CLIENTS or step.point.asked not in services)
@@ -50,12 +53,12 @@ class Scenario:
 
     @property
     def is_library(self) -> bool:
-        """Whether our client sends several requests. A single one is all of the operation."""
+        """Whether our client sends several requests for one operation, as a client library does."""
         return any(sum(message.asker == CLIENTS for message in call.messages) > 1 for call in self.calls)
 
     @property
     def lease(self) -> float:
-        """The seconds of the longest lock that it was seen to take."""
+        """The seconds of the longest lock that the operation was seen to take."""
         caused = (one for call in self.calls for one in filter(call.may_cause, call.messages))
         return max((message.lease for message in caused), default=0.0)
 
@@ -79,7 +82,10 @@ class Scenario:
 
 
 def scenarios_of(ways: Sequence[Way], made: Sequence[BaselineCall]) -> list[Scenario]:
-    """Return the scenarios, those that write first. `made` are the calls of both baseline runs."""
+    """Return each operation in each state in which it is swept, those that write first.
+
+    `made` are the calls of both runs without faults.
+    """
     repeats = [call for call in made if call.purpose is Purpose.REPEAT]
     scenarios: list[Scenario] = []
     for place, (way, limit) in enumerate(ways):
@@ -111,7 +117,10 @@ def _are_alike(one: Scenario, other: Scenario) -> bool:
 
 
 def _add_rare_steps(call: BaselineCall, scenarios: list[Scenario]) -> None:
-    """If a call has a write that no scenario of its operation has, add the steps that its state lacks."""
+    """Add a call's messages to the steps to sweep, if it made a write that its operation's steps lack.
+
+    They go to the scenario for the state in which the call began, which is created if necessary.
+    """
     own = [scenario for scenario in scenarios if scenario.way.operation == call.name]
     swept = {step.point.kind for scenario in own for step in scenario.steps if step.expected.may_write}
     if not any(
@@ -149,7 +158,11 @@ def _state(way: Script) -> tuple[object, ...]:
 
 
 def _repeated(scenario: Scenario, earlier: Sequence[Scenario]) -> list[ScenarioStep]:
-    """Return the steps that an earlier scenario has too, unless this one writes after other requests."""
+    """Return the steps of a scenario that an earlier scenario of the same operation already covers.
+
+    None count as covered if the scenario is the last call before a limit, or if it writes and its set of
+    requests is new.
+    """
     own = [other for other in earlier if other.way.operation == scenario.way.operation]
     requests = Counter(step.point.kind for step in scenario.steps)
     is_variation = any(Counter(step.point.kind for step in other.steps) == requests for other in own)

@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class Observed:
-    """What a run recorded of one experiment."""
+    """What a run recorded about one try of a fault at a step."""
 
     is_reached: bool
     """Whether its faults struck its step. Only then can it pass."""
@@ -45,7 +45,10 @@ class Observed:
 
 
 class Steps(ABC):
-    """Learns steps, and turns experiments into plans and runs into observations."""
+    """The part of a sweep that knows one kind of step, either messages or disk calls.
+
+    It learns the steps, turns experiments into fault plans, and reads from a run what became of each.
+    """
 
     per_run: ClassVar[int]
     """How many experiments share a cluster at most."""
@@ -64,7 +67,10 @@ class Steps(ABC):
         """The stored runs from which the steps were learned."""
 
     def load(self) -> tuple[Plan, float] | None:
-        """Return the plan and the rate of the workload's plain load, unless the baseline runs have that."""
+        """Return the plan and the request rate for a run of the workload without faults.
+
+        Returns None if the runs from which the steps are learned already have that load.
+        """
         return None
 
     @abstractmethod
@@ -73,28 +79,28 @@ class Steps(ABC):
 
     @abstractmethod
     def learn(self, run: RunDirectory, verdict: Mapping[str, Any]) -> list[Experiment]:
-        """Take the run of that plan, and return the experiments it leads to."""
+        """Learn steps from the run that `next_baseline` planned, and return the experiments for them."""
 
     @abstractmethod
     def plan(self, experiments: Sequence[Experiment]) -> Plan:
-        """Return the plan of a run that carries these out in order."""
+        """Return the fault plan of a run that carries out these experiments in order."""
 
     @abstractmethod
     def observe(self, experiments: Sequence[Experiment], run: RunDirectory) -> list[Observed]:
-        """Return what that run recorded of each experiment that it began."""
+        """Return what a run recorded about each of its experiments that it began."""
 
     @abstractmethod
     def extent(self, experiments: Sequence[Experiment]) -> str:
         """Return a sentence on what these experiments have struck, and within which bounds."""
 
     def arrange(self, experiments: Sequence[Experiment]) -> None:  # noqa: B027  for subclasses
-        """Move experiments to other tiers, if the results so far call for that."""
+        """Move experiments to an earlier or later stage of the sweep, if the results so far call for that."""
 
     def may_share_a_run(self, one: Experiment, other: Experiment) -> bool:  # noqa: ARG002  for subclasses
         return True
 
     def first_batch(self, experiments: Sequence[Experiment]) -> list[Experiment]:
-        """Return as many of these as one run is to carry out."""
+        """Return as many of these experiments as one run should carry out."""
         return list(experiments[: self.per_run])
 
     def messages(self, experiments: Sequence[Experiment]) -> list[Entry]:  # noqa: ARG002  for subclasses

@@ -43,14 +43,21 @@ if TYPE_CHECKING:
 
 
 class Way(NamedTuple):
-    """An operation with the calls that run before it. `limit` is the surveyed call, if it is at a limit."""
+    """A state in which to sweep an operation: the operation, and the calls that run before it.
+
+    `limit` is set if this is the last call to succeed before a limit, such as taking the last seat. It is
+    that call as it was seen without faults.
+    """
 
     script: Script
     limit: BaselineCall | None = None
 
 
 class Survey:
-    """What the calls of a survey showed. Without any, each operation is swept on a fresh key only."""
+    """What a first run without faults showed: the states to sweep each operation in, and its competitors.
+
+    If that run has no calls, each operation is swept on a fresh key only.
+    """
 
     def __init__(
         self,
@@ -97,7 +104,10 @@ class Survey:
         return list((ways | {self._state(call): Way(call.way, call) for call in self._at_limits()}).values())
 
     def _state(self, call: BaselineCall) -> Script:
-        """Which of the workload's calls were made matters only if they have values."""
+        """Return what identifies the state in which a call began.
+
+        That is the names of the earlier calls, and which samples they were if any of the calls takes a value.
+        """
         has_values = any(map(self._calls.takes_value, (*call.way.before, call.name)))
         return call.way if has_values else replace(call.way, samples=())
 
@@ -116,7 +126,11 @@ class Survey:
         )
 
     def _at_limits(self) -> Iterator[BaselineCall]:
-        """Yield the last call that wrote before an operation, having written twice, got a new result."""
+        """Yield each call that was the last write before a limit was reached, such as taking the last seat.
+
+        A limit shows when an operation that has written at least twice gets a result that it never had
+        before.
+        """
         seen = set()
         for call in self._made:
             own = [earlier for earlier in call.earlier if earlier.name == call.name]
@@ -178,13 +192,16 @@ class Survey:
     # Rivals, and what runs afterwards
 
     def rivals_of(self, name: str) -> tuple[str, ...]:
-        """Return the operations that race with one."""
+        """Return the operations that are run concurrently with the operation `name`, to look for races."""
         if name in self._declared:
             return self._declared[name].rivals
         return tuple(other for other in self._calls.on_same_key(name) if self._calls.may_overlap(name, other))
 
     def rivals_on_other_keys(self, name: str) -> tuple[str, ...]:
-        """Return those that also get a key of their own. Keys may share data, such as a counter."""
+        """Return the operations that also race with `name` from another key.
+
+        Different keys may share data, such as a counter.
+        """
         if not self._calls.has_several_keys(name):
             return ()
         writing = (

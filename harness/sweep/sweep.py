@@ -44,7 +44,7 @@ MAX_TRIES_FOR_ANOTHER_WORKER = 6
 
 @dataclass(frozen=True, kw_only=True)
 class PlannedCase(RealCase):
-    """A case whose plan is given."""
+    """A case of a sweep, whose fault plan is given instead of being generated."""
 
     given: Plan
     rate: float | None = None
@@ -115,7 +115,10 @@ class Sweep:
         return {experiment for batch in (*self._running.values(), *self._queued) for experiment in batch}
 
     def _to_confirm(self) -> list[Experiment]:
-        """Return a broken experiment whose finding no experiment has shown alone, or is about to."""
+        """Return a failed experiment that should run again alone, to confirm its finding.
+
+        The list is empty if each finding has been shown, or is about to be tried, by an experiment alone.
+        """
         busy = self._busy()
         experiments = self.grid.experiments
         confirmed = {
@@ -148,7 +151,11 @@ class Sweep:
         by_fault = Counter((experiment.group, experiment.fault) for experiment in broken)
 
         def staleness(experiment: Experiment) -> tuple[int, ...]:
-            """Its neighbours in the grid mostly break by the same bug, so other bugs are looked for first."""
+            """Return a sort key that puts first the experiment that is most likely to show a new bug.
+
+            One with the same step or fault as a failed experiment mostly fails by the same bug, so it comes
+            later.
+            """
             group = experiment.group
             neighbours = by_step[group, experiment.step] + by_fault[group, experiment.fault]
             tries = experiment.attempts + experiment.misses + len(experiment.workers)
@@ -234,14 +241,17 @@ class Sweep:
             self._narrow_down(begun, found, case_run, verdict)
 
     def _is_decided(self, verdict: Mapping[str, Any]) -> bool:
-        """Return whether a run is decided. A missed step doesn't count: it concerns one experiment only."""
+        """Return whether all checks of a run were decided, and its sanity checks held.
+
+        A fault that missed its step is ignored, since that concerns one experiment only.
+        """
         failed = {sanity_check["gate"] for sanity_check in verdict["gates"] if not sanity_check["held"]}
         return failed <= {self.steps.own_sanity_check} and all(
             check["valid"] != "unknown" for check in verdict["checks"]
         )
 
     def _settle(self, experiment: Experiment, seen: Observed, case_run: CaseRun) -> None:
-        """Conclude on an experiment after which no property was broken."""
+        """Record the result of an experiment that caused no violation, or leave it to be tried again."""
         if not seen.is_reached and self._other_ways.get(experiment) and not experiment.found:
             other, *rest = self._other_ways.pop(experiment)
             self._other_ways[other] = rest
@@ -271,7 +281,7 @@ class Sweep:
             experiment.run = str(case_run.run) if case_run.run else None
 
     def _follow_up(self, second_faults: Sequence[Experiment]) -> None:
-        """Add the steps of a recovery to the grid, unless another fault has led to the same ones."""
+        """Add experiments with a second fault during recovery, unless another fault led to the same."""
         groups: dict[str, dict[tuple[str, str], Experiment]] = defaultdict(dict)
         for experiment in self.grid.experiments:
             groups[experiment.group][experiment.step, experiment.fault] = experiment
@@ -290,7 +300,11 @@ class Sweep:
         case_run: CaseRun,
         verdict: Mapping[str, Any],
     ) -> None:
-        """Conclude what can be from a shared run that was not valid, and plan runs to tell the rest."""
+        """Work out which experiments are to blame for a run of several that was not valid.
+
+        If the checks between the experiments don't tell, the likeliest one is run alone, or the run is split
+        in two.
+        """
         seen_between = {kind for seen in begun.values() for kind in seen.broken}
         were_checked = all(seen.passed or (seen.broken and seen.has_struck) for seen in begun.values())
         is_explained = {violation.kind for violation in found} == seen_between
@@ -341,7 +355,10 @@ def _found_in(case_run: CaseRun, *, is_certain: bool, has_faults: bool = True) -
 
 
 def _note_worker(experiment: Experiment, seen: Observed) -> bool:
-    """Note which worker a passing try has struck. Return whether the experiment needs no other."""
+    """Record which worker the fault hit in a passing try, and return whether the experiment is done.
+
+    It is tried again, a limited number of times, until a second worker was hit.
+    """
     if seen.worker is None:
         return True
     experiment.workers.append(seen.worker)
@@ -357,7 +374,10 @@ def _break(experiment: Experiment, found: list[Found], seen: Observed, *, was_al
 
 
 def _suspect(begun: Mapping[Experiment, Observed], verdict: Mapping[str, Any]) -> Experiment | None:
-    """Guess which experiment to run alone. A wrong guess costs a run, and no more."""
+    """Guess which experiment caused a run's failure, so that it can be run alone.
+
+    A wrong guess only costs one run.
+    """
     *earlier, last = begun
     for experiment, seen in begun.items():
         if seen.is_suspect or not earlier:

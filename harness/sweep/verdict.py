@@ -100,7 +100,7 @@ def verdict_of_sweep(space: RealSpace, sweep: Sweep, progress: Progress) -> dict
 
 
 def tiers_of(sweep: Sweep) -> list[dict[str, Any]]:
-    """Return each tier that has trials, with how many of them have a result."""
+    """Return each stage of a sweep that has trials, with how many of them have a result."""
     tiers = []
     for number, name in enumerate(sweep.steps.tiers, start=1):
         if in_tier := [experiment for experiment in sweep.grid.experiments if experiment.tier == number]:
@@ -146,7 +146,10 @@ def _messages(sweep: Sweep) -> list[dict[str, Any]]:
 
 
 def _shown_result(experiment: Experiment) -> Result:
-    """A trial that has missed its step, and was to be repeated when the sweep ended, is shown as a miss."""
+    """Return the result to show for an experiment.
+
+    One that missed its step, and was still to be repeated when the sweep ended, is shown as not reached.
+    """
     return (
         Result.NOT_REACHED
         if experiment.result is Result.NOT_TRIED and experiment.misses
@@ -233,7 +236,10 @@ def _rows(experiments: Sequence[Experiment]) -> list[dict[str, Any]]:
 
 
 def _cell(experiments: Sequence[Experiment]) -> dict[str, Any]:
-    """A cell has an experiment for each rival, and the result of the worst."""
+    """Return the cell of a sweep's table for one fault at one step.
+
+    The cell has an experiment for each competing operation, and shows the worst of their results.
+    """
     worst = min(experiments, key=lambda experiment: list(Result).index(_shown_result(experiment)))
     return {
         "result": _shown_result(worst).value,

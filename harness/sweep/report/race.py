@@ -47,7 +47,10 @@ class Line(NamedTuple):
 
 @dataclass(frozen=True)
 class Race:
-    """A trial to draw. `titles` has the heading of each column: one if no rival ran meanwhile."""
+    """The events of one trial, to be shown in columns for the operation and for its competitor.
+
+    `titles` has the heading of each column. There is only one if no competing operation ran meanwhile.
+    """
 
     trial: Trial
     record: TrialRecord
@@ -57,7 +60,7 @@ class Race:
     left_out: int = 0
 
     def abridged(self, most: int) -> Race:
-        """Return the race with brief lines. Of more than `most`, those that matter most are kept."""
+        """Return a shorter version of the race, with brief texts and only the `most` important lines."""
         kept = list(range(len(self.lines)))
         if len(kept) > most:
             struck = next((place for place in kept if self.lines[place].note), 0)
@@ -127,7 +130,7 @@ def shorten_step(step: str, longest: int) -> str:
 
 
 def _worth_showing(record: TrialRecord) -> Iterator[Message]:
-    """Leave out polls, and what was run afterwards to look at the result."""
+    """Yield the messages of a trial, except for polls and those that only inspect the result afterwards."""
     follows_a_key = any(message.names_key for message in record.messages)
     workers = unasked_roles(record.messages)
     for message in (*record.messages, *(exchange for exchange in record.others if exchange.fault)):
@@ -145,7 +148,11 @@ def _label(message: Message) -> str:
 
 
 def _weight(message: Message, shown: Sequence[Message]) -> int:
-    """The struck request and the calls matter most, then all that uses the same data, then other writes."""
+    """Return how important a message is in the picture of a race.
+
+    The request that the fault hit and the clients' calls matter most, then all that uses the same data, and
+    then other writes.
+    """
     struck = [exchange for exchange in shown if exchange.fault]
     if message.asker == CLIENTS or any(exchange.kind == message.kind for exchange in struck):
         return 3 + bool(message.fault)

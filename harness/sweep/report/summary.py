@@ -87,7 +87,7 @@ def brief_heading(heading: str) -> str:
 
 
 def _groups(verdict: Mapping[str, Any]) -> list[tuple[str, list[Mapping[str, Any]]]]:
-    """Return the rows under each heading, which names the rivals that were tried."""
+    """Return the rows of a sweep's table by heading. A heading names the competing operations tried."""
     groups = []
     places = tuple(RIVAL_PLACES.values())  # each of those is also tried in the usual place
     for name, grouped in groupby(verdict["grid"], key=lambda row: str(row["group"])):
@@ -111,7 +111,7 @@ def _is_folded(row: Mapping[str, Any]) -> bool:
 
 
 def _folded(rows: Sequence[Mapping[str, Any]]) -> str:
-    """Count rows that have nothing to show."""
+    """Return a summary, such as "3 steps all ok", of the table's rows that are not shown one by one."""
     results = [{cell["result"] for cell in row["cells"].values()} for row in rows]
     counts = {"all ok": results.count({"ok"}), "not tried yet": results.count({"not tried"})}
     counts["ok so far"] = len(rows) - sum(counts.values())
@@ -119,7 +119,10 @@ def _folded(rows: Sequence[Mapping[str, Any]]) -> str:
 
 
 def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
-    """Return the rows that need a look. The others are counted under each heading, and are on the page."""
+    """Return the lines of a sweep's table of results, with only the rows that need attention.
+
+    The other rows are counted under each heading, and are listed on the HTML page.
+    """
     shown = [row for row in verdict["grid"] if not _is_folded(row)]
     faults = list(verdict["faults"])
     parts = [fault.rpartition("-") for fault in faults]
@@ -158,7 +161,10 @@ def _grid(verdict: Mapping[str, Any], width: int) -> list[str]:
 
 
 def _not_struck(messages: Sequence[Mapping[str, Any]], width: int) -> list[str]:
-    """Count the kinds of message that have no trial. Those that withhold the pass are named in a remark."""
+    """Return lines that count the kinds of message at which no fault was tried, by reason.
+
+    Those that prevent a pass are left out, since a remark names them.
+    """
     groups = [group for group in messages if group["status"] not in ("struck", "not-struck")]
     lines = [
         line

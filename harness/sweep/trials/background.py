@@ -37,7 +37,7 @@ FIRST_FILLER, FILLER_THREAD = 100_001, 1
 
 
 class Quiet:
-    """Knows when a cluster says no more than it does at rest."""
+    """Detects when a cluster's background work is over, so that it sends only what it does when idle."""
 
     def __init__(self, stage: Stage, traffic: Traffic, log: TrialLog) -> None:
         self._stage = stage
@@ -67,7 +67,10 @@ class Quiet:
             self._seconds = min(max(two_polls, MIN_QUIET_SECONDS), REST_SECONDS)
 
     def wait(self, messages: Sequence[Message], since: int = 0) -> None:
-        """Wait until a growing list has got only polls for a while, and has no open request sent `since`."""
+        """Wait until the growing list `messages` has got nothing but routine polls for a while.
+
+        Each other request that was sent from the time `since` on must also have its reply.
+        """
         polling = self._polling
         stage = self._stage
         began = self._stage.now()
@@ -85,7 +88,10 @@ class Quiet:
 
 
 def _may_stay_open(message: Message) -> bool:
-    """A struck message may never be answered, and our clients may wait for one."""
+    """Return whether a request may stay unanswered although the cluster's work is over.
+
+    A message that a fault hit may never be answered, and our clients may be waiting for such a message.
+    """
     return message.fault is not None or message.asker == CLIENTS
 
 

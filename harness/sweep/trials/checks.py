@@ -50,9 +50,10 @@ class TrialChecks:
         self.has_rehearsed = False
 
     def check(self, record: TrialRecord, own_key: Any) -> bool:
-        """Note in a trial's record what holds after it, and return whether the next trial could be judged.
+        """Check the history after a trial, and store the result in the trial's record.
 
-        It could unless a violation would be seen again. `own_key` is a key that no other trial uses, or None.
+        Returns whether the next trial could still be judged, which it can't if the same violation would be
+        seen again. `own_key` is a key that no other trial uses, or None.
         """
         rehearsal, is_complete = self._rehearse()
         results = self._results(rehearsal)

@@ -49,7 +49,7 @@ class Connection:
 
     @property
     def unread(self) -> UnreadLink | None:
-        """Its link, if the client has said something that can't be read."""
+        """The connection's roles and apparent protocol, if the client sent bytes that can't be parsed."""
         if not self._reader.unreadable or self.last_sent is None:
             return None
         return UnreadLink(self.link.asker, self.link.asked, self._reader.unreadable)

@@ -58,7 +58,10 @@ MAX_RESULT_CHARACTERS = 200
 
 
 class TrialDriver:
-    """The trials of a run. Make it before the cluster opens: every message waits for it."""
+    """Runs the trials of a sweep that share one cluster.
+
+    Create it before the cluster starts, since every message between the nodes waits for it.
+    """
 
     def __init__(self, prepared: Prepared, cluster: ProcessCluster) -> None:
         self.faults: list[FaultRecord] = []
@@ -110,7 +113,7 @@ class TrialDriver:
         write_trials(directory, self._log)
 
     def _set_the_stage(self, phases: Phases, workload: Workload) -> tuple[Stage, Jobs | None]:
-        """Return the stage, and what follows the jobs if the workload has any."""
+        """Return the `Stage` on which trials run, and a tracker of the workload's jobs, if it has any."""
         spec = self._prepared.spec
         cluster = self._cluster
         traffic = self._traffic
@@ -212,7 +215,10 @@ class _Trials:
         return stopped if stopped.fault.fault in HOLDS else None
 
     def _is_bypassed(self, stopped: Message, trial: Trial, record: TrialRecord, operation: Ordered) -> bool:
-        """Return whether the operation gets by with another such message, as when this one is a timer's."""
+        """Return whether the operation finished with another message like the held one, which it didn't need.
+
+        That happens when the held message came from a timer.
+        """
         if stopped.names_key or operation.done:
             return False
         elapsed = (self._stage.now() - record.began) / SECOND
@@ -228,7 +234,7 @@ class _Trials:
     # Step 3
 
     def _race(self, trial: Trial, record: TrialRecord, operation: Ordered, held: Stopped) -> None:
-        """Hold a message while the rival runs to its end, or until it waits for the held operation."""
+        """Hold an operation's message while a competing operation runs until it ends or is blocked."""
         stage = self._stage
         traffic = self._traffic
         stage.stall(held.fault.seconds)
@@ -258,7 +264,10 @@ class _Trials:
             record.unjudged = f"the rival {trial.rival.f} never reached the system"
 
     def _start_rival(self, call: TrialCall, trial: Trial, record: TrialRecord, held: Message) -> Ordered:
-        """Run the rival until it ends or is overdue, and again as the trial allows. Return its last call."""
+        """Run the competing operation until it ends or is overdue, repeating it if the trial allows.
+
+        Returns its last call.
+        """
         repeats = trial.repeats if call.f == trial.operation.f else 0
         while True:
             rival = self._stage.begin(call, self._rival_thread)
@@ -322,7 +331,10 @@ class _Trials:
     # Step 6
 
     def _await_second_fault(self, trial: Trial, record: TrialRecord, *, is_last: bool) -> None:
-        """Give the recovery time to show its steps, and to reach those at which a fault waits."""
+        """Wait while the system recovers from a trial's first fault, so that its messages are recorded.
+
+        If the trial has a second fault, wait until the message for that has come.
+        """
         if all(fault.fault in HOLDS for fault in trial.faults):
             return
         stage = self._stage

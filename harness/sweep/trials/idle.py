@@ -23,7 +23,11 @@ class Polling:
             self._shapes[message.kind].add(message.shape)
 
     def is_usual(self, message: Message) -> bool:
-        """Return whether a message names no key, and came at rest with such a reply or has none yet."""
+        """Return whether a message looks like a routine poll of the idle cluster.
+
+        It must name no key, and the idle cluster must have sent the same request. Its reply, if it has one
+        yet, must be of a kind that came then too.
+        """
         if message.names_key or message.kind not in self._shapes:
             return False
         return message.answered is None or message.shape in self._shapes[message.kind]

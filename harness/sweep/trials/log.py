@@ -57,25 +57,31 @@ class Message(Struct, kw_only=True, omit_defaults=True):
 
     @property
     def selectors(self) -> list[Mark | None]:
-        """Each `only` of a point that counts it. A point without one counts no message of another trial."""
+        """The values of `MessagePoint.only` with which a fault's target matches this message.
+
+        They are the message's marks, and None unless the message belongs to another trial.
+        """
         if NAMES_OTHER_KEY in self.marks:
             return list(self.marks)
         return [None, *self.marks]
 
     @property
     def kind(self) -> MessagePoint:
-        """Its roles and its label."""
+        """The kind of the request: the roles of its sender and its receiver, and its label."""
         return MessagePoint(self.asker, self.asked, self.label)
 
     def counts_for(self, point: MessagePoint) -> bool:
-        """Return whether it has the mark and the shape that a point with its roles and label asks for."""
+        """Return whether the message has the mark and the shape of reply that a fault's target asks for.
+
+        The caller compares the roles and the label.
+        """
         if point.unlike is not None and (self.answered is None or self.shape in point.unlike):
             return False
         return point.only in self.selectors
 
 
 class UnreadLink(Struct, frozen=True):
-    """Roles that spoke something for which there are no labels, such as "TLS"."""
+    """Two roles that spoke a protocol which the sweep can't parse, such as "TLS"."""
 
     asker: str
     asked: str
@@ -83,7 +89,7 @@ class UnreadLink(Struct, frozen=True):
 
 
 class RoleLink(Struct, kw_only=True, omit_defaults=True):
-    """All that one role said to another in a run, counted before anything is told apart."""
+    """The totals of all traffic from one role to another in a run, whichever trial it belongs to."""
 
     asker: str
     asked: str
@@ -99,7 +105,7 @@ class RoleLink(Struct, kw_only=True, omit_defaults=True):
 
 
 class TrialRecord(Struct, kw_only=True, omit_defaults=True):
-    """One trial, from the start of its operation."""
+    """What was recorded of one trial of a sweep, from the start of its operation."""
 
     began: int
     completed: int = 0

@@ -44,7 +44,10 @@ _SMALL_NUMBER = re.compile(rb"(?<![\w.])(?<!\d[:-])\d{1,9}(?![\w.]|[:-]\d)")
 
 
 class Marker:
-    """Marks the messages of one cluster. What it remembers of their values stays in memory."""
+    """Marks each message of a cluster with the evidence that the current trial's operation caused it.
+
+    The values that it remembers for that are kept only in memory.
+    """
 
     def __init__(self) -> None:
         self._trial: int | None = None
@@ -58,7 +61,7 @@ class Marker:
         """Those first seen in the present trial. Its operation may send one request twice."""
 
     def work_for(self, trial: int | None) -> None:
-        """Begin anew, for a trial or for none."""
+        """Start marking messages for this trial, or for no trial if it is None."""
         self._trial = trial
         self._taking_part = set()
         self._given = set()
@@ -82,7 +85,10 @@ class Marker:
             self._taking_part |= {message.node, server}
 
     def mark_reply(self, message: Message, reply: Reply, owner: int | None) -> None:
-        """Mark a message by its reply. `owner` is the trial that the two name."""
+        """Add the marks that a message earns by its reply, such as that the reply names the trial's key.
+
+        `owner` is the trial whose key the request and the reply name.
+        """
         if NAMES_OTHER_KEY in message.marks or owner not in (None, self._trial):
             return
         if owner is not None and not message.names_key:

@@ -23,7 +23,10 @@ _NUMBER = re.compile(rb"\d{%d,}" % MIN_KEY_DIGITS)
 
 
 class Owners:
-    """The trial, by its number, of each key and ID. They stay in memory."""
+    """Knows which trial, by its number, each key and ID in a message belongs to.
+
+    The keys and IDs are kept only in memory.
+    """
 
     def __init__(self) -> None:
         self._of_key: dict[bytes, int] = {}
@@ -38,9 +41,10 @@ class Owners:
                 self._of_id |= {name: trial for name, owner in self._of_id.items() if owner == earlier}
 
     def owner_of(self, values: bytes, beside: int | None = None) -> int | None:
-        """Return the latest trial that the values name, or else `beside`. That gets their new IDs.
+        """Return the latest trial whose key or ID appears in a message's `values`, or else `beside`.
 
-        `beside` is the owner of what they came with: their request, or their transaction.
+        IDs that are new are assigned to that trial. `beside` is the trial of the request or the transaction
+        that the values came with.
         """
         ids = [name.replace(b"-", b"") for name in _ID.findall(values)]
         numbers = _NUMBER.findall(_ID.sub(b" ", values))  # the digits in an ID are no key

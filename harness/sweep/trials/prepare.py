@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def fit_for_trials(spec: RunSpec, resolved: Resolved) -> RunSpec:
-    """Return a run with the clients and the patience that its trials need.
+    """Return a run's specification with as many clients and as long a timeout as its trials need.
 
     Raises:
         UsageError: it can't have trials, or one names a role or an operation that it does not have.

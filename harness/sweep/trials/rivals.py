@@ -20,7 +20,7 @@ REPEATS_WHEN_BLOCKED = 3
 
 
 def is_blocked(messages: Sequence[Message], now: int, *, on_one_node: bool = False) -> bool:
-    """Return whether the rival waits for a database, or asks it the same again and again.
+    """Return whether the competing operation is blocked: it waits for a database, or keeps polling it.
 
     On the node of the held operation it may also wait for a mutex or a thread, and then sends nothing.
     """
@@ -47,5 +47,5 @@ def is_blocked(messages: Sequence[Message], now: int, *, on_one_node: bool = Fal
 
 
 def has_work(message: Message) -> bool:
-    """Return whether a message is more than a poll that came back empty."""
+    """Return whether a message names the trial's key or got a reply with data, unlike an empty poll."""
     return message.names_key or REPLY_HAS_DATA in message.marks

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass
 class Ordered:
-    """An operation that was ordered, with its completion once it has ended."""
+    """An operation that a trial has asked a client to run, with its completion once it has ended."""
 
     call: TrialCall
     done: Completion | None = None

@@ -35,7 +35,10 @@ FIRST_WORD_SECONDS = 15.0
 
 
 class Stage:
-    """A tapped cluster with its clients. `faults` records each strike; the nemesis records kills."""
+    """The cluster and the clients on which trials run, with every message between the nodes intercepted.
+
+    `faults` records each fault at a message. The nemesis records kills.
+    """
 
     def __init__(self, phases: Phases, cluster: ProcessCluster, traffic: Traffic, script: Script) -> None:
         self.faults: list[FaultRecord] = []
@@ -74,7 +77,10 @@ class Stage:
         return self.finish(self.begin(call, thread))
 
     def wait(self, is_over: Callable[[], object], seconds: float) -> bool:
-        """Wait for a condition, and return whether it came. Messages that are to be lost meanwhile are."""
+        """Wait for a condition, and return whether it came.
+
+        Meanwhile, any message that a fault is to drop is dropped.
+        """
         deadline = self.now() + round(seconds * SECOND)
         while True:
             self._run_until(lambda: self._doomed() is not None or is_over(), deadline)

@@ -113,7 +113,7 @@ class Traffic:
             connection.last_sent = connection.last_sent and 0
 
     def prepare(self, number: int, trial: Trial) -> None:
-        """Let a trial own its keys, and what our clients send."""
+        """Assign a trial's keys, and all that our clients send from now on, to that trial."""
         self._number = self._calling = number
         self._key = trial.operation.key
         self._marker.work_for(number)
@@ -135,14 +135,14 @@ class Traffic:
         self._occurrences = 0
 
     def turn_to(self, side: Side) -> None:
-        """Say whose messages come from now on."""
+        """Attribute the messages from now on to the trial's operation, to its competitor, or to either."""
         self._side = side
 
     def disarm(self) -> None:
         self._armed.clear()
 
     def end(self) -> None:
-        """Record the messages in no trial."""
+        """End the current trial, so that further messages are recorded outside of any trial."""
         for connection in self._connections.values():
             if connection.last_sent is not None and self._now() - connection.last_sent > UNFINISHED_NS:
                 self._give_up_waiting(connection)
@@ -153,7 +153,10 @@ class Traffic:
         self._marker.work_for(None)
 
     def hand_over_to_drain(self) -> None:
-        """Go on recording in the present trial, but strike no more, and let it own no further call."""
+        """Prepare for the workload's final operations: inject no more faults, and give the trial no calls.
+
+        Messages are still recorded with the current trial.
+        """
         self._calling = None
         self._armed = []
 
@@ -270,7 +273,10 @@ class Traffic:
         return re.sub(rf"(^\w+ |[:/]){re.escape(self._key)}(?=[:/;]|$)", r"\1?", name)
 
     def _file(self, opened: OpenRequest, connection: Connection) -> None:
-        """Record a message. One that waits, as a blocking pop does, moves to where it is answered."""
+        """Record a message with the current trial, or outside of any trial if there is none.
+
+        A request that waits, as a blocking pop does, is moved to the trial in which it is answered.
+        """
         message = opened.message
         record = self._record
         place = self._log.between
@@ -291,7 +297,10 @@ class Traffic:
         place.append(message)
 
     def _side_of(self, connection: Connection) -> Side:
-        """While both sides run, a node or a connection that only one of them has used is still that one's."""
+        """Return whether a connection's message belongs to the trial's operation or to its competitor.
+
+        While both run, a node or a connection that only one of them has used still counts as that one's.
+        """
         for place in (connection.client, connection):
             sides = self._sides_of.setdefault(place, set())
             if self._side != "either":
@@ -301,7 +310,7 @@ class Traffic:
         return self._side
 
     def _fault_at(self, opened: OpenRequest, *, by_reply: bool) -> MessageFault | None:
-        """Count a message, and return the next fault if this is its point."""
+        """Count a message, and return the trial's next fault if this is the message that it waits for."""
         if not self._armed or self._stopped is not None or opened.is_counted or opened.message.fault:
             return None
         point = self._armed[0].at

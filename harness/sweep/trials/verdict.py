@@ -46,7 +46,10 @@ def gates_for_trials(gates: Sequence[SanityCheck], plan: Plan, directory: RunDir
 
 
 def context_of_trials(plan: Plan, directory: RunDirectory) -> dict[str, Any]:
-    """Return the `trial` of a verdict's context, as planned and as recorded, if only one had a fault."""
+    """Return a verdict's `trial` context: the plan and the record of the one trial whose fault was injected.
+
+    The result is empty unless there is exactly one such trial.
+    """
     assert plan.trials
     trials = zip(plan.trials, read_trials(directory).trials, strict=False)
     struck = [(trial, record) for trial, record in trials if record.struck]

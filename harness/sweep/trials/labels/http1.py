@@ -39,12 +39,19 @@ class _Response:
 
     @property
     def has_telling_body(self) -> bool:
-        """Whether its first piece has come, if only the end of the connection ends it. That has no write."""
+        """Whether part of the body has come, in a response that only the end of the connection ends.
+
+        Such a response states neither a length nor a transfer encoding.
+        """
         names = {name for name, _ in self.head.headers}
         return bool(self.body) and names.isdisjoint((b"content-length", b"transfer-encoding"))
 
     def reply(self, *, is_whole: bool) -> Reply:
-        """The body may be still to come, so its stated length tells if it is more than `[]` or `null`."""
+        """Return the response as a `Reply`.
+
+        The body may be still to come, so its stated length decides whether it has more data than `[]` or
+        `null`.
+        """
         headers = dict(self.head.headers)
         is_empty = b"content-length" in headers and int(headers[b"content-length"]) <= LONGEST_EMPTY_BODY
         return Reply(
