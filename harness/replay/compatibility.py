@@ -79,19 +79,19 @@ def addressed(case: RunSpec) -> Iterator[Addressed]:
 def compare(case: RunSpec, resolved: Resolved, occurred: tuple[str, ...]) -> Mismatch:
     """Return the effects at which a case aims faults or delays, but which its run did not have, each once."""
     missing = {
-        each.effect: each
-        for each in addressed(case)
-        if each.effect not in occurred and each.effect not in WORDLESS and not is_coarse(each.effect)
+        named.effect: named
+        for named in addressed(case)
+        if named.effect not in occurred and named.effect not in WORDLESS and not is_coarse(named.effect)
     }
     if not missing:
         return Mismatch((), ())
-    if any(issubclass(each, External) for each in resolved.classes.values()):
+    if any(issubclass(node_class, External) for node_class in resolved.classes.values()):
         # The source of a library or program can't be searched.
         return Mismatch((), tuple(missing.values()))
     known = literals(resolved.system).union(*map(literals, resolved.classes.values()))
     return Mismatch(
-        tuple(each for each in missing.values() if each.word not in known),
-        tuple(each for each in missing.values() if each.word in known),
+        tuple(named for named in missing.values() if named.word not in known),
+        tuple(named for named in missing.values() if named.word in known),
     )
 
 
@@ -101,7 +101,7 @@ def literals(found: type) -> frozenset[str]:
     These are the string literals, and the names of functions without their prefix, such as `vote` for
     `on_vote`. They are taken from the loaded modules of the class, of its bases, and of their packages.
     """
-    own = {each.__module__ for each in found.__mro__} - {"builtins", "abc"}
+    own = {base.__module__ for base in found.__mro__} - {"builtins", "abc"}
     packages = {name.rpartition(".")[0] for name in own if "." in name}
     modules = {name for name in sys.modules if name in own or name.rpartition(".")[0] in packages}
     texts: set[str] = set()

@@ -122,7 +122,7 @@ def pretty(document: Any, indent: int = 0, name: str = "") -> str:
     holds_listed = isinstance(document, dict) and any(map(document.get, LISTED))
     fits = indent > 0 and indent + len(name) + len(flat) <= MAX_LINE_CHARS and not holds_listed
     if name in LISTED and isinstance(document, list | tuple) and document:
-        lines = [f"{margin}{json.dumps(each, ensure_ascii=False)}" for each in document]
+        lines = [f"{margin}{json.dumps(item, ensure_ascii=False)}" for item in document]
     elif not isinstance(document, dict | list | tuple) or not document or fits:
         return flat
     elif isinstance(document, dict):
@@ -130,6 +130,6 @@ def pretty(document: Any, indent: int = 0, name: str = "") -> str:
             f"{margin}{json.dumps(key)}: {pretty(value, indent + 1, key)}" for key, value in document.items()
         ]
     else:
-        lines = [f"{margin}{pretty(each, indent + 1)}" for each in document]
+        lines = [f"{margin}{pretty(item, indent + 1)}" for item in document]
     opening, closing = "{}" if isinstance(document, dict) else "[]"
     return f"{opening}\n" + ",\n".join(lines) + f"\n{' ' * indent}{closing}"

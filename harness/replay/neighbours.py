@@ -71,7 +71,9 @@ def near(case: RunSpec, number: int) -> RunSpec:
     for _ in range(random.randint(1, MAX_CHANGES)):
         variation = around.varied(variation, random)
     case = around.case(variation)
-    return with_faults(case, [each for each in case.plan.faults if random.random() >= DROP_FAULT_PROBABILITY])
+    return with_faults(
+        case, [fault for fault in case.plan.faults if random.random() >= DROP_FAULT_PROBABILITY]
+    )
 
 
 class Variation(NamedTuple):
@@ -97,14 +99,21 @@ class Neighbourhood:
     def __init__(self, case: RunSpec) -> None:
         self._case = case.with_all_steps()
         faults = case.plan.faults
-        instants = {0, _nanoseconds(case.plan.duration), *(each.at for each in case.operations or ())}
-        instants.update(_nanoseconds(each.instant) for each in faults)
-        instants.update(_end(each) for each in faults if each.when is None)
+        instants = {
+            0,
+            _nanoseconds(case.plan.duration),
+            *(operation.at for operation in case.operations or ()),
+        }
+        instants.update(_nanoseconds(fault.instant) for fault in faults)
+        instants.update(_end(fault) for fault in faults if fault.when is None)
         self._instants = tuple(sorted(instants))
         self._spans = [
-            *((f"{each.id} hits", _nanoseconds(each.lasts)) for each in faults if each.when is not None),
-            *((f"{crash_name(at)} hits", each.lasts) for at, each in enumerate(case.crash_points)),
-            *((f"{override_name(at)} leaves", each.delay or 0) for at, each in enumerate(case.overrides)),
+            *((f"{fault.id} hits", _nanoseconds(fault.lasts)) for fault in faults if fault.when is not None),
+            *((f"{crash_name(at)} hits", point.lasts) for at, point in enumerate(case.crash_points)),
+            *(
+                (f"{override_name(at)} leaves", override.delay or 0)
+                for at, override in enumerate(case.overrides)
+            ),
         ]
         """The first step and the duration of each triggered fault, crash and override."""
         counted = len(self._spans)
@@ -122,31 +131,33 @@ class Neighbourhood:
         moved = dict(zip(self._instants, variation.times, strict=True))
         changes = zip(variation.lengths, variation.shifts, strict=True)
         faults = []
-        for each in case.plan.faults:
-            begins = moved[_nanoseconds(each.instant)]
-            if each.when is None:
-                faults.append(replace(each, at=begins / SECOND, lasts=(moved[_end(each)] - begins) / SECOND))
+        for fault in case.plan.faults:
+            begins = moved[_nanoseconds(fault.instant)]
+            if fault.when is None:
+                faults.append(
+                    replace(fault, at=begins / SECOND, lasts=(moved[_end(fault)] - begins) / SECOND)
+                )
             else:
                 length, shift = next(changes)
-                when = replace(each.when, after=begins / SECOND, skip=max(0, each.when.skip + shift))
-                faults.append(replace(each, when=when, lasts=each.lasts * length))
+                when = replace(fault.when, after=begins / SECOND, skip=max(0, fault.when.skip + shift))
+                faults.append(replace(fault, when=when, lasts=fault.lasts * length))
         points = [
             replace(
-                each,
-                ordinal=max(0, each.ordinal + shift),
-                lasts=round(each.lasts * length),
-                seed=each.seed + variation.seed_offset,
+                point,
+                ordinal=max(0, point.ordinal + shift),
+                lasts=round(point.lasts * length),
+                seed=point.seed + variation.seed_offset,
             )
-            for each, (length, shift) in zip(case.crash_points, changes, strict=False)
+            for point, (length, shift) in zip(case.crash_points, changes, strict=False)
         ]
         overrides = [
             replace(
-                each,
-                message=each.message._replace(ordinal=max(0, each.message.ordinal + shift)),
-                delay=each.delay and round(each.delay * length),
-                copy=each.copy and round(each.copy * length),
+                override,
+                message=override.message._replace(ordinal=max(0, override.message.ordinal + shift)),
+                delay=override.delay and round(override.delay * length),
+                copy=override.copy and round(override.copy * length),
             )
-            for each, (length, shift) in zip(case.overrides, changes, strict=True)
+            for override, (length, shift) in zip(case.overrides, changes, strict=True)
         ]
         duration = moved[_nanoseconds(case.plan.duration)] / SECOND
         return replace(
@@ -154,7 +165,7 @@ class Neighbourhood:
             seed=case.seed + variation.seed_offset,
             environment=replace(case.environment, draws=dict(zip(case.names, variation.seeds, strict=True))),
             operations=case.operations
-            and tuple(replace(each, at=moved[each.at]) for each in case.operations),
+            and tuple(replace(operation, at=moved[operation.at]) for operation in case.operations),
             plan=replace(
                 case.plan,
                 seed=case.plan.seed + variation.seed_offset,
@@ -188,7 +199,7 @@ class Neighbourhood:
 
         Those times lie within the next `length` nanoseconds.
         """
-        kept = [each for each in self._instants if each < moment]
+        kept = [instant for instant in self._instants if instant < moment]
         later = sorted(random.sample(range(moment, moment + length), len(self._instants) - len(kept)))
         return self.recorded._replace(times=(*kept, *later))
 
@@ -196,7 +207,7 @@ class Neighbourhood:
         """Return the variation with a new random seed for one node, or for all nodes."""
         one = random.randrange(len(variation.seeds)) if random.random() < 0.5 else None
         seeds = (
-            random.getrandbits(31) if one in (None, at) else each for at, each in enumerate(variation.seeds)
+            random.getrandbits(31) if one in (None, at) else seed for at, seed in enumerate(variation.seeds)
         )
         return variation._replace(seeds=tuple(seeds))
 
@@ -212,31 +223,32 @@ class Neighbourhood:
             return variation._replace(seed_offset=random.getrandbits(31))
         if way < NEW_PACE_BELOW:
             pace = 2 ** random.gauss(0, PACE_SPREAD)
-            lengths = tuple(each * pace for each in variation.lengths)
-            return self._at(variation._replace(lengths=lengths), (round(each * pace) for each in times))
+            lengths = tuple(length * pace for length in variation.lengths)
+            return self._at(variation._replace(lengths=lengths), (round(time * pace) for time in times))
         if way < MOVED_INSTANTS_BELOW or not variation.shifts:
             cut = random.randrange(len(times))
             by = round(random.choice(MOVE_DIRECTIONS) * 10 ** random.uniform(*MOVE_EXPONENTS))
             last = cut if random.random() < MOVES_ONE_INSTANT else len(times)
-            return self._at(variation, (each + by * (cut <= at <= last) for at, each in enumerate(times)))
+            return self._at(variation, (time + by * (cut <= at <= last) for at, time in enumerate(times)))
         one = random.randrange(len(variation.shifts))
         together = random.random() < CHANGES_ALL_FAULTS
         if way < NEW_LENGTHS_BELOW:
             factor = 2 ** random.gauss(0, LENGTH_SPREAD)
             lengths = tuple(
-                each * factor if together or at == one else each for at, each in enumerate(variation.lengths)
+                length * factor if together or at == one else length
+                for at, length in enumerate(variation.lengths)
             )
             return variation._replace(lengths=lengths)
         by = random.choice(OCCURRENCE_STEPS)
-        shifts = tuple(each + by * (together or at == one) for at, each in enumerate(variation.shifts))
+        shifts = tuple(shift + by * (together or at == one) for at, shift in enumerate(variation.shifts))
         return variation._replace(shifts=shifts)
 
     def _at(self, variation: Variation, times: Iterable[int]) -> Variation:
         """Return the variation with these times, kept in their order and within bounds."""
         latest = MAX_DURATION_FACTOR * self._instants[-1] + SECOND
-        bounded = (min(max(0, each), latest) for each in times)
+        bounded = (min(max(0, time), latest) for time in times)
         return variation._replace(
-            times=tuple(accumulate(bounded, lambda last, each: max(each, last + ORDERING_GAP_NANOSECONDS)))
+            times=tuple(accumulate(bounded, lambda last, time: max(time, last + ORDERING_GAP_NANOSECONDS)))
         )
 
 

@@ -286,8 +286,8 @@ class _Search:
         self._last = _Tried(variation, followed)
         # The best run of each seed stays, and the newest of equals, so that the search keeps moving.
         by_seed: dict[tuple[int, ...], _Tried] = {}
-        for each in sorted([self._last, *self.best], key=lambda each: -each.following.share):
-            by_seed.setdefault(each.variation.seeds, each)
+        for tried in sorted([self._last, *self.best], key=lambda tried: -tried.following.share):
+            by_seed.setdefault(tried.variation.seeds, tried)
         self.best = list(by_seed.values())[:BEST_RUNS_KEPT]
         return None
 

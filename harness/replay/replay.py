@@ -109,8 +109,8 @@ def recorded(case: RunSpec, title: str = "") -> tuple[Replay, SimulatedOutcome]:
         outcome = simulate(case, resolved, trace=True)
     assessment = assess(resolved, outcome)
     assert outcome.trace is not None
-    summary = next((each.summary for each in assessment.violations), NOTHING)
-    failed = tuple(each.checker for each in assessment.checks if each.valid is False)
+    summary = next((violation.summary for violation in assessment.violations), NOTHING)
+    failed = tuple(check.checker for check in assessment.checks if check.valid is False)
     whole = case.with_all_steps()  # a search near the run varies this one
     bugs = f" with {' and '.join(case.bugs)}" if case.bugs else ""
     replayed = Replay(
@@ -138,9 +138,9 @@ def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition
     occurred = effects_of(outcome)
     mismatch = compare(case, resolved, occurred)
     if mismatch.unknown:
-        each = mismatch.unknown[0]
+        first = mismatch.unknown[0]
         raise UsageError(
-            f"{each.by} names `{each.effect}`, which {resolved.system.name} never does; in this run it did "
+            f"{first.by} names `{first.effect}`, which {resolved.system.name} never does; in this run it did "
             f"{', '.join(occurred)}. Find the bug again and shrink it, or remove that entry."
         )
     digest = outcome.trace.digest()
@@ -155,7 +155,7 @@ def repeat(replayed: Replay, *, bugs: Sequence[str] | None = None) -> Repetition
         if new and replayed.effects:
             remarks.append(f"What nodes did only in this run: {', '.join(new)}.")
     remarks += [
-        f"In this run no node did `{each.effect}`, which {each.by} names." for each in mismatch.unused
+        f"In this run no node did `{named.effect}`, which {named.by} names." for named in mismatch.unused
     ]
     return Repetition(case, outcome, assess(resolved, outcome), same, remarks)
 

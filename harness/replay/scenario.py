@@ -84,22 +84,22 @@ def following(
     happened = _happened(case, outcome)
     anywhere = {what: at for firsts in happened.values() for what, at in firsts.items() if NODE not in what}
     times = {}
-    for each in scenario:
-        time = happened.get(each.phase, {}).get(each.what, anywhere.get(each.what))
+    for event in scenario:
+        time = happened.get(event.phase, {}).get(event.what, anywhere.get(event.what))
         if time is not None:
-            times[each] = time
+            times[event] = time
     if scenario:
         share = _in_order(times) / len(scenario)
-        absent = [f'"{each.what}" after {each.phase}' for each in scenario if each not in times]
+        absent = [f'"{event.what}" after {event.phase}' for event in scenario if event not in times]
         # Faults that did not strike in the recorded run are not required.
-        wanted = {each.phase for each in scenario}
+        wanted = {event.phase for event in scenario}
     else:
         occurred = {name for _, name, _ in performed(outcome.trace.entries, outcome.notes)}
-        absent = [f'"{each}"' for each in effects if each not in occurred]
+        absent = [f'"{effect}"' for effect in effects if effect not in occurred]
         share = 1 - len(absent) / max(1, len(effects))
         wanted = set(_strikes(case))
     spared = [name for name in _strikes(case) if name in wanted and name not in happened]
-    missing = [*spared, *(each.replace(OVERRIDDEN, " with an override") for each in absent[:1])]
+    missing = [*spared, *(name.replace(OVERRIDDEN, " with an override") for name in absent[:1])]
     return Following(times, share, missing, struck=not spared)
 
 
@@ -134,7 +134,7 @@ def override_name(number: int) -> str:
 
 
 def _strikes(case: RunSpec) -> list[str]:
-    return [*(each.id for each in case.plan.faults), *map(crash_name, range(len(case.crash_points)))]
+    return [*(fault.id for fault in case.plan.faults), *map(crash_name, range(len(case.crash_points)))]
 
 
 def _happened(case: RunSpec, outcome: SimulatedOutcome) -> dict[str, dict[str, int]]:
@@ -154,7 +154,7 @@ def _happened(case: RunSpec, outcome: SimulatedOutcome) -> dict[str, dict[str, i
     phases = {name: {what: at} if what else {} for at, name, what in edges}
     starts = [at for at, _, _ in edges]
     counts: Counter[tuple[str, str]] = Counter()
-    for time, what in sorted([*_of_nodes(case, outcome), *_of_clients(outcome)], key=lambda each: each[0]):
+    for time, what in sorted([*_of_nodes(case, outcome), *_of_clients(outcome)], key=lambda timed: timed[0]):
         # A fault's trigger happens at the same instant as the fault, and belongs to the previous phase.
         phase = edges[max(0, bisect_right(starts, time - 1) - 1)][1]
         counts[phase, what] = number = counts[phase, what] + 1
@@ -169,7 +169,7 @@ def _of_nodes(case: RunSpec, outcome: SimulatedOutcome) -> Iterator[tuple[int, s
     For each message whose delay the case sets, also yield when it left and when it arrived.
     """
     assert outcome.trace is not None
-    overridden = {each.message: override_name(number) for number, each in enumerate(case.overrides)}
+    overridden = {override.message: override_name(number) for number, override in enumerate(case.overrides)}
     sent: Counter[tuple[str, str, str]] = Counter()
     under_way: dict[int, str] = {}
     for entry in outcome.trace.entries:

@@ -89,9 +89,9 @@ def _findings_of(replayed: Path, store: Path) -> list[Finding]:
         index.refresh(time_ns())
         found = findings(index, datetime.now(UTC).date())
         if replayed.parent == store / SMALLEST:
-            return [each for each in found if current_id(replayed.stem) in (each.id, *each.also)]
+            return [finding for finding in found if current_id(replayed.stem) in (finding.id, *finding.also)]
         run = "/".join(replayed.relative_to(store).parts[:2])
-        of_run = [each for each in found if any(row["path"] == run for row in runs_of(index, each))]
+        of_run = [finding for finding in found if any(row["path"] == run for row in runs_of(index, finding))]
     if replayed in (store / run, store / run / REPLAY):
         return of_run
     # A shrunk run may have kept only one of the original's violations.
