@@ -37,11 +37,11 @@ def had_time_to_converge(case: RunSpec, resolved: Resolved, outcome: SimulatedOu
     """Return whether the final reads began `settle` seconds after the last update and the last fault."""
     if not issubclass(resolved.workload, Converging):
         return True
-    invoked = [each for each in outcome.lines if each["type"] == "invoke"]
-    first_read = min((each["time"] for each in invoked if each["f"] == FINAL_READ), default=None)
+    invoked = [line for line in outcome.lines if line["type"] == "invoke"]
+    first_read = min((line["time"] for line in invoked if line["f"] == FINAL_READ), default=None)
     if first_read is None:
         return True
-    updates = [each["time"] for each in invoked if each["f"] == resolved.workload.functions[0]]
+    updates = [line["time"] for line in invoked if line["f"] == resolved.workload.functions[0]]
     reach = outcome.reach[-1]
     if reach.silent or reach.impaired:
         return False

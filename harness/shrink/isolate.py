@@ -46,10 +46,10 @@ def with_any_partition(case: RunSpec) -> RunSpec:
 
     The result is never run. It serves to load every fault that the candidates of shrinking may have.
     """
-    if any(each.fault == PARTITION for each in case.plan.faults):
+    if any(fault.fault == PARTITION for fault in case.plan.faults):
         return case
     (partition,) = _with_partition(case, case.names[0], 0).plan.faults
-    taken = {each.id for each in case.plan.faults}
+    taken = {fault.id for fault in case.plan.faults}
     unused_id = next(name for number in count(1) if (name := f"{PARTITION}-{number}") not in taken)
     return with_faults(case, (*case.plan.faults, replace(partition, id=unused_id)))
 
@@ -77,7 +77,9 @@ def one_partition(case: RunSpec, facts: Facts) -> Steps:
     quiet = replace(
         case, environment=EVEN, overrides=(), operation_timeout=round(timeout, 3), operations=evidence
     )
-    times = [each.at / SECOND + CUT_DELAY_SECONDS for each in reversed(evidence[:-1])][:MAX_CUT_TIMES]
+    times = [operation.at / SECOND + CUT_DELAY_SECONDS for operation in reversed(evidence[:-1])][
+        :MAX_CUT_TIMES
+    ]
     cases = (
         _with_partition(quiet, node, at) for at in times if at < case.plan.duration for node in case.names
     )

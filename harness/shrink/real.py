@@ -103,7 +103,7 @@ class PlanShrinker:
             if 2 * failed >= runs:
                 break
             self._passes[repr(smallest)] = TRIES  # it failed by chance, so don't try it again
-        best = max(results, key=lambda each: min(0.5, each.failed / (each.of or 1)))
+        best = max(results, key=lambda result: min(0.5, result.failed / (result.of or 1)))
         if best.of and not best.failed:  # it failed once by chance, which is no reduction
             best = ShrunkPlan(plan, *original, 0, complete=False)
         elif best.plan == plan:
@@ -170,14 +170,14 @@ class PlanShrinker:
     def _candidates(self, plan: Plan) -> Iterator[tuple[Plan, int, int]]:
         """Yield smaller plans, each with how often it may pass and how often in a row it has to fail."""
         for tries in range(1, TRIES + 1):
-            yield from ((each, tries, tries) for each in self._fewer(plan))
+            yield from ((smaller, tries, tries) for smaller in self._fewer(plan))
         # A failure gets rarer as its fault gets shorter, so these have to fail twice.
-        yield from ((each, 1, 2) for each in _milder(plan))
+        yield from ((milder, 1, 2) for milder in _milder(plan))
 
     def _fewer(self, plan: Plan) -> Iterator[Plan]:
         """Yield plans with fewer faults, and with less idle time."""
         rank = {name: number for number, name in enumerate(self.suspects)}
-        faults = sorted(plan.faults, key=lambda each: rank.get(each.id, len(rank)))
+        faults = sorted(plan.faults, key=lambda fault: rank.get(fault.id, len(rank)))
         if not faults:
             return
         if any(_is_unaimed(fault) for fault in faults):
@@ -186,8 +186,8 @@ class PlanShrinker:
                 beside = [fault for fault in _overlapping([point, *faults]) if fault.id != point.id]
                 yield from (compact(plan, [point, *more], self.recovery) for more in ([], beside))
         choices = [faults[:1], [], _overlapping(faults), faults[:2], faults[: (len(faults) + 1) // 2]]
-        choices += [[each] for each in faults[1:]]
-        choices += [[other for other in faults if other is not each] for each in reversed(faults)]
+        choices += [[fault] for fault in faults[1:]]
+        choices += [[other for other in faults if other is not fault] for fault in reversed(faults)]
         for kept in (*choices, faults):
             if kept or not self._outcomes[frozenset()]:  # the load alone is tried once
                 yield compact(plan, kept, self.recovery)
@@ -227,11 +227,11 @@ def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
     """Return a plan with these faults only, which begins soon and idles for `gap` seconds at most."""
     if not kept:
         return Plan(plan.seed, min(plan.duration, WITHOUT_FAULTS), 0.0)
-    if any(each.at is None and _until(each) is None for each in kept):
+    if any(fault.at is None and _until(fault) is None for fault in kept):
         return replace(plan, faults=tuple(kept))  # the time at which a trigger fires is unknown
     moved: list[PlannedFault] = []
     saved = end = 0.0
-    for fault in sorted(kept, key=lambda each: each.instant):
+    for fault in sorted(kept, key=lambda planned: planned.instant):
         saved += max(0.0, fault.instant - saved - end - (gap if moved else LEAD_IN))
         start = round(fault.instant - saved, 3)
         until = _until(fault)
@@ -279,5 +279,7 @@ def _milder(plan: Plan) -> Iterator[Plan]:
                 changed.append(replace(fault, when=replace(fault.when, until=halfway)))
         elif fault.lasts >= 2 * SHORTEST:
             changed.append(replace(fault, lasts=round(fault.lasts / 2, 3)))
-        for each in changed:
-            yield compact(plan, [each if other is fault else other for other in plan.faults], plan.duration)
+        for variant in changed:
+            yield compact(
+                plan, [variant if other is fault else other for other in plan.faults], plan.duration
+            )

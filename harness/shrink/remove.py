@@ -56,16 +56,18 @@ class Facts:
         lines, notes = self.outcome.lines, self.outcome.notes
         positions: set[int] = set()
         end = 0
-        violation = next((each for each in self.assessment.violations if each.kind == self.kind), None)
+        violation = next(
+            (violation for violation in self.assessment.violations if violation.kind == self.kind), None
+        )
         evidence = violation.evidence if violation is not None else {}
-        for each in evidence.get("operations", ()):
-            positions.add(each["invoke"])
-            seen = each["invoke"] if each["complete"] is None else each["complete"]
+        for operation in evidence.get("operations", ()):
+            positions.add(operation["invoke"])
+            seen = operation["invoke"] if operation["complete"] is None else operation["complete"]
             end = max(end, lines[seen]["time"])
-        for each in evidence.get("notes", ()):
-            of_node = notes.get(each.get("node"), ())
-            if isinstance(each.get("line"), int) and each["line"] < len(of_node):
-                end = max(end, of_node[each["line"]].time)
+        for note in evidence.get("notes", ()):
+            of_node = notes.get(note.get("node"), ())
+            if isinstance(note.get("line"), int) and note["line"] < len(of_node):
+                end = max(end, of_node[note["line"]].time)
         return positions, end or self.outcome.ended
 
 
@@ -131,17 +133,19 @@ def evidence(case: RunSpec, facts: Facts) -> Steps:
     positions, _ = facts.evidence()
     lines = facts.outcome.lines
     starts = {(lines[at]["time"], lines[at]["process"] % case.concurrency) for at in positions}
-    proof = [each for each in case.operations if (each.at, each.thread) in starts]
+    proof = [operation for operation in case.operations if (operation.at, operation.thread) in starts]
     # An operation that waited for its thread began later than scheduled, so match by contents too.
     contents = [(lines[at]["f"], lines[at].get("key"), lines[at]["value"]) for at in positions]
     proof += [
-        each for each in case.operations if (each.f, each.key, each.value) in contents and each not in proof
+        operation
+        for operation in case.operations
+        if (operation.f, operation.key, operation.value) in contents and operation not in proof
     ]
-    keys = [each.key for each in proof]
-    same_key = [each for each in case.operations if each.key in keys]
+    keys = [operation.key for operation in proof]
+    same_key = [operation for operation in case.operations if operation.key in keys]
     smaller = [[], proof, same_key] if proof else [[]]
     yield under_seeds(
-        (with_operations(case, each) for each in smaller if len(each) < len(case.operations)), SEEDS
+        (with_operations(case, kept) for kept in smaller if len(kept) < len(case.operations)), SEEDS
     )
 
 
@@ -173,7 +177,7 @@ def nodes(case: RunSpec, _facts: Facts) -> Steps:
     # Try every shape under the case's own seed first, and other seeds only if none fails.
     if (yield [*pairs, *singles]) is not None:
         return
-    yield (reseeded(each, seed) for seed in range(MANY_SEEDS) for each in (*pairs, *singles))
+    yield (reseeded(fewer, seed) for seed in range(MANY_SEEDS) for fewer in (*pairs, *singles))
 
 
 def preemption(case: RunSpec, _facts: Facts) -> Steps:

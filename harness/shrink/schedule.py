@@ -26,7 +26,7 @@ def spell_out(case: RunSpec, facts: Facts) -> Steps:
     recorded = facts.outcome.recorded
     if recorded is None or (case.environment.network == Network() and case.environment.disk == Disk()):
         return
-    usual = [each for each in recorded if not is_even(each)]
+    usual = [override for override in recorded if not is_even(override)]
     environment = Environment(rates=case.environment.rates, boot=case.environment.boot)
     yield [
         replace(case, environment=replace(environment, boot=boot, disk=disk), overrides=tuple(usual))
@@ -48,17 +48,17 @@ def is_even(override: Override) -> bool:
 def round_delays(case: RunSpec, _facts: Facts) -> Steps:
     """Turn delays into losses, remove duplicates, and round delays to whole milliseconds."""
     for number in range(len(case.overrides)):
-        each = case.overrides[number]
+        override = case.overrides[number]
         plainer = []
-        if each.copy is not None:
-            plainer.append(replace(each, copy=None))
-        if each.delay is not None and each.message.destination != DISK:
-            plainer.append(replace(each, delay=None, copy=None))
-        if each.delay is not None:
+        if override.copy is not None:
+            plainer.append(replace(override, copy=None))
+        if override.delay is not None and override.message.destination != DISK:
+            plainer.append(replace(override, delay=None, copy=None))
+        if override.delay is not None:
             plainer += [
-                replace(each, delay=-(-each.delay // unit) * unit)
+                replace(override, delay=-(-override.delay // unit) * unit)
                 for unit in (100 * MILLISECOND, 10 * MILLISECOND, MILLISECOND)
-                if each.delay % unit
+                if override.delay % unit
             ]
         case = yield from first_failing(
             case, [with_item(case, "overrides", number, other) for other in plainer]

@@ -194,7 +194,7 @@ def size_of(case: RunSpec, facts: Facts | None = None) -> Size:
     """
     overrides = len(case.overrides)
     if facts is not None and facts.outcome.recorded is not None:
-        overrides = sum(not is_even(each) for each in facts.outcome.recorded)
+        overrides = sum(not is_even(override) for override in facts.outcome.recorded)
     return Size(len(case.operations or ()), len(incidents(case)), overrides, len(case.members))
 
 
@@ -225,8 +225,8 @@ class _Search:
                 self._accept(found[1])
         self._until_nothing_changes(PASSES)
         self._until_nothing_changes((*PASSES, *TIDYING))
-        for each in SCHEDULE:
-            self._go_through(each)
+        for shrink_pass in SCHEDULE:
+            self._go_through(shrink_pass)
         self._until_nothing_changes((*PASSES, *TIDYING))
         if single_steps.applies(self._resolved, self._facts.kind):
             self._is_tracing = True
@@ -237,13 +237,13 @@ class _Search:
         before = None
         while self.best != before:
             before = self.best
-            for each in passes:
-                self._go_through(each)
+            for shrink_pass in passes:
+                self._go_through(shrink_pass)
 
-    def _go_through(self, each: Pass) -> None:
-        self._say(each.name)
+    def _go_through(self, shrink_pass: Pass) -> None:
+        self._say(shrink_pass.name)
         before = self.best
-        steps = each.steps(self.best, self._facts)
+        steps = shrink_pass.steps(self.best, self._facts)
         with suppress(StopIteration):
             batch = next(steps)
             while True:
@@ -255,7 +255,7 @@ class _Search:
                         break
                     self._been.add(key)
                     self.best = found[1]
-                    self._say(each.name)
+                    self._say(shrink_pass.name)
                 batch = steps.send(None if found is None else found[0])
         if self.best != before:
             self._accept(self.best)

@@ -92,7 +92,7 @@ def _with_fault(case: RunSpec, number: int, fault: PlannedFault) -> RunSpec:
 
 def _plainer(fault: PlannedFault) -> Iterator[PlannedFault]:
     for name in fault.parameters:
-        fewer = {each: value for each, value in fault.parameters.items() if each != name}
+        fewer = {parameter: value for parameter, value in fault.parameters.items() if parameter != name}
         yield replace(fault, parameters=fewer)
     when = fault.when
     if when is not None:
@@ -100,7 +100,7 @@ def _plainer(fault: PlannedFault) -> Iterator[PlannedFault]:
             for skip in (0, when.skip // 2, when.skip - 1):
                 yield replace(fault, when=replace(when, skip=skip))
         for name in when.where:
-            where = {each: value for each, value in when.where.items() if each != name}
+            where = {field: value for field, value in when.where.items() if field != name}
             yield replace(fault, when=replace(when, where=where))
     for lasts in (0.1, fault.lasts / 4, fault.lasts / 2, fault.lasts * 3 / 4):
         shorter = round(lasts, 1) if lasts >= 0.1 else round(lasts, 3)
@@ -151,10 +151,10 @@ def _counting_less(case: RunSpec) -> Iterator[RunSpec]:
     for number, point in enumerate(case.crash_points):
         if point.ordinal:
             yield with_item(case, "crash_points", number, replace(point, ordinal=point.ordinal - 1))
-    for number, each in enumerate(case.overrides):
-        if each.message.ordinal:
-            fewer = each.message._replace(ordinal=each.message.ordinal - 1)
-            yield with_item(case, "overrides", number, replace(each, message=fewer))
+    for number, override in enumerate(case.overrides):
+        if override.message.ordinal:
+            fewer = override.message._replace(ordinal=override.message.ordinal - 1)
+            yield with_item(case, "overrides", number, replace(override, message=fewer))
 
 
 def plain_operations(case: RunSpec, _facts: Facts) -> Steps:
@@ -162,9 +162,9 @@ def plain_operations(case: RunSpec, _facts: Facts) -> Steps:
     plain = plain_values(case)
     if plain != case and (yield [plain]) is not None:
         case = plain
-    for number, each in enumerate(case.operations or ()):
-        if each.f == "cas" and isinstance(each.value, list) and len(each.value) == 2:
-            write = replace(each, f="write", value=each.value[1])
+    for number, operation in enumerate(case.operations or ()):
+        if operation.f == "cas" and isinstance(operation.value, list) and len(operation.value) == 2:
+            write = replace(operation, f="write", value=operation.value[1])
             case = yield from first_failing(case, [with_item(case, "operations", number, write)])
 
 
@@ -172,13 +172,13 @@ def round_times(case: RunSpec, _facts: Facts) -> Steps:
     """Round the times of operations and faults, all at once or one by one."""
     operations = case.operations or ()
     together = [
-        with_operations(_rounded_faults(case, unit), [_rounded(each, unit) for each in operations])
+        with_operations(_rounded_faults(case, unit), [_rounded(operation, unit) for operation in operations])
         for unit in ROUND
     ]
-    if (yield [each for each in together if each != case]) is not None:
+    if (yield [candidate for candidate in together if candidate != case]) is not None:
         return
-    for number, each in enumerate(operations):
-        rounded = [_rounded(each, unit) for unit in ROUND if each.at % unit]
+    for number, operation in enumerate(operations):
+        rounded = [_rounded(operation, unit) for unit in ROUND if operation.at % unit]
         case = yield from first_failing(case, [with_item(case, "operations", number, one) for one in rounded])
 
 
@@ -193,13 +193,13 @@ def _rounded_faults(case: RunSpec, unit: int) -> RunSpec:
         return round(round(seconds * SECOND / unit) * unit / SECOND, 6)
 
     faults = [
-        replace(each, at=rounded(each.at))
-        if each.at is not None
-        else replace(each, when=replace(each.when, after=rounded(each.when.after)))
-        if each.when is not None
-        else each
-        for each in case.plan.faults
+        replace(fault, at=rounded(fault.at))
+        if fault.at is not None
+        else replace(fault, when=replace(fault.when, after=rounded(fault.when.after)))
+        if fault.when is not None
+        else fault
+        for fault in case.plan.faults
     ]
-    latest = max((each.instant for each in faults), default=0.0)
+    latest = max((fault.instant for fault in faults), default=0.0)
     duration = max(rounded(case.plan.duration), case.plan.duration if latest >= case.plan.duration else 0.0)
     return with_faults(replace(case, plan=replace(case.plan, duration=max(duration, 0.001))), faults)

@@ -62,8 +62,8 @@ def single_steps(case: RunSpec, facts: Facts, group: Callable[[Step], object] = 
     def confined(groups: Sequence[object]) -> RunSpec:
         kept = set(groups)
         gone = {step for step in optional if group(step) not in kept}
-        messages = tuple(each for each in taken if isinstance(each, MessageStep) and each not in gone)
-        timers = tuple(each for each in taken if isinstance(each, TimerStep) and each not in gone)
+        messages = tuple(step for step in taken if isinstance(step, MessageStep) and step not in gone)
+        timers = tuple(step for step in taken if isinstance(step, TimerStep) and step not in gone)
         only = steps.Steps(messages if MessageStep in kinds else None, timers if TimerStep in kinds else None)
         return replace(case, steps=only)
 
