@@ -144,6 +144,7 @@ class RealBisection:
         must also have the same cause.
         """
         return any(
-            each.kind == self.wanted.kind and (each.kind != "CRASH" or each.shape == self.wanted.shape)
-            for each in fingerprints("", verdict.get("violations", ()))
+            finding.kind == self.wanted.kind
+            and (finding.kind != "CRASH" or finding.shape == self.wanted.shape)
+            for finding in fingerprints("", verdict.get("violations", ()))
         )

@@ -86,8 +86,8 @@ class Answer:
 
 def likely_suspects(suspects: Suspects) -> tuple[tuple[str, float], ...]:
     """Return the commits that are worth reporting, with their probabilities, the likeliest first."""
-    chances = sorted(zip(suspects.ids, suspects.chances(), strict=True), key=lambda each: -each[1])
-    return tuple(each for each in chances if each[1] >= MIN_REPORTED_PROBABILITY) or tuple(chances[:1])
+    chances = sorted(zip(suspects.ids, suspects.chances(), strict=True), key=lambda pair: -pair[1])
+    return tuple(pair for pair in chances if pair[1] >= MIN_REPORTED_PROBABILITY) or tuple(chances[:1])
 
 
 @dataclass

@@ -43,20 +43,20 @@ class Suspects:
 
     def __init__(self, good: str, commits: Sequence[Commit]) -> None:
         """Take the commits since `good`, parents first."""
-        self.ids = (good, *(each.id for each in commits))
-        places = {each: place for place, each in enumerate(self.ids)}
+        self.ids = (good, *(commit.id for commit in commits))
+        places = {commit_id: place for place, commit_id in enumerate(self.ids)}
         self._contains = [1]
         """By revision, the commits that it contains, as bits."""
-        for place, each in enumerate(commits, start=1):
+        for place, commit in enumerate(commits, start=1):
             self._contains.append(1 | 1 << place)
-            for parent in each.parents:
+            for parent in commit.parents:
                 self._contains[place] |= self._contains[places.get(parent, 0)]
         self._prior = [OLDER_BUG_PRIOR, *((1 - OLDER_BUG_PRIOR) / len(commits) for _ in commits)]
         self._possible = (1 << len(self.ids)) - 1
         self._passed = [0.0] * len(self.ids)
         """By commit: the runs that passed of revisions that contain it."""
         self._failed = 0
-        self.before = (0, *(places.get(each.parents[0], 0) if each.parents else 0 for each in commits))
+        self.before = (0, *(places.get(commit.parents[0], 0) if commit.parents else 0 for commit in commits))
         """The place of the first parent of each."""
 
     def saw(self, place: int, *, fails: bool, by_chance: bool) -> None:
@@ -85,7 +85,7 @@ class Suspects:
             for place in _places(self._possible)
         }
         most = max(logs.values(), default=0.0)
-        weights = {place: self._prior[place] * exp(each - most) for place, each in logs.items()}
+        weights = {place: self._prior[place] * exp(log_chance - most) for place, log_chance in logs.items()}
         total = sum(weights.values()) or 1.0
         return [weights.get(place, 0.0) / total for place in range(len(self.ids))]
 
@@ -100,7 +100,7 @@ class Suspects:
         for place, parent in enumerate(self.before[1:], start=1):
             added = _places(self._contains[place] & ~self._contains[parent])
             has.append(min(1.0, has[parent] + sum(chances[commit] for commit in added)))
-        gain = [_entropy(shows * each) - each * _entropy(shows) for each in has]
+        gain = [_entropy(shows * chance) - chance * _entropy(shows) for chance in has]
         for place in without:
             gain[place] = 0.0
         best = gain.index(max(gain))
@@ -115,4 +115,4 @@ def _places(bits: int) -> Iterator[int]:
 
 
 def _entropy(share: float) -> float:
-    return -sum(each * log(each) for each in (share, 1 - share) if each > 0)
+    return -sum(chance * log(chance) for chance in (share, 1 - share) if chance > 0)

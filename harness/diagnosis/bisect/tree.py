@@ -88,7 +88,7 @@ def other_revisions(case: RunSpec) -> Iterator[tuple[Tree, RunSpec]]:
     with tempfile.TemporaryDirectory(prefix="splitbrain-bisect-") as folder:
         path = Path(folder).resolve() / top.name
         with linked_worktree(top, path) as worktree:
-            imports = (str(_moved(Path(each).resolve(), top, path)) for each in sys.path)
+            imports = (str(_moved(Path(entry).resolve(), top, path)) for entry in sys.path)
             moved = with_references(case, lambda file: str(_moved(Path(file).resolve(), top, path)))
             yield Tree(top, path, worktree.git_dir, tuple(imports)), moved
 
@@ -180,4 +180,6 @@ def commits_between(top: Path, good: str, bad: str) -> Suspects:
             f"There are {len(lines):,} commits between {good} and {bad}, but the limit is {MAX_COMMITS:,}. "
             "Name a newer good revision."
         )
-    return Suspects(first, [Commit(each, tuple(parents)) for each, *parents in map(str.split, lines)])
+    return Suspects(
+        first, [Commit(commit_id, tuple(parents)) for commit_id, *parents in map(str.split, lines)]
+    )

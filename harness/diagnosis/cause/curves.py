@@ -104,9 +104,9 @@ class Curve:
 def never_falling(shares: Sequence[Share]) -> list[float]:
     """Fit a curve that never falls to the measured chances of failure, by pooling adjacent violators."""
     pools: list[tuple[int, int, int]] = []
-    for each in shares:
-        failed = each.failed
-        tried = each.tried
+    for share in shares:
+        failed = share.failed
+        tried = share.tried
         steps = 1
         while pools and pools[-1][0] * tried >= failed * pools[-1][1]:
             before = pools.pop()

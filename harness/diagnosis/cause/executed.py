@@ -181,6 +181,6 @@ class _Recorder:
         """Trace calls such as `send` and `note`, to record which line of the system caused each effect."""
         new = len(getattr(self._node, "effects", ())) - len(self._origins)
         if new > 0:
-            in_step = takewhile(lambda each: each[0].f_globals is not globals(), walk_stack(frame))
+            in_step = takewhile(lambda caller: caller[0].f_globals is not globals(), walk_stack(frame))
             self._origins += [_origin(reversed(list(in_step)))] * new
         return self._outside

@@ -52,18 +52,20 @@ def future(
     """
     random = Random(f"{continuation}/{number}")
     began = {
-        each.id: each.began for each in outcome.records if each.began is not None and each.began < moment
+        record.id: record.began
+        for record in outcome.records
+        if record.began is not None and record.began < moment
     }
 
     def happens() -> bool:
         """Draw whether a fault or an operation that had not begun by `moment` is kept."""
         return continuation == "same" and random.random() < KEEP_PROBABILITY
 
-    faults = [each for each in case.plan.faults if each.id in began or happens()]
-    points = [each for each in case.crash_points if outcome.struck.get(each, moment) < moment or happens()]
+    faults = [fault for fault in case.plan.faults if fault.id in began or happens()]
+    points = [point for point in case.crash_points if outcome.struck.get(point, moment) < moment or happens()]
     operations = list(case.operations or ())
     if continuation == "same":
-        operations = [each for each in operations if each.at < moment or happens()]
+        operations = [operation for operation in operations if operation.at < moment or happens()]
     chosen = with_operations(with_incidents(case, [*faults, *points]), operations)
     length = round(max(case.plan.duration, MIN_FUTURE_SECONDS) * SECOND)
     retimed = _spread_out(chosen, moment, length, random)
@@ -81,7 +83,7 @@ def _spread_out(case: RunSpec, moment: int, length: int, random: Random) -> RunS
 def _with_faults_ended(case: RunSpec, began: Mapping[str, int], moment: int) -> RunSpec:
     """End each fault at `moment` at the latest. `began` says when each one began."""
     so_far = {name: max(moment - since, ORDERING_GAP_NANOSECONDS) / SECOND for name, since in began.items()}
-    shortened = [replace(each, lasts=min(each.lasts, so_far[each.id])) for each in case.plan.faults]
+    shortened = [replace(fault, lasts=min(fault.lasts, so_far[fault.id])) for fault in case.plan.faults]
     return with_faults(case, shortened)
 
 

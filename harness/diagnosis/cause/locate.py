@@ -76,7 +76,7 @@ def locate(case: RunSpec, *, seconds: float = SECONDS) -> Located:
     deadline = process_time() + seconds
     traced = trace_lines(case)
     spectrum = _Search(case, resolve(case)).spectrum(deadline)
-    places = sorted(starmap(Place, spectrum.contrasts().items()), key=lambda each: -each.contrast.excess)
+    places = sorted(starmap(Place, spectrum.contrasts().items()), key=lambda place: -place.contrast.excess)
     return replace(traced, places=places, failing=spectrum.failing, passing=spectrum.passing)
 
 
@@ -111,9 +111,9 @@ class _Search:
     def _up_to_violation(
         self, steps: Sequence[HandledEvent], outcome: SimulatedOutcome, assessment: Assessment
     ) -> list[HandledEvent]:
-        violation = next(each for each in assessment.violations if each.kind == self._kind)
+        violation = next(violation for violation in assessment.violations if violation.kind == self._kind)
         end = None if self._kind == "LIVE" else completed_at(violation, outcome)  # a stall has no end
-        return [each for each in steps if end is None or each.time <= end]
+        return [step for step in steps if end is None or step.time <= end]
 
     def _horizon(self, steps: Sequence[HandledEvent]) -> int | None:
         """Return a virtual time soon after the violation at which runs may stop, if it shows by then."""
@@ -133,13 +133,13 @@ def _neighbours(case: RunSpec) -> Iterator[RunSpec]:
     """
     parts = ((with_incidents, incidents(case)), (with_overrides, case.overrides))
     removals = [
-        (edit, each, at)
-        for edit, each in (*parts, (with_operations, case.operations or ()))
-        for at in range(len(each))
+        (edit, items, at)
+        for edit, items in (*parts, (with_operations, case.operations or ()))
+        for at in range(len(items))
     ]
     Random(0).shuffle(removals)
     for number in count():
         if removals:
-            edit, each, at = removals.pop()
-            yield edit(case, (*each[:at], *each[at + 1 :]))
+            edit, items, at = removals.pop()
+            yield edit(case, (*items[:at], *items[at + 1 :]))
         yield near(case, number)

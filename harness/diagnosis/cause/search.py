@@ -88,7 +88,7 @@ class Cause:
             for continuation, curve in self.curves.items()
             for place, rise in enumerate(curve.rises())
         ]
-        ranked.sort(key=lambda each: (each[0], -each[1].by))
+        ranked.sort(key=lambda pair: (pair[0], -pair[1].by))
         found: dict[tuple[int, int], TurningPoint] = {}
         for _, point in ranked:
             found.setdefault((point.before, point.after), point)
@@ -185,16 +185,16 @@ def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, SimulatedOut
         raise UsageError("it violates no property, so there is nothing to explain.")
     if kind is not None and kind not in assessment.kinds:
         raise UsageError(f"it has no violation {kind!r}, only {', '.join(assessment.kinds)}.")
-    broken = next(each for each in assessment.violations if kind in (None, each.kind))
+    broken = next(violation for violation in assessment.violations if kind in (None, violation.kind))
     if case.operations is None:
         case = spelled_out(case, outcome)
     end = completed_at(broken, outcome)
     candidates = [case] if end is None else [cut_off(case, end + TAIL_NANOSECONDS, patient=False), case]
-    for each in candidates:
-        outcome = simulate(each, resolved, trace=True)
+    for candidate in candidates:
+        outcome = simulate(candidate, resolved, trace=True)
         assessment = assess(resolved, outcome)
         if broken.kind in assessment.kinds:
-            return each, outcome, assessment, broken.kind
+            return candidate, outcome, assessment, broken.kind
     raise UsageError("its violation does not recur when the recorded operations are replayed as a script.")
 
 
@@ -202,11 +202,11 @@ def completed_at(violation: Violation, outcome: SimulatedOutcome) -> int | None:
     """Return the time of a violation's last piece of evidence, or None if it cites none."""
     lines = [
         at
-        for each in violation.evidence.get("operations", ())
-        for at in (each["position"], each.get("complete"))
+        for operation in violation.evidence.get("operations", ())
+        for at in (operation["position"], operation.get("complete"))
         if at is not None
     ]
-    notes = [(each["node"], each["line"]) for each in violation.evidence.get("notes", ())]
+    notes = [(note["node"], note["line"]) for note in violation.evidence.get("notes", ())]
     times = [outcome.lines[at]["time"] for at in lines]
     times += [violation.evidence["time"]] if "word" in violation.evidence else []
     return max([*times, *(outcome.notes[node][line].time for node, line in notes)], default=None)
@@ -215,4 +215,4 @@ def completed_at(violation: Violation, outcome: SimulatedOutcome) -> int | None:
 def step_times(outcome: SimulatedOutcome) -> list[int]:
     """Return when each step of a run with a trace was taken; 0 stands for its beginning."""
     assert outcome.trace is not None
-    return [0, *(each.time for each in outcome.trace.entries if each.kind in STEPS)]
+    return [0, *(entry.time for entry in outcome.trace.entries if entry.kind in STEPS)]

@@ -74,5 +74,5 @@ def _observations(steps: Sequence[HandledEvent]) -> list[tuple[Visit, int]]:
     """
     visits: Counter[Visit] = Counter()
     for path, taken in Counter(step.path for step in steps).items():
-        visits.update({each: taken for each in path if each.kind == LINE or each.result})
+        visits.update({visit: taken for visit in path if visit.kind == LINE or visit.result})
     return [(visit, times) for visit, count in visits.items() for times in STEP_THRESHOLDS if times <= count]
