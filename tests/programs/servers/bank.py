@@ -34,6 +34,6 @@ class Good(Servers):
 
 
 class Bad(Good):
-    """Commits the withdrawal before it makes the deposit."""
+    """Forgets to commit, so a restart loses the transfers."""
 
-    flags = ("split",)
+    flags = ("lazy",)

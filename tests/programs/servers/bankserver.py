@@ -1,9 +1,8 @@
-"""Accounts in SQLite, over HTTP: bankserver.py ADDRESS FOLDER [split]."""
+"""Accounts in SQLite, over HTTP: bankserver.py ADDRESS FOLDER [lazy]."""
 
 import json
 import sqlite3
 import sys
-import time
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
@@ -21,12 +20,10 @@ def add(bank, name, amount):
 
 
 def transfer(bank, move):
-    with db:
-        add(bank, move["from"], -move["amount"])
-        if "split" in flags:
-            db.commit()
-        time.sleep(0.02)  # as if it asked another service
-        add(bank, move["to"], move["amount"])
+    add(bank, move["from"], -move["amount"])
+    add(bank, move["to"], move["amount"])
+    if "lazy" not in flags:
+        db.commit()
 
 
 def balance(bank, name):
