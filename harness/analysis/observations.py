@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING, Any
 
 from splitbrain.checkers.isolation.levels import BANKS
 from splitbrain.checkers.models import is_built_in
-from splitbrain.checkers.unsuccessful import never_succeeded
 from splitbrain.checkers.values import freeze, listed, same, show
 from splitbrain.histories.conventions import is_transaction
 from splitbrain.histories.errors import Caveat, printable
@@ -56,9 +55,27 @@ ECHOES = "If an add returns the counter, and not its own amount, use --rename ad
 EMPTY: tuple[Any, ...] = (None, [], "", {})
 
 
+def remark_on_failed_kinds(history: History) -> str:
+    """Return a remark that names the kinds of operation that never succeeded, or ""."""
+    if history.status.count(OK) == len(history):
+        return ""
+    from splitbrain.checkers.unsuccessful import never_succeeded
+
+    return never_succeeded(history)
+
+
+def remark_on_failed_end(history: History) -> str:
+    """Return a remark if nothing succeeded in the last part of a history, or ""."""
+    if not len(history) or history.status[-1] == OK:
+        return ""
+    from splitbrain.checkers.unsuccessful import no_longer_succeeded
+
+    return no_longer_succeeded(history)
+
+
 def require_observations(valid: CheckResult, history: History, model: Model) -> tuple[CheckResult, list[str]]:
     """Return the verdict on a history without a violation, and remarks about what was not tested."""
-    never = never_succeeded(history)
+    never = remark_on_failed_kinds(history)
     if not history.versions and not any(_observes(history, index) for index in _with_status(history, OK)):
         if len(history) == 1 or (not never and _is_jepsens_counter(history, model)):
             return valid, ["No read was tried, so nothing was observed and this verdict says little."]

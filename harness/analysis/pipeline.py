@@ -12,7 +12,6 @@ from splitbrain.checkers.budget import Budget, BudgetExceeded
 from splitbrain.checkers.models import is_built_in
 from splitbrain.checkers.models.base import WorkloadModel
 from splitbrain.checkers.models.variants import history_for, to_decide
-from splitbrain.checkers.unsuccessful import never_succeeded, no_longer_succeeded
 from splitbrain.histories.errors import TIED, MemoryLimitError, OuterFields
 from splitbrain.histories.history import OK
 
@@ -34,6 +33,8 @@ from .observations import (
     echoed_results,
     error_of_every_write,
     error_of_most,
+    remark_on_failed_end,
+    remark_on_failed_kinds,
     require_observations,
     unjudged_results,
 )
@@ -170,7 +171,7 @@ def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> Chec
     if result.valid is True and not isinstance(model, WorkloadModel):  # those have rules of their own
         result, new_remarks = require_observations(result, history, model)
     elif result.valid is True:
-        new_remarks += filter(None, [never_succeeded(history)])
+        new_remarks += filter(None, [remark_on_failed_kinds(history)])
     if result.valid is True:
         source = hidden_violations.in_any_history if of_run else hidden_violations.in_a_file
         result, _ = reconsider(result, case, source)
@@ -181,7 +182,7 @@ def _decided(case: HistoryToDecide, remarks: list[str], *, of_run: bool) -> Chec
     if result.valid is True:
         new_remarks += unjudged_results(history, to_decide(model)).values()
         new_remarks += echoed_results(history) if is_built_in(type(model)) else []
-        new_remarks += filter(None, [no_longer_succeeded(history)])
+        new_remarks += filter(None, [remark_on_failed_end(history)])
         new_remarks += [] if of_run else error_of_most(history)
     remarks += new_remarks
     return _completed(result, case)
