@@ -155,12 +155,12 @@ class Tested(NamedTuple):
             for option, setting in by_option.items()
             if setting
         ]
-        claims = []
+        clauses = []
         if declared:
-            claims.append(f"was for {', and for '.join(declared)}")
+            clauses.append(f"was for {', and for '.join(declared)}")
         if self.assume:
-            claims.append(f"assumes {' and '.join(self.assume)}")
-        return f"according to {self.source} the test {'; it '.join(claims)}"
+            clauses.append(f"assumes {' and '.join(self.assume)}")
+        return f"according to {self.source} the test {'; it '.join(clauses)}"
 
 
 WITHOUT_CLOCK = Tested(consistency="strong-session-serializable", source="the format", real_time=False)

@@ -330,14 +330,18 @@ def _scanned(
 
 def _with_tested(history: History, file: Path) -> History:
     """Attach the test settings implied by the format or found in the files beside the history."""
-    claim = None
+    declared = None
     if history.format in ("polysi", "dbcop"):
-        claim = WITHOUT_CLOCK
+        declared = WITHOUT_CLOCK
     elif file.name.startswith("history.") and history.tested is None:
         from .jepsen_store import tested
 
-        claim = tested(file, history.functions)
-    return history if claim is None else replace(history, tested=claim, notes=(*history.notes, claim.remark))
+        declared = tested(file, history.functions)
+    return (
+        history
+        if declared is None
+        else replace(history, tested=declared, notes=(*history.notes, declared.remark))
+    )
 
 
 def read_entries(

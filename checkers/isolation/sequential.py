@@ -60,7 +60,7 @@ def check_sequential(
         return CheckResult(
             SEQUENTIAL, "unknown", METHOD, f"The history was not decided: {exceeded} was reached."
         )
-    claim = {
+    semantics = {
         "model": model.name,
         "initial": initial,
         **({"initials": [list(pair) for pair in initials]} if initials else {}),
@@ -70,7 +70,7 @@ def check_sequential(
         "consistency": SEQUENTIAL,
     }
     if order is not None:
-        proof = {"kind": "commit-order", **claim, "order": order}
+        proof = {"kind": "commit-order", **semantics, "order": order}
         return CheckResult(SEQUENTIAL, True, METHOD, f"The history satisfies {SEQUENTIAL}.", (), proof)
     positions = {each.invoke for each in _shrunk(refuted, budget)}
     summary = (
@@ -80,7 +80,7 @@ def check_sequential(
     operations = [described(each) for each in history if each.invoke in positions]
     explanation = ["They include every write of the values that they observe."]
     evidence = {"operations": operations, "edges": [], "circle": [], "explanation": explanation}
-    proof = {"kind": "no-interleaving", **claim, "operations": sorted(positions)}
+    proof = {"kind": "no-interleaving", **semantics, "operations": sorted(positions)}
     reason = f"{summary} That rules out {SEQUENTIAL}."
     return CheckResult(SEQUENTIAL, False, METHOD, reason, (Violation("ISO", summary, evidence),), proof)
 

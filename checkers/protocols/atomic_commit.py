@@ -24,7 +24,7 @@ from typing import TYPE_CHECKING, ClassVar
 
 from splitbrain.systems.properties import Broken, Property, all_of_kind
 
-from .subjects import Claims
+from .subjects import Statements
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -54,7 +54,7 @@ class AtomicCommitment(Property):
 
 
 def _contradictions(run: Run, *kinds_of_votes: str) -> Iterator[Broken]:
-    suspects = Claims(_outcomes(all_of_kind(run.notes, "decided", *kinds_of_votes))).disputed()
+    suspects = Statements(_outcomes(all_of_kind(run.notes, "decided", *kinds_of_votes))).disputed()
     decisions: dict[str, list[NodeNote]] = {}
     for note in suspects.select(run.known("decided"), _transaction):
         decisions.setdefault(note.fields["txn"], []).append(note)

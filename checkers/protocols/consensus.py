@@ -29,7 +29,7 @@ from typing import TYPE_CHECKING, ClassVar
 from splitbrain.systems.properties import Broken, Property
 
 from ..values import freeze, show
-from .subjects import Claims
+from .subjects import Statements
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Iterator
@@ -50,8 +50,8 @@ class Consensus(Property):
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the first contradiction of each decision, in the order of their first notes."""
-        learnt = Claims(map(_claim, run.known("chosen")))
-        proposals = Claims(map(_claim, run.known("proposed")))
+        learnt = Statements(map(_statement, run.known("chosen")))
+        proposals = Statements(map(_statement, run.known("proposed")))
         suspects = learnt.disputed()
         if proposals:
             suspects |= learnt.missing_from(proposals)
@@ -93,7 +93,7 @@ class Consensus(Property):
 
 def _reused_ballots(run: Run) -> Iterator[Broken]:
     """Yield the first ballot of each decision that was used for two values."""
-    issued = Claims((_ballot(note), note.fields["value"]) for note in run.known("issued"))
+    issued = Statements((_ballot(note), note.fields["value"]) for note in run.known("issued"))
     first: dict[Hashable, NodeNote] = {}
     broken = set()
     for note in issued.disputed().select(run.known("issued"), _ballot):
@@ -131,8 +131,8 @@ def _ballot(note: NodeNote) -> Hashable:
     return _decision(note), freeze(note.fields["ballot"])
 
 
-def _claim(note: NodeNote) -> tuple[Hashable, object]:
-    """Return a note's decision and value. The claim names the decision too, since those may share a hash."""
+def _statement(note: NodeNote) -> tuple[Hashable, object]:
+    """Return a note's decision and value. The statement names the decision too, since those may share a hash."""
     decision = _decision(note)
     return decision, (decision, note.fields["value"])
 

@@ -22,7 +22,7 @@ from splitbrain.systems.properties import Broken, Property, of_kind
 from splitbrain.systems.repeated_notes import OMITTED
 
 from ..values import freeze, show
-from .subjects import Claims
+from .subjects import Statements
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -47,7 +47,7 @@ class StateMachineSafety(Property):
         """Yield the first slot that each replica left out, then each slot with two commands."""
         for notes in run.notes.values():
             yield from islice(_gaps(notes), 1)
-        applied = Claims((_slot(note), note.fields["value"]) for note in run.known("applied"))
+        applied = Statements((_slot(note), note.fields["value"]) for note in run.known("applied"))
         first: dict[int, NodeNote] = {}
         for note in applied.disputed().select(run.known("applied"), _slot):
             earlier = first.setdefault(note.fields["slot"], note)

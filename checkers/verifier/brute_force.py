@@ -20,8 +20,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, TypeAlias
 
-from .claim import Task, events_of, registers_of
 from .models import State, take
+from .semantics import Task, events_of, registers_of
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence

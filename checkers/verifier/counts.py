@@ -21,10 +21,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any
 
 from .answer import RejectedError, Verification, plural
-from .claim import Claim, Task, read_claim, refuted_key, task
 from .fields import entries, word
 from .models.containers import WORDS, rank
 from .models.steps import show
+from .semantics import Semantics, Task, read_semantics, refuted_key, task
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -41,7 +41,7 @@ def verify_lost_values(certificate: Mapping[str, Any], history: History, budget:
         RejectedError: the certificate is malformed, or the timeouts may explain the losses.
     """
     which = WORDS[word(certificate, "model", WORDS)][2]
-    claim, tasks = _tasks(certificate, history)
+    semantics, tasks = _tasks(certificate, history)
     taken = {step.found for each in tasks.values() for step in each.steps if step.kind == f"take-{which}"}
     deadlines = {}
     for pair in entries(certificate, "gone"):
@@ -51,7 +51,7 @@ def verify_lost_values(certificate: Mapping[str, Any], history: History, budget:
         insertion = _completed(tasks, pair[0], "put")
         witness = _completed(tasks, pair[1], "take", "look", "empty")
         if insertion.steps[0].left in taken or not _shows_gone(
-            claim, which, list(tasks.values()), insertion, witness
+            semantics, which, list(tasks.values()), insertion, witness
         ):
             raise RejectedError(
                 f"Operation {pair[1]} doesn't show that the value of operation {pair[0]} was lost."
@@ -65,17 +65,19 @@ def verify_lost_values(certificate: Mapping[str, Any], history: History, budget:
         f"{plural(len(deadlines), 'value')} had vanished by position {end}, and"
         f" {plural(timeouts, 'removal')} of unknown outcome had begun"
     )
-    return _refuted(claim, tasks, found, holds=len(deadlines) > timeouts)
+    return _refuted(semantics, tasks, found, holds=len(deadlines) > timeouts)
 
 
-def _shows_gone(claim: Claim, which: str, tasks: Sequence[Task], insertion: Task, witness: Task) -> bool:
+def _shows_gone(
+    semantics: Semantics, which: str, tasks: Sequence[Task], insertion: Task, witness: Task
+) -> bool:
     assert insertion.complete is not None
     step = witness.steps[0]
     if insertion.complete > witness.invoke:
         return False
     if step.kind == "empty":
         return True
-    initial: Any = claim.start([step.register])[0]
+    initial: Any = semantics.start([step.register])[0]
     sources = [each for each in tasks for put in each.steps if put.kind == "put" and put.left == step.found]
     if which == "any" or not sources or step.found in initial[1:]:
         return False
@@ -93,12 +95,12 @@ def verify_bounds(certificate: Mapping[str, Any], history: History, budget: Budg
         RejectedError: the certificate is malformed, or the additions may explain the reads.
     """
     word(certificate, "model", ("counter",))
-    claim, tasks = _tasks(certificate, history)
+    semantics, tasks = _tasks(certificate, history)
     budget.charge(len(tasks))
     later = _completed(tasks, certificate.get("later"), "read")
     began = -1
     ended = -1
-    first = claim.start([later.steps[0].register])[0]
+    first = semantics.start([later.steps[0].register])[0]
     if certificate.get("earlier") is not None:
         earlier = _completed(tasks, certificate["earlier"], "read")
         began = earlier.invoke
@@ -120,13 +122,13 @@ def verify_bounds(certificate: Mapping[str, Any], history: History, budget: Budg
     found = (
         f"the counter went from {first} to {second}, and the additions allow a change of {least} to {most}"
     )
-    return _refuted(claim, tasks, found, holds=not least <= second - first <= most)
+    return _refuted(semantics, tasks, found, holds=not least <= second - first <= most)
 
 
-def _tasks(certificate: Mapping[str, Any], history: History) -> tuple[Claim, dict[int, Task]]:
+def _tasks(certificate: Mapping[str, Any], history: History) -> tuple[Semantics, dict[int, Task]]:
     """Return the operations on the refuted key that may have happened, by position."""
-    claim, operations = refuted_key(read_claim(certificate), certificate, history)
-    return claim, {each.invoke: task(claim, each) for each in operations if not claim.void(each)}
+    semantics, operations = refuted_key(read_semantics(certificate), certificate, history)
+    return semantics, {each.invoke: task(semantics, each) for each in operations if not semantics.void(each)}
 
 
 def _completed(tasks: Mapping[int, Task], position: Any, *kinds: str) -> Task:
@@ -144,9 +146,9 @@ def _completed(tasks: Mapping[int, Task], position: Any, *kinds: str) -> Task:
     return found
 
 
-def _refuted(claim: Claim, tasks: Mapping[int, Task], found: str, *, holds: bool) -> Verification:
+def _refuted(semantics: Semantics, tasks: Mapping[int, Task], found: str, *, holds: bool) -> Verification:
     if not holds:
         raise RejectedError(f"The certificate proves no violation: {found}.")
     return Verification(
-        holds=True, reason=f"The history is not linearizable: {found}. {claim}", checked=len(tasks)
+        holds=True, reason=f"The history is not linearizable: {found}. {semantics}", checked=len(tasks)
     )

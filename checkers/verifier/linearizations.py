@@ -25,10 +25,10 @@ from splitbrain.histories.history import STATUSES, History
 
 from . import lists_in_columns
 from .answer import RejectedError, Verification, plural
-from .claim import Claim, Row, describe, read_claim
 from .fields import entries
 from .models import advance
 from .models.steps import identity, reveal, show
+from .semantics import Row, Semantics, describe, read_semantics
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -47,47 +47,51 @@ def verify_linearizations(certificate: Mapping[str, Any], history: History, budg
         RejectedError: the certificate is malformed, or an order does not hold.
         BudgetExceeded: the history is too large to replay.
     """
-    claim = read_claim(certificate)
+    semantics = read_semantics(certificate)
     orders = _orders(certificate)
     # The fast replay can only confirm, so a mistake in it that rejects costs time and nothing else.
-    if list(orders) != [None] or not lists_in_columns.confirms(claim, history, orders[None][1], budget):
-        _replay_all(claim, history, orders, budget)
+    if list(orders) != [None] or not lists_in_columns.confirms(semantics, history, orders[None][1], budget):
+        _replay_all(semantics, history, orders, budget)
     placed = sum(len(order) for _, order in orders.values())
-    on_keys = f", on {plural(len(orders), 'key')}" if claim.keyed else ""
+    on_keys = f", on {plural(len(orders), 'key')}" if semantics.keyed else ""
     return Verification(
         holds=True,
         reason=f"The history is linearizable: {plural(placed, 'operation')} could be"
-        f" replayed in the certificate's order{on_keys}. {claim}",
+        f" replayed in the certificate's order{on_keys}. {semantics}",
         checked=placed,
     )
 
 
 def _replay_all(
-    claim: Claim, history: History, orders: Mapping[Hashable, tuple[str, list[int]]], budget: Budget
+    semantics: Semantics, history: History, orders: Mapping[Hashable, tuple[str, list[int]]], budget: Budget
 ) -> None:
-    keys = _keys(claim, history)
+    keys = _keys(semantics, history)
     for key, (shown, order) in orders.items():
         if key not in keys:
             raise RejectedError(f"The history has no operation on key {shown}, which the certificate names.")
         _replay(
-            claim.of_key(key), keys[key], order, f"order of key {shown}" if claim.keyed else "order", budget
+            semantics.of_key(key),
+            keys[key],
+            order,
+            f"order of key {shown}" if semantics.keyed else "order",
+            budget,
         )
         if history.versions:
             _respect_versions(history, [keys[key][position] for position in order], budget)
     # Leaving out a whole key would hide its violations, so only keys without a completed operation may lack
     # an order.
     for key, rows in keys.items():
-        missing = next((each for each in rows.values() if claim.completed(each)), None)
+        missing = next((each for each in rows.values() if semantics.completed(each)), None)
         if key not in orders and missing is not None:
             of_key = f"the key of {describe(missing)}, {show(reveal(key))}"
             raise RejectedError(
-                f"The certificate has no order for {of_key if claim.keyed else describe(missing)}."
+                f"The certificate has no order for {of_key if semantics.keyed else describe(missing)}."
             )
 
 
-def _keys(claim: Claim, history: History) -> dict[Hashable, dict[int, Row]]:
+def _keys(semantics: Semantics, history: History) -> dict[Hashable, dict[int, Row]]:
     """Return the operations of each key by position; all under None where keys don't count."""
-    names = [identity(key) if claim.keyed else None for key in history.keys]
+    names = [identity(key) if semantics.keyed else None for key in history.keys]
     keys: dict[Hashable, dict[int, Row]] = {name: {} for name in names} or {None: {}}
     tables = [keys[name] for name in names]
     rows = zip(
@@ -130,13 +134,15 @@ def _orders(certificate: Mapping[str, Any]) -> dict[Hashable, tuple[str, list[in
     return orders
 
 
-def _replay(claim: Claim, rows: Mapping[int, Row], order: Sequence[int], name: str, budget: Budget) -> None:
+def _replay(
+    semantics: Semantics, rows: Mapping[int, Row], order: Sequence[int], name: str, budget: Budget
+) -> None:
     placed = set(order)
     if not placed <= rows.keys():
         position = next(each for each in order if each not in rows)
         raise RejectedError(
             f"The certificate's {name} refers to position {show(position)}, where the history has no "
-            f"operation{' on that key' * claim.keyed}."
+            f"operation{' on that key' * semantics.keyed}."
         )
     if len(placed) < len(order):
         ((twice, _),) = Counter(order).most_common(1)
@@ -146,16 +152,16 @@ def _replay(claim: Claim, rows: Mapping[int, Row], order: Sequence[int], name: s
         )
     for position, row in rows.items():
         if position in placed:
-            if claim.void(row):
+            if semantics.void(row):
                 raise RejectedError(f"The certificate's {name} holds {describe(row)}, which failed.")
-        elif claim.completed(row):
+        elif semantics.completed(row):
             raise RejectedError(f"The certificate's {name} leaves out {describe(row)}, which completed.")
     ordered = [rows[position] for position in order]
-    _respect_real_time(claim, ordered, name)
-    steps = [claim.steps(row) for row in ordered]
+    _respect_real_time(semantics, ordered, name)
+    steps = [semantics.steps(row) for row in ordered]
     registers = dict.fromkeys(step.register for some in steps for step in some)
     numbers = {register: number for number, register in enumerate(registers)}
-    held = list(claim.start(numbers))
+    held = list(semantics.start(numbers))
     for row, some in zip(ordered, steps, strict=True):
         found = [held[numbers[step.register]] for step in some]
         if not advance(some, held, numbers, budget):
@@ -163,7 +169,7 @@ def _replay(claim: Claim, rows: Mapping[int, Row], order: Sequence[int], name: s
             raise RejectedError(f"In the certificate's {name}, {describe(row)} is illegal: it finds {shown}.")
 
 
-def _respect_real_time(claim: Claim, ordered: Sequence[Row], name: str) -> None:
+def _respect_real_time(semantics: Semantics, ordered: Sequence[Row], name: str) -> None:
     """Scan from the back: the earliest return of all later operations must not precede an invocation."""
     earliest: Row | None = None
     for row in reversed(ordered):
@@ -173,7 +179,7 @@ def _respect_real_time(claim: Claim, ordered: Sequence[Row], name: str) -> None:
                 " which had returned when it was invoked."
             )
         # An operation of unknown outcome has no return that others would have to respect.
-        if claim.completed(row) and (earliest is None or row.complete < earliest.complete):
+        if semantics.completed(row) and (earliest is None or row.complete < earliest.complete):
             earliest = row
 
 

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import History
 
     from ..budget import Budget
-    from .claim import Claim
+    from .semantics import Semantics
 
 _NONE = -1
 
@@ -41,7 +41,7 @@ class _Actions(NamedTuple):
     elements: Column
 
 
-def confirms(claim: Claim, history: History, order: Sequence[int], budget: Budget) -> bool:
+def confirms(semantics: Semantics, history: History, order: Sequence[int], budget: Budget) -> bool:
     """Return whether the order is certainly a linearization of transactions on initially empty lists.
 
     Raises:
@@ -50,7 +50,12 @@ def confirms(claim: Claim, history: History, order: Sequence[int], budget: Budge
     found = history.actions
     if found is None or not found.lists or history.keyed or history.versions:
         return False
-    if claim.model != "list-append" or claim.keyed or claim.initial not in (None, {}) or claim.initials:
+    if (
+        semantics.model != "list-append"
+        or semantics.keyed
+        or semantics.initial not in (None, {})
+        or semantics.initials
+    ):
         return False
     # Two columns for one list would each look consistent by itself.
     if len({identity(name) for _, name in found.keys}) < len(found.keys):

@@ -29,8 +29,8 @@ from heapq import heappop, heappush
 from itertools import count
 from typing import TYPE_CHECKING
 
-from .claim import Task, events_of, registers_of
 from .models import State, take
+from .semantics import Task, events_of, registers_of
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence

@@ -41,7 +41,6 @@ from typing import TYPE_CHECKING, Any
 
 from .answer import RejectedError, Verification, plural
 from .brute_force import exhaust
-from .claim import Claim, Task, describe, read_claim, refuted_key, registers_of, restrict, task
 from .fields import entries
 from .models import MODELS
 from .models.steps import show
@@ -49,6 +48,7 @@ from .prices import cheapest_order
 from .relaxations.droppable_values import check_values_dropped, moves_values, whole_holds
 from .relaxations.operations import Remaining, check_dropped
 from .relaxations.window import Window, read_window
+from .semantics import Semantics, Task, describe, read_semantics, refuted_key, registers_of, restrict, task
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -68,59 +68,69 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
         RejectedError: the certificate is malformed, a relaxation is unsound, or the sub-history has an order.
         BudgetExceeded: the sub-history is too large to refute anew.
     """
-    claim, operations = refuted_key(restrict(read_claim(certificate), certificate), certificate, history)
+    semantics, operations = refuted_key(
+        restrict(read_semantics(certificate), certificate), certificate, history
+    )
     shown = show(certificate["key"])
     known = {operation.invoke: operation for operation in operations}
-    window = read_window(claim, certificate, known)
-    remaining = _remaining(claim, certificate, known, window)
-    tasks = [task(claim, entry.operation, crashed=entry.crashed) for entry in remaining]
+    window = read_window(semantics, certificate, known)
+    remaining = _remaining(semantics, certificate, known, window)
+    tasks = [task(semantics, entry.operation, crashed=entry.crashed) for entry in remaining]
     registers = registers_of(tasks)
     # What each register holds when the sub-history begins.
-    held = dict(zip(registers, claim.start(registers), strict=True)) if window.held is None else window.held
+    held = (
+        dict(zip(registers, semantics.start(registers), strict=True)) if window.held is None else window.held
+    )
     # Leaving an operation out is a claim too, so it is derived here and not taken from the certificate.
     named = {entry.operation.invoke for entry in remaining}
     dropped = [
         operation
         for operation in operations
-        if not (operation.invoke in named or claim.void(operation) or window.forgets(task(claim, operation)))
+        if not (
+            operation.invoke in named
+            or semantics.void(operation)
+            or window.forgets(task(semantics, operation))
+        )
     ]
     # Whole holds of a lock may go only if nothing else was relaxed: the proof needs the others as they were.
-    drops_whole_holds = _are_as_recorded(claim, remaining, window) and whole_holds(
-        claim, operations, {operation.invoke for operation in dropped}, window.future
+    drops_whole_holds = _are_as_recorded(semantics, remaining, window) and whole_holds(
+        semantics, operations, {operation.invoke for operation in dropped}, window.future
     )
     if not drops_whole_holds:
-        check_dropped(claim, dropped, remaining, held, budget)
-        if any(moves_values(step) for operation in dropped for step in claim.steps(operation)):
+        check_dropped(semantics, dropped, remaining, held, budget)
+        if any(moves_values(step) for operation in dropped for step in semantics.steps(operation)):
             kept = [(entry.operation, step) for entry in remaining for step in entry.steps]
-            in_window = [operation for operation in operations if not window.forgets(task(claim, operation))]
-            held = check_values_dropped(claim, dropped, kept, operations, in_window, held=held)
-    where = f" on key {shown}" if claim.keyed else ""
+            in_window = [
+                operation for operation in operations if not window.forgets(task(semantics, operation))
+            ]
+            held = check_values_dropped(semantics, dropped, kept, operations, in_window, held=held)
+    where = f" on key {shown}" if semantics.keyed else ""
     has = "has" if len(tasks) == 1 else "have"
     kept_ones = f"the {plural(len(tasks), 'operation')} kept{where}"
     why = ""
     if certificate["kind"] == "prices":
-        why = _too_costly(kept_ones, *_cost_and_worth(claim, certificate, tasks, held, budget))
+        why = _too_costly(kept_ones, *_cost_and_worth(semantics, certificate, tasks, held, budget))
     elif (order := exhaust(tasks, held, budget)) is not None:
         example = f", for instance {', '.join(map(str, order))}" if 0 < len(order) <= MAX_SHOWN_ORDER else ""
         raise RejectedError(f"The certificate proves no violation: {kept_ones} {has} a legal order{example}.")
     return Verification(
         holds=True,
         reason=f"The history is not linearizable: {len(tasks)} of its {len(operations)}"
-        f" operations{where}{claim.restriction} {has} no legal order{why}. {claim}",
+        f" operations{where}{semantics.restriction} {has} no legal order{why}. {semantics}",
         checked=len(tasks),
     )
 
 
-def _are_as_recorded(claim: Claim, remaining: Sequence[Remaining], window: Window) -> bool:
+def _are_as_recorded(semantics: Semantics, remaining: Sequence[Remaining], window: Window) -> bool:
     """Return whether the past is kept, and no operation has lost its result but where the window cuts it."""
-    crashed = (task(claim, entry.operation) for entry in remaining if entry.crashed)
+    crashed = (task(semantics, entry.operation) for entry in remaining if entry.crashed)
     return window.past is None and all(
         window.makes_optional(recorded) or recorded.complete is None for recorded in crashed
     )
 
 
 def _cost_and_worth(
-    claim: Claim,
+    semantics: Semantics,
     certificate: Mapping[str, Any],
     tasks: Sequence[Task],
     held: Mapping[Hashable, Hashable],
@@ -128,7 +138,7 @@ def _cost_and_worth(
 ) -> tuple[int | None, int]:
     """Return the cost of the cheapest order with repetitions, if there is one, and the sum of all prices."""
     prices = _prices(certificate, tasks)
-    merged = MODELS[claim.model].merged
+    merged = MODELS[semantics.model].merged
     merge = None if merged is None else merged([step for one in tasks for step in one.steps])
     return cheapest_order(tasks, held, prices, budget, merge), sum(prices.values())
 
@@ -179,7 +189,7 @@ def _prices(certificate: Mapping[str, Any], tasks: Sequence[Task]) -> dict[int, 
 
 
 def _remaining(
-    claim: Claim, certificate: Mapping[str, Any], known: Mapping[int, Operation], window: Window
+    semantics: Semantics, certificate: Mapping[str, Any], known: Mapping[int, Operation], window: Window
 ) -> list[Remaining]:
     """Read the operations of the sub-history.
 
@@ -195,16 +205,16 @@ def _remaining(
                 f" and one is {show(entry)}."
             )
         if position not in known:
-            on_key = f" on key {show(certificate['key'])}" if claim.keyed else ""
+            on_key = f" on key {show(certificate['key'])}" if semantics.keyed else ""
             raise RejectedError(
                 f"There is no operation{on_key} at position {show(position)}, which the certificate cites."
             )
         if position in remaining:
             raise RejectedError(f"The certificate lists {describe(known[position])} twice.")
         operation = known[position]
-        if claim.void(operation):
+        if semantics.void(operation):
             raise RejectedError(f"The certificate keeps {describe(operation)}, which failed.")
-        whole = task(claim, operation)
+        whole = task(semantics, operation)
         if window.forgets(whole):
             raise RejectedError(
                 f"The certificate keeps {describe(operation)}, which lies outside the part of the history "
@@ -217,6 +227,6 @@ def _remaining(
                 '`future`, so it must be "crashed".'
             )
         crashed = entry["as"] == "crashed" or whole.complete is None
-        remaining[position] = Remaining(operation, crashed, claim.steps(operation, crashed=crashed))
+        remaining[position] = Remaining(operation, crashed, semantics.steps(operation, crashed=crashed))
         window.require(remaining[position].steps, describe(operation))
     return list(remaining.values())

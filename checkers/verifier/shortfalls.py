@@ -26,9 +26,9 @@ from math import inf
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from .answer import RejectedError, Verification, plural
-from .claim import Claim, Task, describe, read_claim, refuted_key, task
 from .fields import entries, word
 from .models.steps import show
+from .semantics import Semantics, Task, describe, read_semantics, refuted_key, task
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -56,14 +56,16 @@ def verify_shortfall(certificate: Mapping[str, Any], history: History, budget: B
         BudgetExceeded: it names too many reads.
     """
     word(certificate, "model", BANKS)
-    claim, operations = refuted_key(read_claim(certificate), certificate, history)
+    semantics, operations = refuted_key(read_semantics(certificate), certificate, history)
     change = word(certificate, "change", ("gain", "loss"))
     accounts = entries(certificate, "accounts")
     if not all(isinstance(account, str) for account in accounts):
         raise RejectedError(f"The certificate's `accounts` must be texts, not {show(accounts)}.")
     weights = dict.fromkeys(accounts, 1 if change == "gain" else -1)
-    pairs = _pairs(claim, certificate, {each.invoke: each for each in operations}, weights)
-    tasks = [task(claim, each) for each in operations if each.f == "transfer" and not claim.void(each)]
+    pairs = _pairs(semantics, certificate, {each.invoke: each for each in operations}, weights)
+    tasks = [
+        task(semantics, each) for each in operations if each.f == "transfer" and not semantics.void(each)
+    ]
     transfers = [_brought(one, weights) for one in tasks]
     completed = [each for each in transfers if each.complete != inf and each.amount]
     shortfall = 0
@@ -80,18 +82,21 @@ def verify_shortfall(certificate: Mapping[str, Any], history: History, budget: B
     if shortfall <= supply:
         raise RejectedError(f"The certificate proves no violation: {found}.")
     return Verification(
-        holds=True, reason=f"The history is not linearizable: {found}. {claim}", checked=len(tasks)
+        holds=True, reason=f"The history is not linearizable: {found}. {semantics}", checked=len(tasks)
     )
 
 
 def _pairs(
-    claim: Claim, certificate: Mapping[str, Any], known: Mapping[int, Operation], weights: Mapping[str, int]
+    semantics: Semantics,
+    certificate: Mapping[str, Any],
+    known: Mapping[int, Operation],
+    weights: Mapping[str, int],
 ) -> list[tuple[_Amount, _Amount]]:
     """Return the pairs of reads, if they follow each other."""
     named = entries(certificate, "reads")
     if not named or not all(isinstance(pair, list) and len(pair) == 2 for pair in named):
         raise RejectedError(f"The certificate's `reads` must be pairs of positions, not {show(named)}.")
-    reads = [_found(claim, known, position, weights) for pair in named for position in pair]
+    reads = [_found(semantics, known, position, weights) for pair in named for position in pair]
     for number, (one, other) in enumerate(pairwise(reads)):
         is_shared = number % 2 == 1 and one == other
         if one.complete > other.invoke and not is_shared:
@@ -103,13 +108,13 @@ def _pairs(
 
 
 def _found(
-    claim: Claim, known: Mapping[int, Operation], position: Any, weights: Mapping[str, int]
+    semantics: Semantics, known: Mapping[int, Operation], position: Any, weights: Mapping[str, int]
 ) -> _Amount:
     if type(position) is not int or position not in known:
         raise RejectedError(
             f"There is no operation at position {show(position)}, which the certificate cites."
         )
-    read = task(claim, known[position])
+    read = task(semantics, known[position])
     if read.complete is None or [step.kind for step in read.steps] != ["balances"]:
         raise RejectedError(f"The certificate names {describe(known[position])}, which found no balances.")
     found: Any = read.steps[0].found

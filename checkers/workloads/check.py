@@ -36,7 +36,7 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
     keyed = keyed and not model.spans_keys
     history = history.as_written() if model.as_written else history
     violations: list[Violation] = []
-    claim = {"model": model.name, "keyed": keyed}
+    semantics = {"model": model.name, "keyed": keyed}
     certificate: Certificate | None = None
     valid: Valid = "unknown"
     reports: list[tuple[Any, Report]] = []
@@ -58,11 +58,16 @@ def check_workload(history: History, model: WorkloadModel, budget: Budget, *, ke
         if (total := sum(found.values())) > len(violations):
             counts = ", ".join(f"{count:,} {name}" for name, count in found.items())
             reason += f" Of {total:,} violations in all ({counts}), {len(violations)} have a witness."
-        certificate = {"kind": "workload-anomaly", **claim, "anomaly": first["anomaly"], "at": first["stuck"]}
+        certificate = {
+            "kind": "workload-anomaly",
+            **semantics,
+            "anomaly": first["anomaly"],
+            "at": first["stuck"],
+        }
     elif not reason:
         valid = True
         reason = _summary(reports, model)
-        certificate = {"kind": "workload-valid", **claim, "operations": len(history)}
+        certificate = {"kind": "workload-valid", **semantics, "operations": len(history)}
     seconds = time.monotonic() - began
     return CheckResult(model.name, valid, METHOD, reason, violations, certificate, len(history), seconds)
 

@@ -58,12 +58,12 @@ class Operator:
     def leader(self, role: str = "") -> ServerNode | None:
         """Return the node of a role that leads in the highest term. The default is the clients' roles."""
         roles = (role,) if role else clients_roles(type(self.adapter))
-        claims = {
+        ranks = {
             name: term
             for name, term in self.terms.items()
             if term is not None and self.nodes[name].role in roles
         }
-        return self.nodes[max(claims, key=claims.__getitem__)] if claims else None
+        return self.nodes[max(ranks, key=ranks.__getitem__)] if ranks else None
 
     def has_exited(self, node: ServerNode) -> bool:
         return self.states[node.name] is NodeState.EXITED

@@ -43,14 +43,17 @@ def check_predicates(
     began = time.monotonic()
     by_key = operations_by_key(history, model, history, keyed=keyed)
     groups = [(operations[0].key if keyed else None, group_of(operations)) for operations in by_key]
-    claim = {"model": model.name, "keyed": keyed}
+    semantics = {"model": model.name, "keyed": keyed}
     if level in RULES:
-        result = _decide(groups, level, claim, budget)
+        result = _decide(groups, level, semantics, budget)
     else:
         stronger = "strong-session-snapshot-isolation" if level == levels.CAUSAL else "snapshot-isolation"
-        result = _decide(groups, stronger, claim, budget)
+        result = _decide(groups, stronger, semantics, budget)
         if result.valid is False:
-            anomaly, result = result.violations[0].summary, _decide(groups, "read-committed", claim, budget)
+            anomaly, result = (
+                result.violations[0].summary,
+                _decide(groups, "read-committed", semantics, budget),
+            )
             if result.valid is True:
                 reason = (
                     f"With predicates, {level} is not decided: it lies between read-committed, which holds,"
@@ -61,7 +64,7 @@ def check_predicates(
 
 
 def _decide(
-    groups: Sequence[tuple[Any, Group]], level: str, claim: dict[str, Any], budget: Budget
+    groups: Sequence[tuple[Any, Group]], level: str, semantics: dict[str, Any], budget: Budget
 ) -> CheckResult:
     by_part: dict[int, list[Commit]] = {}
     violations: list[Violation] = []
@@ -92,10 +95,10 @@ def _decide(
                     undecided.append(reason)
     except BudgetExceeded as exceeded:
         undecided.insert(0, f"The history was not decided: {exceeded} was reached.")
-    claim = {**claim, "consistency": level}
+    semantics = {**semantics, "consistency": level}
     orders = [commit for order in by_part.values() for commit in order]
     if violations:
-        proof = {"kind": "no-execution", **claim, "transactions": violations[0].evidence["core"]}
+        proof = {"kind": "no-execution", **semantics, "transactions": violations[0].evidence["core"]}
         reason = f"{violations[0].summary} That rules out {level}."
         return CheckResult(level, False, METHOD, reason, violations, proof)
     if reason := next(iter(undecided), "") or _untested(orders):
@@ -108,7 +111,7 @@ def _decide(
         " every statement its result."
     )
     return CheckResult(
-        level, True, METHOD, reason, certificate={"kind": "execution", **claim, "commits": steps}
+        level, True, METHOD, reason, certificate={"kind": "execution", **semantics, "commits": steps}
     )
 
 

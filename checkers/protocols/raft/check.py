@@ -116,7 +116,13 @@ class RaftSafety(Property):
         return self._held(notes, all_facts)
 
     def _held(self, notes: Mapping[str, Sequence[NodeNote]], all_facts: Sequence[Facts]) -> CheckResult:
-        led = sorted({(claim.note.node, claim.term) for facts in all_facts for claim in facts.leaderships})
+        led = sorted(
+            {
+                (leadership.note.node, leadership.term)
+                for facts in all_facts
+                for leadership in facts.leaderships
+            }
+        )
         leaders: dict[str, list[int]] = {}
         for node, term in led:
             leaders.setdefault(node, []).append(term)
@@ -173,24 +179,28 @@ def election_safety(facts: Facts) -> Iterator[Violation]:
 def _two_leaders(facts: Facts) -> Iterator[tuple[int, Violation]]:
     """Yield each term with two leaders, and the violation."""
     terms: dict[int, list[Leadership]] = defaultdict(list)
-    for claim in facts.leaderships:
-        terms[claim.term].append(claim)
-    for term, claims in sorted(terms.items()):
-        first = claims[0]
+    for leadership in facts.leaderships:
+        terms[leadership.term].append(leadership)
+    for term, leaderships in sorted(terms.items()):
+        first = leaderships[0]
         story = [
             f"{node} voted for {' and for '.join(candidates)} in term {term}."
             for node, candidates in _votes(facts, term).items()
             if len(candidates) > 1
         ]
-        rival = next((claim for claim in claims if claim.note.node != first.note.node), None)
+        rival = next(
+            (leadership for leadership in leaderships if leadership.note.node != first.note.node), None
+        )
         if rival is not None:
-            names = sorted({claim.note.node for claim in claims})
+            names = sorted({leadership.note.node for leadership in leaderships})
             who = f"{' and '.join(names)} were both" if len(names) == 2 else f"{', '.join(names)} were all"
             summary = f"{who} elected leader of term {term}."
             says = f"it leads term {term}"
             yield term, violation("ES", summary, [(first.note, says), (rival.note, says)], story)
             continue
-        again = next((claim for claim in claims if claim.startup is not first.startup), None)
+        again = next(
+            (leadership for leadership in leaderships if leadership.startup is not first.startup), None
+        )
         if again is not None:
             cited = [
                 (first.note, f"it leads term {term}"),

@@ -9,7 +9,7 @@ Log matching and state-machine safety each require a digest to be unique for its
     log matching           subject (index, term)   the prefix that ends in that entry    `Facts.entries`
     state-machine safety   subject index           the prefix that was applied up to it  `Facts.states`
 
-`Prefixes` keeps the first claim about each subject, and the lowest subject about which a later claim differs.
+`Prefixes` keeps the first statement about each subject, and the lowest subject about which a later statement differs.
 
 A log may have millions of indices. So facts about single indices are kept in `Pages`, and name their note
 only by its `Place`. `Pages.at(index)` returns the dictionary for a range of indices, and compresses those of
@@ -31,14 +31,14 @@ if TYPE_CHECKING:
 Digest: TypeAlias = "str | int"
 Place: TypeAlias = "tuple[str, int]"
 """A node, and the position of a note among its notes."""
-Claim: TypeAlias = "tuple[Digest, Place]"
+Statement: TypeAlias = "tuple[Digest, Place]"
 """A digest, and the note that states it."""
 
 Subject = TypeVar("Subject", int, tuple[int, int])
 
 
 class Leadership(NamedTuple):
-    """A node claims to lead `term`, in the incarnation that began with the note `startup`."""
+    """A node says that it leads `term`, in the incarnation that began with the note `startup`."""
 
     term: int
     startup: NodeNote | None
@@ -92,13 +92,13 @@ class Prefixes(Generic[Subject]):
     """Digests that must be unique per subject. Each subject belongs to one index."""
 
     def __init__(self) -> None:
-        self.first: Pages[Subject, Claim] = Pages()
+        self.first: Pages[Subject, Statement] = Pages()
         self.disputed: set[Subject] = set()
-        self.lowest_conflict: tuple[Subject, Claim, Claim] | None = None
-        """The lowest disputed subject, the first claim about it, and the first that differs."""
+        self.lowest_conflict: tuple[Subject, Statement, Statement] | None = None
+        """The lowest disputed subject, the first statement about it, and the first that differs."""
 
     def add(self, index: int, subject: Subject, digest: Digest, place: Place) -> None:
-        """Record a claim, and a conflict if it differs from the first. `index` only chooses the page."""
+        """Record a statement, and a conflict if it differs from the first. `index` only chooses the page."""
         page = self.first.at(index)
         known = page.get(subject)
         if known is None:
@@ -112,7 +112,7 @@ class Prefixes(Generic[Subject]):
 class Commits:
     """For each committed index and digest, the commit with the lowest term.
 
-    Leader completeness binds the leaders of all later terms, so the lowest term is the strongest claim.
+    Leader completeness binds the leaders of all later terms, so the lowest term is the strongest statement.
     """
 
     def __init__(self) -> None:

@@ -29,9 +29,9 @@ if TYPE_CHECKING:
     from splitbrain.systems.properties import NodeNote
 
     from ...result import Violation
-    from .facts import Claim, Commit, Digest, Election, Facts, Place, Spans
+    from .facts import Commit, Digest, Election, Facts, Place, Spans, Statement
 
-Chain: TypeAlias = "Pages[tuple[int, Digest], Claim | None]"
+Chain: TypeAlias = "Pages[tuple[int, Digest], Statement | None]"
 """For an index and its digest, the digest below it by one node's notes; None where they disagree."""
 
 

@@ -156,10 +156,10 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
         BudgetExceeded: the history is too large.
     """
     level = read_level(certificate)
-    claim, records = read_records(certificate, history, budget)
-    if claim.model != "list-append":
+    semantics, records = read_records(certificate, history, budget)
+    if semantics.model != "list-append":
         raise RejectedError(
-            f"A certificate of an anomaly can be verified on lists only, not on a {claim.model}."
+            f"A certificate of an anomaly can be verified on lists only, not on a {semantics.model}."
         )
     # At read uncommitted a read may show what never committed, so such elements prove no order.
     lists = Lists(records, budget, dirty_reads=level.rank == 0)
@@ -194,7 +194,7 @@ def verify_anomaly(certificate: Mapping[str, Any], history: History, budget: Bud
     return Verification(
         holds=True,
         reason=f"The history violates {certificate['consistency']}: no order explains "
-        f"{plural(len(about), 'transaction')}. {claim}",
+        f"{plural(len(about), 'transaction')}. {semantics}",
         checked=len(about),
     )
 

@@ -64,7 +64,7 @@ def verify_commit_order(certificate: Mapping[str, Any], history: History, budget
         BudgetExceeded: the history is too large to replay.
     """
     level = read_level(certificate)
-    claim, records = read_records(certificate, history, budget)
+    semantics, records = read_records(certificate, history, budget)
     ordered = _ordered(records, positions(certificate, "order"))
     serial = list(range(len(ordered)))
     snapshots = positions(certificate, "snapshots") if "snapshots" in certificate else serial
@@ -85,8 +85,8 @@ def verify_commit_order(certificate: Mapping[str, Any], history: History, budget
     for place, (record, snapshot) in enumerate(zip(ordered, snapshots, strict=True)):
         for step in (*record.steps, *record.unequal):
             if step.register not in objects:
-                initial = held_at_first(claim, step.register)
-                objects[step.register] = _Object(initial, is_list=claim.model == "list-append")
+                initial = held_at_first(semantics, step.register)
+                objects[step.register] = _Object(initial, is_list=semantics.model == "list-append")
         budget.charge(len(record.steps))
         _replay(record, place, snapshot, objects, stated)
     stated.require_rising()
@@ -94,7 +94,7 @@ def verify_commit_order(certificate: Mapping[str, Any], history: History, budget
     return Verification(
         holds=True,
         reason=f"The history satisfies {certificate['consistency']}: {transactions} could be replayed in the "
-        f"certificate's order. {claim}{stated}",
+        f"certificate's order. {semantics}{stated}",
         checked=len(ordered),
     )
 

@@ -14,9 +14,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..answer import RejectedError, Verification, plural
-from ..claim import describe, read_claim
 from ..fields import positions
 from ..models.steps import Transition, identity
+from ..semantics import describe, read_semantics
 from .records import REGISTER_MODELS, held_at_first
 
 if TYPE_CHECKING:
@@ -50,9 +50,9 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
         RejectedError: the certificate is malformed, leaves out too much, or its operations have an order.
         BudgetExceeded: there are too many interleavings.
     """
-    claim = read_claim(certificate)
+    semantics = read_semantics(certificate)
     named = set(positions(certificate, "operations"))
-    if claim.model not in REGISTER_MODELS or certificate.get("consistency") != "sequential":
+    if semantics.model not in REGISTER_MODELS or certificate.get("consistency") != "sequential":
         raise RejectedError(
             "A no-interleaving certificate can only refute the level sequential, for the models "
             f"{', '.join(REGISTER_MODELS)}."
@@ -62,10 +62,10 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
     omitted = []
     for operation in history:
         budget.charge(1)
-        group = identity(operation.key) if claim.keyed else None
-        if claim.void(operation):
+        group = identity(operation.key) if semantics.keyed else None
+        if semantics.void(operation):
             continue
-        for each in claim.steps(operation):
+        for each in semantics.steps(operation):
             step = each._replace(register=(group, each.register))
             if step.kind not in (*COMPARING, *WRITING):
                 raise RejectedError(
@@ -73,7 +73,7 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
                 )
             if operation.invoke not in named:
                 omitted.append((operation, step))
-            elif claim.completed(operation):
+            elif semantics.completed(operation):
                 sessions.setdefault(operation.process, []).append(step)
             else:
                 session = sessions.setdefault(operation.process, [])
@@ -81,13 +81,13 @@ def verify_no_interleaving(certificate: Mapping[str, Any], history: History, bud
     # Without this check a certificate could drop a write, and then blame the read that saw it.
     kept = {*(step for session in sessions.values() for step in session), *(each.step for each in optional)}
     _reject_observable(omitted, kept, budget)
-    initial = {step.register: held_at_first(claim, step.register) for step in kept}
+    initial = {step.register: held_at_first(semantics, step.register) for step in kept}
     if _Interleavings(list(sessions.values()), optional, initial).has_legal_one(budget):
         raise RejectedError("The certificate's operations have a legal order, so they prove no violation.")
     reason = f"no order explains {plural(len(named), 'operation')}"
     return Verification(
         holds=True,
-        reason=f"The history is not sequentially consistent: {reason}. {claim}",
+        reason=f"The history is not sequentially consistent: {reason}. {semantics}",
         checked=len(named),
     )
 

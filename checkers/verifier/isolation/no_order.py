@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import History
 
     from ...budget import Budget
-    from ..claim import Claim
+    from ..semantics import Semantics
     from .records import Level, TransactionRecord
 
 Writers: TypeAlias = "Mapping[tuple[Hashable, Hashable], Sequence[TransactionRecord]]"
@@ -179,21 +179,23 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
         BudgetExceeded: there are too many orders to try them all.
     """
     level = read_level(certificate)
-    claim, records = read_records(certificate, history, budget)
+    semantics, records = read_records(certificate, history, budget)
     positions = sorted({record.position for record in named(certificate, records)})
     if len(positions) > MAX_TRANSACTIONS:
         raise RejectedError(
             f"The certificate names {len(positions)} transactions; at most {MAX_TRANSACTIONS} are tried."
         )
-    writers, about = _committed([records[position] for position in positions], records, claim, level, budget)
+    writers, about = _committed(
+        [records[position] for position in positions], records, semantics, level, budget
+    )
     part = Part(about, level, budget)
     stated = Stated(certificate)
     reason = f"no order explains {plural(len(about), 'transaction')}"
     try:
-        if claim.model == "list-append":
+        if semantics.model == "list-append":
             _trace_lists(part, writers, records.values())
         else:
-            _trace_registers(part, writers, lambda register: held_at_first(claim, register))
+            _trace_registers(part, writers, lambda register: held_at_first(semantics, register))
         part.follow(stated)
         if part.has_order():
             raise RejectedError(
@@ -203,7 +205,7 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
         reason = str(error)
     return Verification(
         holds=True,
-        reason=f"The history violates {certificate['consistency']}: {reason}. {claim}{stated}",
+        reason=f"The history violates {certificate['consistency']}: {reason}. {semantics}{stated}",
         checked=len(about),
     )
 
@@ -211,7 +213,7 @@ def verify_no_order(certificate: Mapping[str, Any], history: History, budget: Bu
 def _committed(
     cited: Sequence[TransactionRecord],
     records: Mapping[int, TransactionRecord],
-    claim: Claim,
+    semantics: Semantics,
     level: Level,
     budget: Budget,
 ) -> tuple[Writers, list[TransactionRecord]]:
@@ -224,7 +226,7 @@ def _committed(
             if step.kind != "read":
                 writers.setdefault((step.register, step.left), []).append(record)
             elif record.complete is not None:
-                held = elements_of(step) if claim.model == "list-append" else (step.found,)
+                held = elements_of(step) if semantics.model == "list-append" else (step.found,)
                 found.update((step.register, each) for each in held)
 
     def is_committed(record: TransactionRecord) -> bool:
@@ -233,7 +235,7 @@ def _committed(
             return record.complete is not None
         return any(
             (step.register, step.left) in found
-            and step.left != held_at_first(claim, step.register)
+            and step.left != held_at_first(semantics, step.register)
             and all(other is record or other.failed for other in writers[step.register, step.left])
             for step in record.steps
             if step.kind != "read"

@@ -10,10 +10,10 @@ from collections import Counter
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..answer import RejectedError
-from ..claim import Claim, read_claim
 from ..fields import positions
 from ..models import MODELS
 from ..models.steps import Transition, identity, show
+from ..semantics import Semantics, read_semantics
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -89,7 +89,7 @@ def read_level(certificate: Mapping[str, Any]) -> Level:
 
 def read_records(
     certificate: Mapping[str, Any], history: History, budget: Budget
-) -> tuple[Claim, dict[int, TransactionRecord]]:
+) -> tuple[Semantics, dict[int, TransactionRecord]]:
     """Return the transactions of a history by their positions.
 
     Objects of different keys of the history are different, whatever their names.
@@ -97,15 +97,17 @@ def read_records(
     Raises:
         RejectedError: the certificate's model has no transactions, or an operation is none.
     """
-    claim = read_claim(certificate)
-    single = claim.model in REGISTER_MODELS
-    added = _added(claim, history) if claim.model in SETS else None
-    if not single and added is None and not MODELS[claim.model].by_key:
-        raise RejectedError(f"The model {claim.model} has no transactions, so it has no isolation levels.")
+    semantics = read_semantics(certificate)
+    single = semantics.model in REGISTER_MODELS
+    added = _added(semantics, history) if semantics.model in SETS else None
+    if not single and added is None and not MODELS[semantics.model].by_key:
+        raise RejectedError(
+            f"The model {semantics.model} has no transactions, so it has no isolation levels."
+        )
     records = {}
     for operation in history:
-        group = identity(operation.key) if claim.keyed or not single else None
-        steps = claim.steps(operation)
+        group = identity(operation.key) if semantics.keyed or not single else None
+        steps = semantics.steps(operation)
         if added is not None:
             steps = _counts(operation, added.get(group, ()))
         elif single:
@@ -113,27 +115,27 @@ def read_records(
         # Equal names under different keys are different objects.
         steps = tuple(step._replace(register=(group, step.register)) for step in steps)
         budget.charge(1 + len(steps))
-        completed = claim.completed(operation)
+        completed = semantics.completed(operation)
         records[operation.invoke] = TransactionRecord(
             operation.invoke,
             operation.process,
             operation.complete if completed else None,
-            claim.void(operation),
+            semantics.void(operation),
             tuple(step for step in steps if step.kind != "unequal"),
             # A null read that says nothing is no step, so the places would differ.
-            () if claim.nil_reads_any else history.versions.get(operation.index, ()),
+            () if semantics.nil_reads_any else history.versions.get(operation.index, ()),
             tuple(step for step in steps if step.kind == "unequal"),
         )
-    return claim, records
+    return semantics, records
 
 
-def _added(claim: Claim, history: History) -> dict[Hashable, list[Hashable]]:
+def _added(semantics: Semantics, history: History) -> dict[Hashable, list[Hashable]]:
     """Return the elements whose add was invoked, by set.
 
     Raises:
         RejectedError: the certificate claims that the sets did not begin empty.
     """
-    if claim.initial or claim.initials or claim.nil_reads_any:
+    if semantics.initial or semantics.initials or semantics.nil_reads_any:
         raise RejectedError(
             "Isolation levels can only be verified for sets that are initially empty, with --nil-reads exact."
         )
@@ -166,13 +168,13 @@ def _reads_and_writes(step: Transition, position: int) -> tuple[Transition, ...]
     raise RejectedError(f"The reads and writes of operation {position} are not known for certain.")
 
 
-def held_at_first(claim: Claim, register: Hashable) -> Hashable:
+def held_at_first(semantics: Semantics, register: Hashable) -> Hashable:
     """Return the initial value of a register or list."""
     assert isinstance(register, tuple)
-    if claim.model in SETS:
+    if semantics.model in SETS:
         return None
     group, name = register
-    return claim.of_key(group).start([name])[0]
+    return semantics.of_key(group).start([name])[0]
 
 
 def named(

@@ -47,7 +47,7 @@ from math import inf
 from typing import TYPE_CHECKING, Any, TypeGuard
 
 from ..answer import RejectedError
-from ..claim import Claim, describe
+from ..semantics import Semantics, describe
 
 if TYPE_CHECKING:
     from collections.abc import Container, Hashable, Iterable, Mapping, Sequence
@@ -65,7 +65,7 @@ def moves_values(step: Transition) -> bool:
 
 
 def check_values_dropped(
-    claim: Claim,
+    semantics: Semantics,
     dropped: Iterable[Operation],
     kept: Iterable[tuple[Operation, Transition]],
     everything: Sequence[Operation],
@@ -80,7 +80,7 @@ def check_values_dropped(
     Raises:
         RejectedError: a value of theirs remains, or a take of unknown outcome may have taken one that does.
     """
-    moves = [(each, step) for each in dropped for step in claim.steps(each) if moves_values(step)]
+    moves = [(each, step) for each in dropped for step in semantics.steps(each) if moves_values(step)]
     chosen = {_about(step) for _, step in moves} - {None}
     for operation, step in kept:
         if _about(step) in chosen:
@@ -89,7 +89,7 @@ def check_values_dropped(
                 " about the same value."
             )
     lost = next((operation for operation, step in moves if _about(step) is None), None)
-    if lost is not None and _left_over(claim, everything, lasting) - chosen:
+    if lost is not None and _left_over(semantics, everything, lasting) - chosen:
         raise RejectedError(
             f"The certificate leaves out {describe(lost)}, whose outcome is unknown and which may have "
             "taken a"
@@ -110,52 +110,54 @@ def _is_list(held: Any) -> TypeGuard[tuple[Hashable, ...]]:
     return isinstance(held, tuple) and held[:1] == ("list",)
 
 
-def _left_over(claim: Claim, everything: Iterable[Operation], lasting: Iterable[Operation]) -> set[Hashable]:
+def _left_over(
+    semantics: Semantics, everything: Iterable[Operation], lasting: Iterable[Operation]
+) -> set[Hashable]:
     """Return the values that are in before the end and have more ways in than takes that completed."""
-    (first,) = claim.start([None])
+    (first,) = semantics.start([None])
     left: Counter[Hashable] = Counter(first[1:] if _is_list(first) else ())
     put = set(left)
     for operation in everything:
-        if not claim.void(operation):
-            for step in claim.steps(operation):
+        if not semantics.void(operation):
+            for step in semantics.steps(operation):
                 if step.kind == "put":
                     left[step.left] += 1
                 elif step.kind.startswith("take-"):
                     left[step.found] -= 1
     for operation in lasting:
-        steps = () if claim.void(operation) else claim.steps(operation)
+        steps = () if semantics.void(operation) else semantics.steps(operation)
         put.update(step.left for step in steps if step.kind == "put")
     return {value for value in put if left[value] > 0}
 
 
 def whole_holds(
-    claim: Claim, operations: Iterable[Operation], dropped: Container[int], future: int | None
+    semantics: Semantics, operations: Iterable[Operation], dropped: Container[int], future: int | None
 ) -> bool:
     """Whether the operations at the dropped positions are holds of a lock, which may go as a whole.
 
     `operations` are all of the key, in the order of their invocations; what is behind the position `future`
     is forgotten before.
     """
-    if claim.model not in LOCKS or claim.start((None,)) != ("free",):
+    if semantics.model not in LOCKS or semantics.start((None,)) != ("free",):
         return False
     end = inf if future is None else future
     rows: dict[int, list[Operation]] = {}
     for operation in operations:
-        if not claim.void(operation) and operation.invoke <= end:
+        if not semantics.void(operation) and operation.invoke <= end:
             rows.setdefault(operation.process, []).append(operation)
-    return all(_alternates(claim, row, end) and _keeps_holds(row, dropped) for row in rows.values())
+    return all(_alternates(semantics, row, end) and _keeps_holds(row, dropped) for row in rows.values())
 
 
-def _alternates(claim: Claim, row: Sequence[Operation], end: float) -> bool:
+def _alternates(semantics: Semantics, row: Sequence[Operation], end: float) -> bool:
     return all(
         operation.f == ("release" if number % 2 else "acquire")
-        and (number == len(row) - 1 or _completed(claim, operation, end))
+        and (number == len(row) - 1 or _completed(semantics, operation, end))
         for number, operation in enumerate(row)
     )
 
 
-def _completed(claim: Claim, operation: Operation, end: float) -> bool:
-    return claim.completed(operation) and operation.complete is not None and operation.complete <= end
+def _completed(semantics: Semantics, operation: Operation, end: float) -> bool:
+    return semantics.completed(operation) and operation.complete is not None and operation.complete <= end
 
 
 def _keeps_holds(row: Sequence[Operation], dropped: Container[int]) -> bool:

@@ -74,9 +74,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..answer import RejectedError
-from ..claim import Claim, describe
 from ..models import observes_only
 from ..models.registers import OVERWRITES
+from ..semantics import Semantics, describe
 from .droppable_values import moves_values
 
 if TYPE_CHECKING:
@@ -111,7 +111,7 @@ class Register(NamedTuple):
 
 
 def check_dropped(
-    claim: Claim,
+    semantics: Semantics,
     dropped: Iterable[Operation],
     remaining: Sequence[Remaining],
     held: Mapping[Hashable, Hashable],
@@ -128,7 +128,7 @@ def check_dropped(
     mutators = [
         (operation, step)
         for operation in dropped
-        for step in claim.steps(operation)
+        for step in semantics.steps(operation)
         if not observes_only(step) and not moves_values(step)
     ]
     kept = [(each.operation, step) for each in remaining for step in each.steps]

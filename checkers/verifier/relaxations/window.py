@@ -35,9 +35,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING, Any, NamedTuple
 
 from ..answer import RejectedError
-from ..claim import Claim, Task, describe, task
 from ..models import RULES
 from ..models.steps import ILLEGAL, UNKNOWN, Transition, show
+from ..semantics import Semantics, Task, describe, task
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Mapping, Sequence
@@ -91,7 +91,9 @@ class Window(NamedTuple):
             )
 
 
-def read_window(claim: Claim, certificate: Mapping[str, Any], known: Mapping[int, Operation]) -> Window:
+def read_window(
+    semantics: Semantics, certificate: Mapping[str, Any], known: Mapping[int, Operation]
+) -> Window:
     """Read `past` and `future` off a certificate; both may be null or absent.
 
     `known` are the operations of the refuted key by position.
@@ -108,18 +110,18 @@ def read_window(claim: Claim, certificate: Mapping[str, Any], known: Mapping[int
     if type(past) is not int or past not in known:
         raise RejectedError(f"The certificate's `past` must name an operation of the key, not {show(past)}.")
     start = known[past]
-    span = task(claim, start)
+    span = task(semantics, start)
     if span.complete is None:
         raise RejectedError(
             f"The certificate's `past` is {describe(start)}, which is not known to have completed."
         )
-    return Window(OperationSpan(span.invoke, span.complete), future, _held_after(claim, start))
+    return Window(OperationSpan(span.invoke, span.complete), future, _held_after(semantics, start))
 
 
-def _held_after(claim: Claim, operation: Operation) -> dict[Hashable, Hashable]:
+def _held_after(semantics: Semantics, operation: Operation) -> dict[Hashable, Hashable]:
     """Return what registers are known to hold just after a completed operation."""
     held: dict[Hashable, Hashable] = {}
-    for step in claim.steps(operation):
+    for step in semantics.steps(operation):
         before = held.pop(step.register, UNKNOWN)
         if step.kind in ("write", "equal"):
             after = step.left

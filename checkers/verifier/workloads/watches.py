@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 _DELETED = identity(None)
 
 
-class _Claim(NamedTuple):
+class _Report(NamedTuple):
     """A change of a key at a revision, and the write or poll that reported it."""
 
     revision: int
@@ -54,27 +54,27 @@ def watches(facts: Facts) -> Iterator[Found]:
     streams = list(_streams(facts))
     events = [event for watch in streams for poll in watch.polls for event in _events(poll)]
     facts.budget.charge(len(events))
-    first: dict[Hashable, _Claim] = {}
-    owners: dict[int, _Claim] = {}
-    for claim in (*acknowledged, *sorted(events, key=lambda event: end(event.by))):
-        earlier = first.setdefault(claim[:2], claim)
-        if earlier is not claim and (earlier.value != claim.value or claim.by.f != "poll"):
-            yield "conflicting-revision", claim.by
-        owners.setdefault(claim.revision, claim)
-    made: list[tuple[_Claim, Operation]] = []
+    first: dict[Hashable, _Report] = {}
+    owners: dict[int, _Report] = {}
+    for report in (*acknowledged, *sorted(events, key=lambda event: end(event.by))):
+        earlier = first.setdefault(report[:2], report)
+        if earlier is not report and (earlier.value != report.value or report.by.f != "poll"):
+            yield "conflicting-revision", report.by
+        owners.setdefault(report.revision, report)
+    made: list[tuple[_Report, Operation]] = []
     unseen: set[Hashable] = set()
-    for claim in _unwritten(facts, sorted(first.values(), key=_revision), made, unseen):
-        yield "unexpected-event", claim.by
-        if owners[claim.revision] is not claim:  # what certificates of earlier releases call it
-            yield "conflicting-revision", claim.by
-    changes = [claim for claim, _ in made]
-    written = {claim[:2] for claim in changes}
-    proofs = [(claim.revision, claim.by) for claim in (*changes, *events) if claim[:2] in written]
-    followed: dict[Hashable, list[_Claim]] = {}
+    for report in _unwritten(facts, sorted(first.values(), key=_revision), made, unseen):
+        yield "unexpected-event", report.by
+        if owners[report.revision] is not report:  # what certificates of earlier releases call it
+            yield "conflicting-revision", report.by
+    changes = [report for report, _ in made]
+    written = {report[:2] for report in changes}
+    proofs = [(report.revision, report.by) for report in (*changes, *events) if report[:2] in written]
+    followed: dict[Hashable, list[_Report]] = {}
     for watch in streams:
         if (key := watch.opened and (identity(watch.opened.key),)) not in followed:
             facts.budget.charge(len(changes))
-            followed[key] = [claim for claim in changes if key and watch.follows(claim.written_key)]
+            followed[key] = [report for report in changes if key and watch.follows(report.written_key)]
         yield from _stream(watch, followed[key], proofs)
     yield from _in_time(facts, made, proofs, unseen)
     # A delete that timed out may explain the anomaly, and no answer shows whether it happened.
@@ -84,13 +84,13 @@ def watches(facts: Facts) -> Iterator[Found]:
         yield UNTESTED
 
 
-def _is_untested(facts: Facts, streams: Sequence[_Watch], acknowledged: Sequence[_Claim]) -> bool:
+def _is_untested(facts: Facts, streams: Sequence[_Watch], acknowledged: Sequence[_Report]) -> bool:
     """Return whether events belong to no watch, or no watch of a key got as far as its last write."""
     orphans = (poll for watch in streams if watch.opened is None for poll in watch.polls)
     reached = [
         (watch, max((at for poll in watch.polls for at, *_ in _events(poll)), default=0)) for watch in streams
     ]
-    for last in {claim.key: claim for claim in sorted(acknowledged, key=_revision)}.values():
+    for last in {report.key: report for report in sorted(acknowledged, key=_revision)}.values():
         facts.budget.charge(len(reached))
         following = (at for watch, at in reached if watch.follows(last.written_key))
         if max(following, default=math.inf) < last.revision:
@@ -98,51 +98,51 @@ def _is_untested(facts: Facts, streams: Sequence[_Watch], acknowledged: Sequence
     return any(isinstance(poll.result, list) for poll in orphans)
 
 
-def _revision(claim: _Claim) -> int:
-    return claim.revision
+def _revision(report: _Report) -> int:
+    return report.revision
 
 
-def _asked(write: Operation, revision: int = 0) -> _Claim:
-    return _Claim(
+def _asked(write: Operation, revision: int = 0) -> _Report:
+    return _Report(
         revision, identity(write.key), identity(write.value if write.f == "put" else None), write, write.key
     )
 
 
 def _unwritten(
-    facts: Facts, claims: Sequence[_Claim], made: list[tuple[_Claim, Operation]], unseen: set[Hashable]
-) -> list[_Claim]:
-    """Add each claim with its write to `made`, and return the others.
+    facts: Facts, reports: Sequence[_Report], made: list[tuple[_Report, Operation]], unseen: set[Hashable]
+) -> list[_Report]:
+    """Add each report with its write to `made`, and return the others.
 
-    A write that timed out explains one claim. The keys of deletes that explain none are added to `unseen`.
+    A write that timed out explains one report. The keys of deletes that explain none are added to `unseen`.
     """
     in_doubt = defaultdict(list)
     others = []
     for write in facts.of("put", "delete"):
         if write.status == "info":
             in_doubt[_asked(write)[1:3]].append(write)
-    for claim in claims:
-        possible = in_doubt[claim[1:3]]
-        if claim.by.f != "poll":
-            made.append((claim, claim.by))
-        # Claims come by revision, so the earliest write leaves the later ones for later claims.
-        elif possible and possible[0].invoke < end(claim.by):
-            made.append((claim, possible.pop(0)))
+    for report in reports:
+        possible = in_doubt[report[1:3]]
+        if report.by.f != "poll":
+            made.append((report, report.by))
+        # Reports come by revision, so the earliest write leaves the later ones for later reports.
+        elif possible and possible[0].invoke < end(report.by):
+            made.append((report, possible.pop(0)))
         else:
-            others.append(claim)
+            others.append(report)
     unseen.update(key for (key, value), left in in_doubt.items() if left and value == _DELETED)
     return others
 
 
 def _in_time(
     facts: Facts,
-    made: Sequence[tuple[_Claim, Operation]],
+    made: Sequence[tuple[_Report, Operation]],
     proofs: Sequence[tuple[int, Operation]],
     doubtful: Collection[Hashable],
 ) -> Iterator[Found]:
     """Each write began before any answer proved its revision. A delete finds a key that is there."""
     of_key = defaultdict(list)
-    for claim, _ in made:
-        of_key[claim.key].append(claim)
+    for report, _ in made:
+        of_key[report.key].append(report)
     by_end = sorted(proofs, key=lambda proof: end(proof[1]))
     ends = [end(by) for _, by in by_end]
     highest = [-math.inf, *accumulate((revision for revision, _ in by_end), max)]
@@ -156,7 +156,7 @@ def _in_time(
         reached = max([reached, *(revision for revision, by in implied_now if end(by) < delete.invoke)])
         since = bisect_right(of_key[key], reached, key=_revision)
         if since and of_key[key][since - 1].value != _DELETED:
-            gone = next((claim for claim in of_key[key][since:] if claim.value == _DELETED), None)
+            gone = next((report for report in of_key[key][since:] if report.value == _DELETED), None)
             if gone is None:
                 yield "lost-write", delete
             else:
@@ -165,12 +165,12 @@ def _in_time(
 
 
 def _before_deadlines(
-    made: Sequence[tuple[_Claim, Operation]], proofs: Sequence[tuple[int, Operation]]
+    made: Sequence[tuple[_Report, Operation]], proofs: Sequence[tuple[int, Operation]]
 ) -> Iterator[Found]:
     pending = sorted(proofs, key=lambda proof: proof[0])
     deadline = of_watches = math.inf
-    for claim, write in reversed(made):
-        while pending and pending[-1][0] >= claim.revision:
+    for report, write in reversed(made):
+        while pending and pending[-1][0] >= report.revision:
             by = pending.pop()[1]
             if by.f == "watch":
                 of_watches = min(of_watches, end(by))
@@ -197,17 +197,17 @@ def _streams(facts: Facts) -> Iterator[_Watch]:
     yield from current.values()
 
 
-def _events(poll: Operation) -> Iterator[_Claim]:
+def _events(poll: Operation) -> Iterator[_Report]:
     is_list = poll.status == "ok" and not isinstance(poll.result, dict)
     if is_list:
         for event in shaped(poll, poll.result, list):
             if len(shaped(poll, event, list)) != 3:
                 raise RejectedError(f"An event at position {poll.invoke} is not [revision, key, value].")
-            yield _Claim(shaped(poll, event[0], int), identity(event[1]), identity(event[2]), poll, event[1])
+            yield _Report(shaped(poll, event[0], int), identity(event[1]), identity(event[2]), poll, event[1])
 
 
 def _stream(
-    watch: _Watch, followed: Sequence[_Claim], proofs: list[tuple[int, Operation]]
+    watch: _Watch, followed: Sequence[_Report], proofs: list[tuple[int, Operation]]
 ) -> Iterator[Found]:
     """Judge one watch, and add to `proofs` the revisions that its beginning and its end prove."""
     opened = watch.opened
@@ -232,7 +232,7 @@ def _stream(
                 yield "duplicate-event", poll
             elif lowest is not None and event.revision < lowest:
                 yield "out-of-order-event", poll
-            elif any(claim[:2] not in seen for claim in required):
+            elif any(report[:2] not in seen for report in required):
                 yield "missed-event", poll
             if begins_now and before and opened:
                 proofs.append((followed[before - 1].revision, opened))

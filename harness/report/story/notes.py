@@ -55,23 +55,23 @@ def leader_rows(notes: Notes, leaders: Mapping[str, Leader]) -> list[Row]:
     for node, of_node in notes.items():
         last = FOLLOWS
         for note in (note for note in of_node if note.kind in kinds):
-            claims = (_claim(role, leader, note) for role, leader in leaders.items())
-            text = next(filter(None, claims), FOLLOWS)
+            phrases = (_phrase_of_leading(role, leader, note) for role, leader in leaders.items())
+            text = next(filter(None, phrases), FOLLOWS)
             if text != last:
                 rows.append(Row(note.time / SECOND, node, text, "leader", leads=text != FOLLOWS))
             last = text
     return sorted(rows)
 
 
-def _claim(role: str, leader: Leader, note: NodeNote) -> str:
+def _phrase_of_leading(role: str, leader: Leader, note: NodeNote) -> str:
     """Describe a note in which a node says that it leads, with its rank such as the term, or return ""."""
     if not leader.matches(note.kind, note.fields):
         return ""
     rank = note.fields.get(leader.rank_by or "")
-    claim = "says that it leads" if role == "leader" else f"says that it is the {role}"
+    phrase = "says that it leads" if role == "leader" else f"says that it is the {role}"
     if rank is None or isinstance(rank, bool):  # a server without terms only says yes or no
-        return claim
-    return f"{claim} in {leader.rank_by} {as_json(rank)}"
+        return phrase
+    return f"{phrase} in {leader.rank_by} {as_json(rank)}"
 
 
 def note_rows(

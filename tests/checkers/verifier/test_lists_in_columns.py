@@ -9,7 +9,7 @@ import pytest
 
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.verifier import lists_in_columns, verify
-from splitbrain.checkers.verifier.claim import read_claim
+from splitbrain.checkers.verifier.semantics import read_semantics
 from splitbrain.histories import read_history, reading
 from splitbrain.histories.readers.scan_entries import scan_lines
 from splitbrain.kernels.runtime import is_compiled
@@ -81,7 +81,10 @@ def test_an_order_is_confirmed_on_columns_exactly_if_it_is_plainly(scanned, orde
         for order in tampered(rng, true_order):
             certificate = order_of((None, order), model="list-append", initial={})
             plain = verify(certificate, replace(history, actions=None))
-            assert lists_in_columns.confirms(read_claim(certificate), history, order, Budget()) is plain.holds
+            assert (
+                lists_in_columns.confirms(read_semantics(certificate), history, order, Budget())
+                is plain.holds
+            )
             assert verify(certificate, history) == plain
             words = ("replayed", "twice", "which failed", "leaves out", "had returned", "illegal", "refers")
             reasons.update(word for word in words if word in plain.reason)

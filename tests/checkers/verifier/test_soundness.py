@@ -16,7 +16,7 @@ from hypothesis import strategies as st
 from splitbrain.checkers.budget import Budget
 from splitbrain.checkers.verifier import verify
 from splitbrain.checkers.verifier.brute_force import exhaust
-from splitbrain.checkers.verifier.claim import read_claim, registers_of, task
+from splitbrain.checkers.verifier.semantics import read_semantics, registers_of, task
 
 NUMBERS = st.sampled_from([1, 2])
 REGISTER = st.one_of(
@@ -133,8 +133,8 @@ def test_no_window_on_a_linearizable_key_is_refuted(written, refuted_by, lineari
 @given(histories(KV, most=7))
 def test_the_plain_walk_finds_an_order_exactly_if_there_is_one(written, order_of, linearizable, lines):
     history = written(*lines)
-    claim = read_claim(order_of(model="kv"))
-    tasks = [task(claim, operation) for operation in history if operation.status != "fail"]
+    semantics = read_semantics(order_of(model="kv"))
+    tasks = [task(semantics, operation) for operation in history if operation.status != "fail"]
     order = exhaust(tasks, dict.fromkeys(registers_of(tasks)), Budget())
     assert (order is not None) is linearizable(history)
     if order is not None:

@@ -29,12 +29,12 @@ from splitbrain.checkers.linearizability.search.lagrangian.relaxed_graph import 
 from splitbrain.checkers.linearizability.search.lagrangian.subgradient import PriceUpdates
 from splitbrain.checkers.linearizability.search.transitions import Transitions, canonical_kinds
 from splitbrain.checkers.models import BUILT_IN, CasRegister, MultiRegister
-from splitbrain.checkers.verifier.claim import Claim, task
 from splitbrain.checkers.verifier.prices import cheapest_order
+from splitbrain.checkers.verifier.semantics import Semantics, task
 from splitbrain.histories import build_history
 
 MODELS = {model.name: model for model in BUILT_IN}
-CLAIM = Claim("cas-register", None, nil_reads_any=False, failed_cas_observed=False, keyed=False)
+CLAIM = Semantics("cas-register", None, nil_reads_any=False, failed_cas_observed=False, keyed=False)
 
 
 def each_case_of(name):

@@ -1,4 +1,4 @@
-"""The assumptions of a certificate (`Claim`), and the translation of operations under them.
+"""The assumptions of a certificate (`Semantics`), and the translation of operations under them.
 
 The assumptions (model, initial value, how nil reads and failed cas count, whether keys are separate objects)
 are taken from the certificate. A verification holds only under them, so its reason lists them.
@@ -38,8 +38,8 @@ Recorded: TypeAlias = "Operation | Row"
 
 
 @dataclass(frozen=True)
-class Claim:
-    """The semantics under which a certificate is to be read."""
+class Semantics:
+    """The model and the options under which a certificate is to be read."""
 
     model: str
     initial: Any
@@ -71,8 +71,8 @@ class Claim:
         elements = "" if self.elements is None else f", restricted to {len(self.elements)} of its elements"
         return keys + elements
 
-    def of_key(self, key: Hashable) -> Claim:
-        """Return the claim with the initial value of one key, given by its identity."""
+    def of_key(self, key: Hashable) -> Semantics:
+        """Return the semantics with the initial value of one key, given by its identity."""
         return replace(self, initial=self.initials[key]) if key in self.initials else self
 
     def completed(self, operation: Recorded) -> bool:
@@ -124,7 +124,7 @@ class Claim:
         """Return the initial state of these registers, in this order.
 
         Raises:
-            RejectedError: the model can't begin with what is claimed.
+            RejectedError: the model can't begin with the certificate's initial value.
         """
         data_type = MODELS[self.model]
         whole = data_type.start(self.model, self.initial)
@@ -149,13 +149,13 @@ class Task(NamedTuple):
     steps: tuple[Transition, ...]
 
 
-def task(claim: Claim, operation: Operation, *, crashed: bool = False) -> Task:
-    """Convert an operation to a `Task`. May raise `RejectedError`, as `Claim.steps` does."""
-    definite = claim.completed(operation) and not crashed
+def task(semantics: Semantics, operation: Operation, *, crashed: bool = False) -> Task:
+    """Convert an operation to a `Task`. May raise `RejectedError`, as `Semantics.steps` does."""
+    definite = semantics.completed(operation) and not crashed
     return Task(
         operation.invoke,
         operation.complete if definite else None,
-        claim.steps(operation, crashed=crashed),
+        semantics.steps(operation, crashed=crashed),
     )
 
 
@@ -174,7 +174,7 @@ def registers_of(tasks: Iterable[Task]) -> dict[Hashable, int]:
     return numbers
 
 
-def read_claim(certificate: Mapping[str, Any]) -> Claim:
+def read_semantics(certificate: Mapping[str, Any]) -> Semantics:
     """Read the semantics off a certificate.
 
     Raises:
@@ -188,8 +188,8 @@ def read_claim(certificate: Mapping[str, Any]) -> Claim:
         raise RejectedError(f"The certificate's `keyed` must be true or false, not {show(keyed)}.")
     if "initial" not in certificate:
         raise RejectedError("The certificate does not state the `initial` value.")
-    claim = Claim(model, certificate["initial"], nil_reads == "any", failed_cas == "observed", keyed)
-    return replace(claim, initials=_initials(certificate)) if "initials" in certificate else claim
+    semantics = Semantics(model, certificate["initial"], nil_reads == "any", failed_cas == "observed", keyed)
+    return replace(semantics, initials=_initials(certificate)) if "initials" in certificate else semantics
 
 
 def _initials(certificate: Mapping[str, Any]) -> dict[Hashable, Any]:
@@ -201,18 +201,18 @@ def _initials(certificate: Mapping[str, Any]) -> dict[Hashable, Any]:
     return {identity(key): value for key, value in pairs}
 
 
-def group(claim: Claim, operations: Iterable[Operation]) -> dict[Hashable, list[Operation]]:
+def group(semantics: Semantics, operations: Iterable[Operation]) -> dict[Hashable, list[Operation]]:
     """Return the operations of each key (by its identity); all under None where keys don't count."""
-    groups: dict[Hashable, list[Operation]] = {} if claim.keyed else {None: []}
+    groups: dict[Hashable, list[Operation]] = {} if semantics.keyed else {None: []}
     for operation in operations:
-        groups.setdefault(identity(operation.key) if claim.keyed else None, []).append(operation)
+        groups.setdefault(identity(operation.key) if semantics.keyed else None, []).append(operation)
     return groups
 
 
 def refuted_key(
-    claim: Claim, certificate: Mapping[str, Any], operations: Iterable[Operation]
-) -> tuple[Claim, list[Operation]]:
-    """Return the claim and the operations of the key that a certificate refutes.
+    semantics: Semantics, certificate: Mapping[str, Any], operations: Iterable[Operation]
+) -> tuple[Semantics, list[Operation]]:
+    """Return the semantics and the operations of the key that a certificate refutes.
 
     Raises:
         RejectedError: it names no key of the history.
@@ -221,12 +221,12 @@ def refuted_key(
         raise RejectedError("The certificate does not name the `key` that has the violation.")
     shown = show(certificate["key"])
     key = identity(certificate["key"])
-    if not claim.keyed and certificate["key"] is not None:
+    if not semantics.keyed and certificate["key"] is not None:
         raise RejectedError(f"With `keyed: false` the certificate's `key` must be null, not {shown}.")
-    on_key = group(claim, operations).get(key)
+    on_key = group(semantics, operations).get(key)
     if on_key is None:
         raise RejectedError(f"The history has no operation on key {shown}, which the certificate names.")
-    return claim.of_key(key), on_key
+    return semantics.of_key(key), on_key
 
 
 def describe(operation: Recorded) -> str:
@@ -241,31 +241,31 @@ def describe(operation: Recorded) -> str:
     return text + ")"
 
 
-def restrict(claim: Claim, certificate: Mapping[str, Any]) -> Claim:
-    """Restrict the claim to the keys and elements that a refutation names, if any.
+def restrict(semantics: Semantics, certificate: Mapping[str, Any]) -> Semantics:
+    """Restrict the semantics to the keys and elements that a refutation names, if any.
 
     Raises:
         RejectedError: they are not a list, or the model does not allow the restriction.
     """
-    data_type = MODELS[claim.model]
+    data_type = MODELS[semantics.model]
     return replace(
-        claim,
+        semantics,
         # Registers are independent only for transactions; elsewhere a restriction could refute a legal
         # history.
-        registers=_chosen(claim, certificate, "keys", allowed=data_type.by_key),
-        elements=_chosen(claim, certificate, "elements", allowed=data_type.some_elements is not None),
+        registers=_chosen(semantics, certificate, "keys", allowed=data_type.by_key),
+        elements=_chosen(semantics, certificate, "elements", allowed=data_type.some_elements is not None),
     )
 
 
 def _chosen(
-    claim: Claim, certificate: Mapping[str, Any], name: str, *, allowed: bool
+    semantics: Semantics, certificate: Mapping[str, Any], name: str, *, allowed: bool
 ) -> frozenset[Hashable] | None:
     named = certificate.get(name)
     if named is None:
         return None
     if not allowed:
         raise RejectedError(
-            f"The certificate is restricted to some {name}, which proves nothing for the model {claim.model}."
+            f"The certificate is restricted to some {name}, which proves nothing for the model {semantics.model}."
         )
     if not isinstance(named, list):
         raise RejectedError(f"The certificate's `{name}` must be a list, not {show(named)}.")
