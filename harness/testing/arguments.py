@@ -35,12 +35,8 @@ KINDS_OF_VALUES = {
     **dict.fromkeys(("kv", "objects", "plain-objects"), str),
 }
 """The type of the values that the `WRITING` operations write, by built-in workload."""
-KEEPING_ANY_VALUE = {
-    "mongodb": ("register", "set", "set-full"),
-    "postgresql": ("register", "read-write"),
-    "mariadb": ("register", "read-write"),
-}
-"""The built-in adapters that give back any JSON value as it was written, and the workloads where they do."""
+KEEPING_ANY_VALUE = ("mongodb",)
+"""The built-in adapters that give back any JSON value as it was written."""
 KINDS_IN_WORDS = {int: "whole numbers", str: "texts"}
 PREFIXES = {"watch": watches.PREFIX, "lease": leases.PREFIX}
 """The workloads that see only the keys with a prefix."""
@@ -114,7 +110,7 @@ def check_operation(case: RunSpec, resolved: Resolved, f: str, key: Any, value: 
         if is_ours(workload) and is_adapter(system) and not wrong
         else ""
     )
-    is_known_to_fail = is_ours(system) and workload.name not in KEEPING_ANY_VALUE.get(system.name, ())
+    is_known_to_fail = is_ours(system) and system.name not in KEEPING_ANY_VALUE
     if wrong or (odd and is_known_to_fail):
         raise UsageError(with_example(wrong or odd))
     return odd and with_example(odd)

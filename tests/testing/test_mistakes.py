@@ -57,6 +57,12 @@ def test_each_workload_of_a_built_in_adapter_has_samples_that_are_not_refused(sy
         assert not any(check_operation(cluster._case, cluster._resolved, **sample) for sample in samples)
 
 
+def test_a_built_in_adapter_that_keeps_json_may_be_sent_a_text():
+    cluster = Cluster("mongodb", workload="register")
+    with pytest.raises(UsageError, match="has not started"):
+        cluster.invoke("write", "foo", "bar")
+
+
 def test_nodes_keep_values_of_any_kind():
     with Cluster("kv", workload="register") as cluster:
         cluster.call("write", "foo", "bar")
