@@ -40,6 +40,9 @@ class Service(ProgramNode):
     Define `main` to start the program, and `request` or `handle` to send it an operation. `self.hosts` maps
     the name of each node to its IP address, and `self.host` is this node's own address.
 
+    Keep the program in other files than this class, and import or run it in `main`. The simulator switches
+    threads only within those files, so it would miss a race in the file of this class.
+
     The node's disk is the program's working directory, `self.folder`, so let the program use relative paths.
     Files there survive a kill, and what was synced survives a power cut.
 
