@@ -110,7 +110,8 @@ def _open(options: Mapping[str, Any]) -> tuple[RealSpace, Steps]:
         return space, DiskSteps(space)
     if not can(system, OWN_CLIENT):
         raise UsageError(
-            f"The messages of {system.name} can't be swept: it has no adapter. Use --steps disk."
+            f"--steps messages needs an adapter, which is a class that sends a server its requests, and "
+            f"{system.name} has none. Use --steps disk."
         )
     return space, MessageSteps(space.usual[space.workloads[0]], options["faults"], options["lease"])
 

@@ -51,5 +51,8 @@ def remark_on_guided_campaign(campaigns: Path) -> str:
     remark = "`guided = true` has no effect any more, since plain seeds find about as many bugs."
     folder = campaigns / "corpus"
     if cases := sum(len(cases_of_corpus(path)) for path in folder.glob("*.json")):
-        return f"{remark} The {cases:,} cases in {folder} are not continued, and you may delete that folder."
+        return (
+            f"{remark} The {cases:,} cases that the guided search saved in {folder} are no longer used, so "
+            "you may delete that folder."
+        )
     return remark

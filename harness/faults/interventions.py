@@ -39,7 +39,10 @@ class Intervention(Fault):
     def draw(self, random: Random, room: Room) -> Draw:
         """Refuse, since only a test knows what to do."""
         del random, room
-        raise UsageError(f"{self.name} can't be drawn; it is a step of a `Cluster`.")
+        raise UsageError(
+            f"{self.name} can't be injected at random. Leave it out of the faults, and use it as a step of a "
+            "`Cluster` in a test."
+        )
 
 
 @dataclass(frozen=True)

@@ -287,8 +287,8 @@ class DiskSteps(Steps):
 
     def caveats(self, experiments: Sequence[Experiment]) -> list[str]:
         return [
-            f"{experiment.fault} shows {kind} at any moment, so the disk calls listed with that violation "
-            "need not be its cause."
+            f"{kind} also appeared when {experiment.fault} struck at times unrelated to any disk call, so "
+            "the disk calls listed with that violation need not be its cause."
             for experiment in experiments
             if experiment.group == CONTROL
             for kind in sorted({found.kind for found in experiment.found})

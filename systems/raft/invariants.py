@@ -65,7 +65,7 @@ class DurableVote(Invariant):
     def explain(self, claim: Vote, disk: RaftNode) -> str:
         on_disk = f"a vote for {disk.vote}" if disk.vote else "no vote"
         voted = f"It voted for {claim.candidate} in term {claim.term}"
-        return f"{voted}, with term {disk.term} and {on_disk} on disk."
+        return f"{voted}, but its disk has term {disk.term} and {on_disk}."
 
 
 class DurableAcknowledgement(Invariant):

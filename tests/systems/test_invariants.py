@@ -230,7 +230,7 @@ SCENARIOS = [
         "server",
         hasty(RaftNode, "vote"),
         write,
-        r"voted for n\d in term 1, with term 0 and no vote on disk",
+        r"voted for n\d in term 1, but its disk has term 0 and no vote",
     ),
     (
         "durable-acknowledgement",
