@@ -178,7 +178,10 @@ def _fill_rows(  # noqa: PLR0917 - a kernel takes positional arguments
     parts: Column,
     rows: _Rows,
 ) -> tuple[int, int]:
-    """Fill in the rows, dropping crashed observers; return the counts of remaining and completed calls."""
+    """Copy each call's times, key and part into `rows`, and return how many calls remain and completed.
+
+    A call that only reads, and whose outcome is unknown, proves nothing. So it is left out.
+    """
     count = completed = 0
     for row in range(len(rows.kinds)):
         kind = rows.kinds[row]

@@ -132,7 +132,7 @@ def _ballot(note: NodeNote) -> Hashable:
 
 
 def _statement(note: NodeNote) -> tuple[Hashable, object]:
-    """Return a note's decision and value. The statement names the decision too, since those may share a hash."""
+    """Return a note's decision and value. The value comes with its decision, since two may share a hash."""
     decision = _decision(note)
     return decision, (decision, note.fields["value"])
 

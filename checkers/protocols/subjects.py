@@ -1,8 +1,8 @@
 """Finds the few notes that a property must look at closely, without keeping the others in memory.
 
 Many rules say that all notes about one subject, such as a slot or a transaction, agree. A first pass keeps
-two hashes of each note, of its subject and of its statement. A second pass returns only the notes about subjects
-whose statements differ, and the property applies its rule to those. A correct run has none.
+two hashes of each note, of its subject and of its statement. A second pass returns only the notes about
+subjects whose statements differ, and the property applies its rule to those. A correct run has none.
 
 Subjects that share a hash are looked at together. Two statements with one hash could hide a violation, with a
 chance of 1 in 2^64, but can't invent one.
@@ -30,7 +30,7 @@ BUCKETS = 61
 
 
 class Statements:
-    """Pairs of a subject and a statement about it, in 16 bytes each. Statements are compared by their `repr`."""
+    """Pairs of a subject and a statement about it, in 16 bytes each. They are compared by their `repr`."""
 
     def __init__(self, pairs: Iterable[tuple[Hashable, object]]) -> None:
         self._buckets: dict[int, array[int]] = defaultdict(lambda: array("q"))
@@ -60,7 +60,7 @@ class Statements:
         return found
 
     def _pairs(self, number: int) -> Iterator[tuple[int, int]]:
-        """Yield the pairs of a bucket, whose array alternates the hash of a subject and that of its statement."""
+        """Yield the pairs of a bucket. Its array alternates the hashes of subjects and of statements."""
         hashes = iter(self._buckets.get(number, ()))
         return zip(hashes, hashes, strict=True)
 

@@ -177,7 +177,7 @@ def measure_sensitivity(
         for calls in columns.keys
         if freeze(calls.key) in orders
     ]
-    trial = _MutationChecker(
+    checker = _MutationChecker(
         beginning,
         replays,
         table,
@@ -187,7 +187,7 @@ def measure_sensitivity(
         loose=proof["nil_reads"] == "any",
         key_named=bool(proof["keyed"]),
     )
-    return trial.run(mutations, work, budget)
+    return checker.run(mutations, work, budget)
 
 
 def _beginning(history: History) -> History:

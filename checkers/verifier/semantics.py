@@ -265,7 +265,8 @@ def _chosen(
         return None
     if not allowed:
         raise RejectedError(
-            f"The certificate is restricted to some {name}, which proves nothing for the model {semantics.model}."
+            f"The certificate is restricted to some {name}, which proves nothing for the model "
+            f"{semantics.model}."
         )
     if not isinstance(named, list):
         raise RejectedError(f"The certificate's `{name}` must be a list, not {show(named)}.")

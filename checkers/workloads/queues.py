@@ -21,8 +21,8 @@ MIN_REPEATS_OF_A_BLOCKER = 20
 """Faults may leave a few copies of an element. One that comes so often without a fault is never removed."""
 
 
-def check_total_queue(subject: Subject, excused: int = 0, since: int = -1) -> Report:
-    """Whatever was enqueued comes out, apart from `excused` elements, and nothing else does.
+def check_total_queue(subject: Subject, unanswered: int = 0, since: int = -1) -> Report:
+    """Whatever was enqueued comes out, apart from `unanswered` elements, and nothing else does.
 
     Only a dequeue that ended after the position `since` can show that the queue was drained.
     """
@@ -45,9 +45,9 @@ def check_total_queue(subject: Subject, excused: int = 0, since: int = -1) -> Re
     empty = [each for each in dequeues if each.result is None and each.index in subject.final]
     empty = [each for each in empty if end_of(each) > since]
     lost = [each for each in missing if empty and end_of(each) < empty[-1].invoke]
-    if len(lost) > excused:
+    if len(lost) > unanswered:
         values = [each.value for each in lost]
-        allowed = f"; dequeues without an answer explain at most {excused:,}" if excused else ""
+        allowed = f"; dequeues without an answer explain at most {unanswered:,}" if unanswered else ""
         sentence = (
             f"{len(lost):,} of {counted(len(acknowledged), 'acknowledged element')} never came out, although"
             f" {named(empty[-1])} found the queue empty at the end: {some_of(values)}{allowed}"
@@ -62,7 +62,7 @@ def check_total_queue(subject: Subject, excused: int = 0, since: int = -1) -> Re
         others = f" and blocks {counted(len(missing), 'other')}" if missing else ""
         repeats = f"the element {some_of([element])} came out {times:,} times at the end{others}"
         return Report(anomalies, untested=f"{repeats}, so the queue could not be drained")
-    if len(missing) > min(excused, len(lost)):  # without a drain, they may as well be in the queue
+    if len(missing) > min(unanswered, len(lost)):  # without a drain, they may as well be in the queue
         left = f"{counted(len(missing), 'acknowledged element')} never came out"
         return Report(anomalies, untested=f"{left}, and the queue was not drained afterwards")
     summary = f"{len(acknowledged) - len(missing):,} of {counted(len(acknowledged), 'acknowledged element')}"

@@ -74,9 +74,9 @@ def summarise(
     tests = [test_counts for test_counts in tallies if not test_counts.test.canary]
     runs = sum(test_counts.outcomes.total() for test_counts in tests)
     found, gone = what_was_found(campaign, totals.failing, totals.ran, today)
-    totals.excuse(found)
+    totals.count_known_runs(found)
     marks = dataclasses.replace(Marks.of_store(campaign.store), today=today)
-    totals.excuse_outages(marks.with_known(campaign.known_until))
+    totals.mark_known_outages(marks.with_known(campaign.known_until))
     bounds = judge_bounds(campaign, totals.real_runs)
     begun = [
         test_counts for test_counts in tallies if test_counts.outcomes or not interrupted
@@ -95,8 +95,8 @@ def summarise(
     )
     verdict = _conclude(runs, found, broken, doubts, bounds, crash=crash, interrupted=interrupted)
     verdict = replace(verdict, has_usage_error=any(counts.is_set_up_wrongly for counts in tallies))
-    excused = sum(test.excused for test in tests)
-    about_known_runs = about_known(excused, are_further=verdict.valid is False)
+    known_runs = sum(test.known_runs for test in tests)
+    about_known_runs = about_known(known_runs, are_further=verdict.valid is False)
     code = verdict.exit_code
     reason = f"{verdict.reason} {about_known_runs}".rstrip()
     if code != UNKNOWN and (unknown := sum(test_counts.outcomes["unknown"] for test_counts in tests)):
@@ -123,7 +123,7 @@ def summarise(
         "before": campaign.record.before,
         "systems": _systems(campaign),
         "runs": runs,
-        "excused": excused,
+        "excused": known_runs,
         "seconds": round(totals.seconds, 1),
         "under_faults": share_under_faults(run for test_counts in tests for run in test_counts.real_runs),
         "findings": [shown.to_json() for shown in found],

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 from msgspec.structs import replace
 
-from ..conclusion.doubts import doubts_about_excused, doubts_about_recurring
+from ..conclusion.doubts import doubts_about_known_runs, doubts_about_recurring
 from ..faults.targets import split_aim
 from ..judging.rules.objections import Doubt
 from ..plugins import registry
@@ -48,7 +48,7 @@ class TestCounts:
             self.search.milestones = dict.fromkeys(milestones_of(self.system), 0)
         self.outcomes: Counter[str] = Counter()
         self.real_runs: list[RunResult] = []
-        self.excused = 0
+        self.known_runs = 0
         """How many of the test's runs failed only with known findings."""
 
     def add(self, run: RunResult) -> None:
@@ -77,7 +77,7 @@ class TestCounts:
             "alarm": next(
                 (f"In the run with seed {run.seed}: {run.alarm}" for run in self.real_runs if run.alarm), ""
             ),
-            "excused": self.excused,
+            "excused": self.known_runs,
             "not_tested": self.not_tested(),
         }
 
@@ -132,7 +132,7 @@ class TestCounts:
                 f"{name} was not run at all: the campaign ended before its turn. Give it more time or runs.",
             )
             return
-        too_few_left = () if test.bugs else doubts_about_excused(self.excused, self.outcomes["valid"])
+        too_few_left = () if test.bugs else doubts_about_known_runs(self.known_runs, self.outcomes["valid"])
         for doubt in (*conclude_search(self.search, may_be_short=True).doubts, *too_few_left):
             yield Doubt(doubt.cause, f"{name}: {doubt.sentence}")
 
@@ -202,15 +202,15 @@ class Totals:
             runs = sum(search.runs for search in self._searches)
             yield from doubts_about_recurring([*chain(*by_test)], f"the night's {runs:,} runs")
 
-    def excuse_outages(self, marks: Marks) -> None:
+    def mark_known_outages(self, marks: Marks) -> None:
         """Record in each test which of its unproved outages a known finding covers."""
         for search in self._searches:
-            search.excuse_outages(marks.is_known)
+            search.mark_known_outages(marks.is_known)
 
-    def excuse(self, found: Sequence[CampaignFinding]) -> None:
+    def count_known_runs(self, found: Sequence[CampaignFinding]) -> None:
         """Count for each test the runs that failed only for known findings."""
         known = {number for shown in found if shown.finding.state == "known" for number in shown.numbers}
         covered = known.difference(*(shown.numbers for shown in found if shown.is_wanting))
         by_test = Counter(number % len(self.tests) for number in covered)
         for place, counts in enumerate(self.tests):
-            counts.excused = by_test[place]
+            counts.known_runs = by_test[place]

@@ -13,9 +13,9 @@ from msgspec.structs import replace
 from ..backends.capabilities import is_simulated
 from ..diagnosis.bisect import real_search
 from ..diagnosis.bisect.real_runs import real_revisions
+from ..diagnosis.bisect.revision_runs import RevisionRuns
 from ..diagnosis.bisect.search import DEFAULT_TIME, Answer, Bisection
 from ..diagnosis.bisect.tree import commits_between, other_revisions, release_before
-from ..diagnosis.bisect.trials import RevisionRuns
 from ..errors import UNKNOWN, VALID, UsageError
 from ..findings.catalog import Finding, look_up
 from ..findings.fingerprint import fingerprint
@@ -92,9 +92,9 @@ def _in_simulation(
     wanted = {finding.id, *finding.also} if finding else {*kinds}
     say_which_code(path)
     with other_revisions(case) as (tree, moved), interrupts() as interrupted, Progress() as shown:
-        trials = RevisionRuns(tree, moved)
+        revision_runs = RevisionRuns(tree, moved)
         suspects = _suspects(tree.top, options)
-        answer = Bisection(trials, suspects, wanted, seconds, interrupted, shown.revisions).find()
+        answer = Bisection(revision_runs, suspects, wanted, seconds, interrupted, shown.revisions).find()
         if answer.commit is not None and answer.replay is not None:
             name = f"{path.stem}-{answer.commit[:12]}.json"
             path = options["output"] or (path / name if path.is_dir() else path.with_name(name))

@@ -75,12 +75,12 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
             yield Doubt(Cause.NOT_DECIDED, f"{sentence}: {example}")
 
 
-def doubts_about_excused(excused: int, valid: int) -> Iterator[Doubt]:
+def doubts_about_known_runs(known_runs: int, valid: int) -> Iterator[Doubt]:
     """Yield a doubt if so many runs failed for known findings that too few passed to rule out a new bug."""
-    if valid < min(FEW_RUNS, LEAST_VALID_SHARE * (excused + valid)):
+    if valid < min(FEW_RUNS, LEAST_VALID_SHARE * (known_runs + valid)):
         yield Doubt(
             Cause.TESTED_TOO_LITTLE,
-            f"Known findings failed {excused:,} of the runs, and {f'only {valid:,}' if valid else 'none'} "
+            f"Known findings failed {known_runs:,} of the runs, and {f'only {valid:,}' if valid else 'none'} "
             "passed, so a new bug could have gone unseen. Fix them, or leave out the faults that they need.",
         )
 
@@ -101,7 +101,9 @@ def doubts_about_recurring(outages: Sequence[RunResult], counted: str) -> Iterat
 
 
 def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
-    if suspicions := [suspicion for suspicion in tally.open_suspicions if not tally.is_excused(suspicion)]:
+    if suspicions := [
+        suspicion for suspicion in tally.open_suspicions if not tally.is_known_outage(suspicion)
+    ]:
         run = suspicions[0].latest
         yield Doubt(
             Cause.DID_NOT_SERVE,
@@ -109,8 +111,8 @@ def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
             f"{run.seed}: {run.doubt or run.reason}{_as_findings(tally.markable_outages)}",
         )
     yield from doubts_about_recurring(tally.unexplained_outages, counted)
-    if excused := sum(map(tally.is_excused, tally.suspicions.values())):
-        yield from doubts_about_excused(excused, tally.valid_runs)
+    if known_runs := sum(map(tally.is_known_outage, tally.suspicions.values())):
+        yield from doubts_about_known_runs(known_runs, tally.valid_runs)
 
 
 def _as_findings(outages: Sequence[RunResult]) -> str:

@@ -16,7 +16,7 @@ from msgspec.structs import replace
 from ..errors import UsageError, writing
 from ..judging.rules.objections import Doubt
 from ..verdict import Cause, Verdict
-from .doubts import doubts_about_excused
+from .doubts import doubts_about_known_runs
 from .summary import Summary, doubt_beside_violations, summary_of
 
 if TYPE_CHECKING:
@@ -73,12 +73,12 @@ def conclude_again(store: Path, shown: Sequence[Finding], since: str) -> Summary
     doubts: list[Doubt] = []
     for conclusion in conclusions:
         doubts += (Doubt(Cause.TESTED_TOO_LITTLE, sentence) for sentence in conclusion.doubts)
-        doubts += doubts_about_excused(conclusion.invalid_runs, conclusion.valid_runs)
-    excused = sum(conclusion.invalid_runs for conclusion in conclusions)
+        doubts += doubts_about_known_runs(conclusion.invalid_runs, conclusion.valid_runs)
+    known_runs = sum(conclusion.invalid_runs for conclusion in conclusions)
     valid = sum(conclusion.valid_runs for conclusion in conclusions)
-    counted = f" Of the runs, {excused:,} failed and {valid:,} passed." if excused else ""
+    counted = f" Of the runs, {known_runs:,} failed and {valid:,} passed." if known_runs else ""
     summary = summary_of(
-        excused + valid,
+        known_runs + valid,
         f"Every failure is of a known finding, and does not fail the test.{counted}",
         "The test failed, and not only for known findings.",
         doubts,

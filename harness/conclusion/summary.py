@@ -157,15 +157,15 @@ def about_cleared_outages(tally: Tally) -> str:
         )
     if others := [run for run in tally.unexplained_outages if not heavy or run.seed != heavy.run.seed]:
         told += f" The run with seed {others[0].seed} had an outage that nothing explains."
-    if known := sum(map(tally.is_excused, tally.suspicions.values())):
+    if known := sum(map(tally.is_known_outage, tally.suspicions.values())):
         told += f" A known finding covers the outage of {known:,} run{'s' * (known > 1)}."
     return told
 
 
 def with_longest_outage(runs: Iterable[RunResult | None]) -> RunResult | None:
     """Return the passing run with the longest outage. Of equals that is the one with the lowest seed."""
-    excused = (run for run in runs if run and run.excused_outage)
-    return max(excused, key=lambda run: (run.excused_outage, -run.seed), default=None)
+    with_outage = (run for run in runs if run and run.excused_outage)
+    return max(with_outage, key=lambda run: (run.excused_outage, -run.seed), default=None)
 
 
 def about_longest_outage(runs: Iterable[RunResult | None]) -> str:

@@ -121,7 +121,10 @@ class Tally:
         """The runs with an outage that nothing explains, and that did not recur in a longer repeat."""
         cleared = (suspicion for suspicion in self.suspicions.values() if suspicion.state == "cleared")
         return [
-            run for suspicion in cleared if not self.is_excused(suspicion) for run in suspicion.unexplained
+            run
+            for suspicion in cleared
+            if not self.is_known_outage(suspicion)
+            for run in suspicion.unexplained
         ]
 
     @property
@@ -133,12 +136,12 @@ class Tally:
         unproved = (suspicion for suspicion in self.suspicions.values() if suspicion.state != "violation")
         return [run for suspicion in unproved for run in suspicion.markable]
 
-    def excuse_outages(self, is_known: Callable[[str], bool]) -> None:
+    def mark_known_outages(self, is_known: Callable[[str], bool]) -> None:
         """Take note of the systems whose outages are marked as known. `is_known` gets a finding's ID."""
         systems = {suspicion.run.system for suspicion in self.suspicions.values()}
         self.known_outages = {system for system in systems if is_known(outage_id(system))}
 
-    def is_excused(self, suspicion: Suspicion) -> bool:
+    def is_known_outage(self, suspicion: Suspicion) -> bool:
         """Return whether an outage is covered by a known finding, and so does not fail the test."""
         is_marked = suspicion.run.system in self.known_outages
         return is_marked and suspicion.state != "violation" and bool(suspicion.markable)

@@ -68,8 +68,8 @@ class RecordedRun:
     """If they were slow at first (not `quick`), the time from which they were fast, if they ever were."""
 
     @property
-    def excused_reach(self) -> Sequence[Reach]:
-        """The timeline of silent nodes and impaired links, changed so that a slow network excuses lateness.
+    def lenient_reach(self) -> Sequence[Reach]:
+        """The timeline of silent nodes and impaired links, in which a slow network counts as silence.
 
         All members count as silent while the network or the disks are slow or lossy. If that lasts until 5 s,
         all members are silent from 0 s, and a new entry at 5 s restores the true state. Every change keeps
@@ -87,7 +87,7 @@ class RecordedRun:
         when_settled = until_settled[-1]._replace(time=self.settled)
         return [*all_silent, when_settled, *after]
 
-    errors = excused_reach  # its name in earlier releases
+    errors = excused_reach = lenient_reach  # its names in earlier releases
 
 
 def check_run(
@@ -145,7 +145,7 @@ def as_run(recorded: RecordedRun) -> Run:
         margins=recorded.margins,
         disturbances=[
             Disturbance(change.time, frozenset(change.silent), frozenset(change.impaired))
-            for change in recorded.excused_reach
+            for change in recorded.lenient_reach
         ],
     )
 

@@ -54,8 +54,8 @@ from .judge_run import for_checkers, judge_run
 from .measurements import measure, parse_requirements
 from .outage_context import outage_context
 from .remarks.disk_faults import last_strike
-from .remarks.excused_outages import excused_outage
 from .remarks.hints import other_size
+from .remarks.longest_outage import longest_outage
 from .remarks.not_tested import coverage_of_faults, exposure, leader_changes, unsent_values
 from .remarks.ranking import ranked_remarks
 from .second_runs import second_run_of
@@ -137,8 +137,8 @@ def _complete_verdict(
     passes = all(result.valid is True for result in results) and all(
         sanity_check.held for sanity_check in draft.gates
     )
-    if passes and (excused := optional.take("The longest outage", lambda: excused_outage(judgement.facts))):
-        draft.context["excused"] = excused
+    if passes and (outage := optional.take("The longest outage", lambda: longest_outage(judgement.facts))):
+        draft.context["excused"] = outage
     requirements = _check_requirements(record, draft.measurements)
     of_properties = optional.take("A measurement", lambda: _measure_properties(resolved, recorded))
     sensitivity = optional.take("The sensitivity", lambda: _sensitivity(history, resolved, results, spec))

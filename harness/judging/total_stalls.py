@@ -48,11 +48,11 @@ def check_total_stalls(facts: Facts, run: RecordedRun, waits: Sequence[str]) -> 
     """
     if not (facts.timing.is_exact and facts.claims_to_serve):
         return []
-    if not (spans := _healthy_spans(facts, run.excused_reach)):
+    if not (spans := _healthy_spans(facts, run.lenient_reach)):
         return []
     result = check_liveness(spans, run.history, facts.liveness_timeout, waits)
     if result.valid is False:  # few runs have a stall, so only these pay for a closer look
-        spans = _healthy_spans(facts, _combine(run.excused_reach, claimed_reach(facts)))
+        spans = _healthy_spans(facts, _combine(run.lenient_reach, claimed_reach(facts)))
         lost_requests = _lost_with_their_node(facts, run)
         result = check_liveness(spans, run.history, facts.liveness_timeout, waits, lost=lost_requests)
         # `waits` are of the run's last second, which says nothing about a stall that has ended.

@@ -111,7 +111,10 @@ class Executable(ProgramSystem):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Claim service only while all nodes are up; `--require availability>=...` asks for more."""
+        """Return whether all nodes are up, since nothing more is claimed.
+
+        `--require availability>=...` asks for more.
+        """
         return up.members.all
 
     @classmethod

@@ -50,7 +50,7 @@ class ExplorationLine(LiveLine):
     def pilots(self, seconds: float) -> None:
         """Show that the runs which prepare a search are still going on, if they are slow enough to notice."""
         if seconds >= LOG_LINE_SECONDS:
-            self.say("Preparing the search: trial runs show where it can crash the nodes", seconds)
+            self.say("Preparing the search: pilot runs show where it can crash the nodes", seconds)
 
     def points(self, *, tried: int, points: int, harmful: int, seconds: float) -> None:
         """Show how many points of a scenario were tried."""

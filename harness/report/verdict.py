@@ -359,8 +359,8 @@ def limits(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str
     if verbose and (gates := verdict.gates):
         from .sanity_checks import availability_limit
 
-        if excused := availability_limit(gates):
-            yield from wrap(excused, width)
+        if limit := availability_limit(gates):
+            yield from wrap(limit, width)
     score = verdict.sensitivity
     wants_sensitivity = verbose or verdict.file is not None
     is_weak_pass = (

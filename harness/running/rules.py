@@ -116,7 +116,7 @@ def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
 
 
 def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
-    """Excuse a set that is whole on some endpoint. A running system makes no claim on how soon all are."""
+    """Pass a set that is whole on some endpoint. A running system makes no claim on how soon all are."""
     if not (
         facts.is_running_system
         and check.violations

@@ -63,11 +63,13 @@ if TYPE_CHECKING:
 
     from ..spec.run_spec import RunSpec
 
-MAX_CASES, TRIALS = 8, 24
-"""Whether a bug needs a fault is tested in `TRIALS` runs, varied from at most `MAX_CASES` of its runs."""
+RUNS_FOR_A_FAULT = 24
+"""How many runs test whether a bug needs a fault."""
+MAX_CASES = 8
+"""Those runs are varied from at most this many of the bug's failed runs."""
 SUBSTITUTES = ("kill", "pause", "partition")
-"""The faults that are each tried alone, in `TRIALS` new cases, to see whether they show the bug too."""
-LAST_TO_EXCUSE_RUNS = (0, 10, 0)
+"""The faults that are each tried alone, in new cases, to see whether they show the bug too."""
+LAST_TO_COVER_WHOLE_RUNS = (0, 10, 0)
 """Up to this release, a known finding covered all violations of a run, except for those of real servers."""
 
 
@@ -130,7 +132,7 @@ def _is_complete(scope: Scope | None) -> bool:
 def _was_covered_whole(run: Path) -> bool:
     """Return whether a run is from a release in which a known finding could cover all its violations."""
     release = RunDirectory(run).read("run.json").get("splitbrain", "")
-    return tuple(map(int, re.findall(r"\d+", release)[:3])) <= LAST_TO_EXCUSE_RUNS
+    return tuple(map(int, re.findall(r"\d+", release)[:3])) <= LAST_TO_COVER_WHOLE_RUNS
 
 
 def _failures_of(finding: str, grouping: Grouping) -> dict[str, Failure]:
@@ -225,7 +227,7 @@ class _Experiments:
         if is_shown or fault not in resolve(first).system.tolerates:
             return
         with suppress(UsageError, UndecidedError, HarnessError):  # a single node can't be partitioned
-            for seed in range(TRIALS):
+            for seed in range(RUNS_FOR_A_FAULT):
                 like = self._cases[seed % len(self._cases)]
                 space = open_space(like.system, like.bugs, Limits(workload=like.workload, faults=(fault,)))
                 case = draw(space.with_vocabulary(self._vocabulary).with_settings(like.settings), seed)
@@ -245,7 +247,7 @@ class _Experiments:
         """Return whether each failing run had one of these groups of faults, and none fails without them."""
         if not self._was_always_met(need):
             return False
-        for attempt in range(TRIALS):
+        for attempt in range(RUNS_FOR_A_FAULT):
             # Go through the cases with their own seeds, then with each seed plus 1, and so on.
             reseeds, place = divmod(attempt, len(self._cases))
             case = without_faults(self._cases[place], need)

@@ -22,7 +22,7 @@ from ..conclusion.suspicions import has_outage
 from ..errors import HarnessError, UndecidedError, UsageError
 from ..faults.kinds.process import CrashStop
 from ..findings.known import NO_MARKS, Marks
-from ..judging.remarks.excused_outages import excused_outage
+from ..judging.remarks.longest_outage import longest_outage
 from ..simulation.check_case import assess
 from ..simulation.coverage import is_initial, measure, milestones_of
 from ..simulation.determinism import HASH_SEEDS, Divergence, compare_here, compare_traces
@@ -237,8 +237,8 @@ def summarise(
         sentence = f"{assessment.cleared} A longer run with the same faults passed."
         run = replace(run, excused_outage=(decisive.outcome.ended / SECOND, sentence))
     elif run.verdict == "valid" and assessment.judgement is not None:
-        excused = excused_outage(assessment.judgement.facts)
-        run = replace(run, excused_outage=(excused["seconds"], excused["sentence"]) if excused else None)
+        outage = longest_outage(assessment.judgement.facts)
+        run = replace(run, excused_outage=(outage["seconds"], outage["sentence"]) if outage else None)
     states = states_of(outcome) if has_telling_states(outcome) else ()
     run = replace(
         run,

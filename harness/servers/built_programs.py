@@ -142,13 +142,13 @@ class BuiltPrograms:
                 else f"is not {built}, although the adapter builds with `{self._build}`"
             )
         is_listed = not {path.name, str(path)}.isdisjoint(launch["packages"])
-        is_excused = (
+        is_allowed = (
             not self._is_remote
             or equal
             or is_listed
             or (DISTRIBUTION.match(str(path)) and not namesakes and all(map(is_packaged, installed)))
         )
-        return "" if is_excused else f"is not what `{self._build}` has built on this machine"
+        return "" if is_allowed else f"is not what `{self._build}` has built on this machine"
 
     @cached_property
     def _programs_of_project(self) -> dict[str, list[Path]]:

@@ -47,7 +47,7 @@ class Facts:
     assessment: Assessment
 
     @property
-    def patient(self) -> bool:
+    def awaits_recovery(self) -> bool:
         """Whether the run has to go on after its last fault, for long enough that service is due."""
         return self.kind in OUTAGE_KINDS
 
@@ -110,9 +110,9 @@ def conditions(case: RunSpec, _facts: Facts) -> Steps:
 
 def tail(case: RunSpec, facts: Facts) -> Steps:
     """End the run as soon as possible after the violation is complete."""
-    patient = facts.patient
+    awaits_recovery = facts.awaits_recovery
     whole = round(case.plan.duration * SECOND)
-    if patient:
+    if awaits_recovery:
         ends = [whole * part // 8 for part in (1, 2, 4, 6, 7)]
     else:
         _, end = facts.evidence()
@@ -121,7 +121,7 @@ def tail(case: RunSpec, facts: Facts) -> Steps:
     yield (
         shorter
         for end in ends
-        if (shorter := cut_off(case, end, patient=patient)) != case
+        if (shorter := cut_off(case, end, awaits_recovery=awaits_recovery)) != case
         and (end < whole or case.plan.recovery or case.patience)
     )
 

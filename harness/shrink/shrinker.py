@@ -29,10 +29,10 @@ from ..simulation.edits import incidents, spelled_out
 from ..simulation.simulate import simulate
 from ..spec.resolve import Resolved, resolve
 from . import isolate, remove, schedule, simplify, single_steps
+from .candidates import BudgetSpentError, Trier
 from .delta_debugging import Steps, thinning
 from .remove import Facts
 from .schedule import is_even
-from .trials import BudgetSpentError, Trier
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -125,23 +125,23 @@ def with_item(case: RunSpec, part: str, number: int, *items: object) -> RunSpec:
     return replace(case, **{part: (*before[:number], *items, *before[number + 1 :])})
 
 
-def cut_off(case: RunSpec, end: int, *, patient: bool) -> RunSpec:
+def cut_off(case: RunSpec, end: int, *, awaits_recovery: bool) -> RunSpec:
     """Return the case without the faults that begin at `end` nanoseconds or later.
 
-    Unless `patient` is true, its later operations are removed too, and the run does not wait for the system
-    to recover.
+    Unless `awaits_recovery` is true, its later operations are removed too, and the run does not wait for
+    the system to recover.
     """
     seconds = -(-end // 1_000_000) / 1_000  # rounded up to a millisecond
     plan = replace(
         case.plan,
         duration=seconds,
-        recovery=case.plan.recovery if patient else 0.0,
+        recovery=case.plan.recovery if awaits_recovery else 0.0,
         faults=tuple(fault for fault in case.plan.faults if fault.instant < seconds),
     )
     operations = case.operations
-    if operations is not None and not patient:
+    if operations is not None and not awaits_recovery:
         operations = tuple(operation for operation in operations if operation.at < end)
-    return replace(case, plan=plan, patience=case.patience if patient else 0.0, operations=operations)
+    return replace(case, plan=plan, patience=case.patience if awaits_recovery else 0.0, operations=operations)
 
 
 def without_nodes(case: RunSpec, gone: Sequence[str]) -> RunSpec:

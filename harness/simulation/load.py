@@ -64,7 +64,7 @@ class Load:
             self._notes_passed_on[node] = len(node_notes)
 
 
-def excuse_for_silence(case: RunSpec, resolved: Resolved) -> str:
+def why_answers_may_lack(case: RunSpec, resolved: Resolved) -> str:
     """Return why a correct system may leave a request unanswered in this case, apart from planned faults.
 
     Some workloads hold each missing answer against the system, unless the history shows a fault. For those,

@@ -51,7 +51,7 @@ from ..runner.waits import Waits
 from ..spec.reach import Reach
 from ..spec.record import Outcome as RunOutcome
 from ..spec.run_spec import RunSpec, settled_at
-from .load import Load, excuse_for_silence
+from .load import Load, why_answers_may_lack
 from .mishaps import mishaps_of
 from .programs import refusals_as_usage_errors, simulated_classes
 from .stragglers import WaitsForStragglers
@@ -362,8 +362,8 @@ class Session:
             self._recorder.bypassed.enlist,
         )
         # Tell the checkers if even a correct system may leave requests unanswered, as on a lossy network.
-        if excuse := excuse_for_silence(case, resolved):
-            interpreter.record_nemesis("environment", excuse, world.now())
+        if reason := why_answers_may_lack(case, resolved):
+            interpreter.record_nemesis("environment", reason, world.now())
         nemesis = nemesis_for(
             planned, resolved, world, interpreter, self._journal, probes=case.probes is not False
         )

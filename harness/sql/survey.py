@@ -149,8 +149,8 @@ class Column:
             )
         if not self.contended:
             return result("unknown", f"At {self.level} no two transactions committed, so nothing was tested.")
-        excused = [in_words(each) for each in POSSIBLE if each in self.forbidden]
-        but = f", apart from documented behaviour: {listed(excused)}" if excused else ""
+        documented = [in_words(each) for each in POSSIBLE if each in self.forbidden]
+        but = f", apart from documented behaviour: {listed(documented)}" if documented else ""
         return result(True, f"{self.level} satisfied {self.definition} in {self.trials:,} trials{but}.")
 
     def to_json(self) -> dict[str, Any]:
@@ -332,8 +332,8 @@ class Surveyor:
             column.seen[anomaly] += 1
             column.forbidden.update([anomaly] * is_forbidden)
             # Write skew keeps a level from being called serializable, even if it is documented by default.
-            is_excused = anomaly in database.engine.documented.get(column.level, ())
-            column.broken.update(() if is_excused else finding.breaks)
+            is_documented = anomaly in database.engine.documented.get(column.level, ())
+            column.broken.update(() if is_documented else finding.breaks)
             known = column.witnesses.get(anomaly)
             is_news = known is None or is_forbidden > known.is_forbidden
             if is_news and attempts[anomaly, is_forbidden] < ATTEMPTS:

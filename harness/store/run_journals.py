@@ -165,7 +165,7 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
         outcome = {True: "valid", False: "invalid"}.get(verdict["valid"], "unknown")
         causes = set(verdict.get("causes", ()))
         context = verdict.get("context") or {}
-        excused = context.get("excused")
+        outage = context.get("excused")
         if outcome == "unknown" and "outage" in context:
             causes.add("did-not-serve")  # the verdict names only what has excused it
         run = replace(
@@ -176,7 +176,7 @@ class RunResult(Struct, frozen=True, kw_only=True, omit_defaults=True):
             reason="" if outcome == "valid" else verdict["reason"],
             causes=tuple(sorted(causes)),
             under_faults=_seconds_under_faults(verdict),
-            excused_outage=(excused["seconds"], excused["sentence"]) if excused else None,
+            excused_outage=(outage["seconds"], outage["sentence"]) if outage else None,
         )
         if outcome != "invalid":
             return run

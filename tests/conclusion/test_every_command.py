@@ -20,8 +20,8 @@ from splitbrain.campaign.matrix.matrix import Column, searches
 from splitbrain.campaign.matrix.targets import targets
 from splitbrain.conclusion.tally import Tally
 from splitbrain.diagnosis.bisect import search as bisect_search
+from splitbrain.diagnosis.bisect.revision_runs import Shown
 from splitbrain.diagnosis.bisect.suspects import Commit, Suspects
-from splitbrain.diagnosis.bisect.trials import Shown
 from splitbrain.mutate import search as mutate_search
 from splitbrain.replay.file import read_replay
 from splitbrain.replay.regression import Regression

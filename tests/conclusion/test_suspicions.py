@@ -63,11 +63,11 @@ def test_a_property_that_raises_is_a_doubt_also_in_runs_that_failed():
 @pytest.mark.parametrize(("known", "valid"), [("db", True), ("another", "unknown")])
 def test_outages_that_are_marked_as_known_pass(known, valid):
     tally = Tally.of([*repeated(1), *repeated(2)])
-    tally.excuse_outages(outage_id(known).__eq__)
+    tally.mark_known_outages(outage_id(known).__eq__)
     assert conclude_runs(tally).valid == valid
 
 
 def test_known_outages_are_no_evidence_for_a_pass():
     tally = Tally.of(repeated(1)[:1])
-    tally.excuse_outages(lambda _: True)
+    tally.mark_known_outages(lambda _: True)
     assert "none passed" in conclude_runs(tally).reason

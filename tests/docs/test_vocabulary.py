@@ -31,7 +31,7 @@ RETIRED = re.compile(
 RETIRED_FOR_USERS = re.compile(r"\b(promises?|narratives?|trace events?)\b", re.IGNORECASE)
 """In a docstring or a comment these may have their ordinary meaning, as in "POSIX promises"."""
 RETIRED_IDENTIFIERS = re.compile(
-    r"Word|Said|Promise|Gate|Life|Lapses?|Stretch|(\w+_)?(lapses?|stretch(es)?|thrift)"
+    r"Word|Said|Promise|Gate|Life|Lapses?|Stretch|Claims?|(\w+_)?(lapses?|stretch(es)?|thrift)"
 )
 FORWARDING = "systems/__init__.py"
 """It offers the names that the manual once taught."""

@@ -7,7 +7,7 @@ from msgspec.structs import replace
 
 from splitbrain.judging.rules import waiting
 from splitbrain.judging.rules.judgement import judge_facts
-from splitbrain.judging.rules.rates import judge_rates, remarks_on_excused_failures
+from splitbrain.judging.rules.rates import judge_rates, remarks_on_allowed_failures
 from splitbrain.judging.rules.shares import Share, chance_of_rise
 from splitbrain.judging.rules.waiting import Next
 from tests.judging.stories import Store, asked, ending, facts, fault, incarnation, node, ns, outcome
@@ -150,10 +150,10 @@ def test_a_run_waits_for_a_rise_to_end_or_to_be_proved():
 def test_a_pass_says_which_failures_it_excused():
     late = asked("n2", 6, 12, "fail"), busy("n2", 12, 41), busy("n1 n3", 6, 41)
     hiccup = asked("n1", 20.05, 20.5, "fail", "read")
-    assert remarks_on_excused_failures(facts(busy(ALL, 0, 5), *late, hiccup)) == [
+    assert remarks_on_allowed_failures(facts(busy(ALL, 0, 5), *late, hiccup)) == [
         (
             "Some operations failed when the system should have been available, but that is no violation: "
             "8 went to a node that was slow to come back; 1 came at no higher rate than before the faults."
         )
     ]
-    assert remarks_on_excused_failures(facts(busy(ALL, 0, 5), busy(ALL, 6, 41))) == []
+    assert remarks_on_allowed_failures(facts(busy(ALL, 0, 5), busy(ALL, 6, 41))) == []

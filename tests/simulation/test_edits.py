@@ -80,7 +80,7 @@ def test_operations_on_other_threads_need_no_more_threads_than_they_use():
 
 
 def test_a_run_that_is_cut_off_loses_what_would_begin_later():
-    shorter = cut_off(CASE, SECOND, patient=False)
+    shorter = cut_off(CASE, SECOND, awaits_recovery=False)
     assert (shorter.plan.duration, shorter.plan.recovery, shorter.patience) == (1.0, 0.0, 0.0)
     assert all(each.instant < 1.0 for each in shorter.plan.faults)
     assert len(shorter.plan.faults) == 4
@@ -88,7 +88,7 @@ def test_a_run_that_is_cut_off_loses_what_would_begin_later():
 
 
 def test_a_run_that_is_cut_off_can_keep_its_recovery():
-    shorter = cut_off(CASE, SECOND, patient=True)
+    shorter = cut_off(CASE, SECOND, awaits_recovery=True)
     assert (shorter.plan.recovery, shorter.patience) == (CASE.plan.recovery, CASE.patience)
     assert shorter.operations == CASE.operations
 

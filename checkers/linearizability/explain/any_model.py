@@ -19,7 +19,7 @@ from ..outcome import Refutation
 from ..search import configuration_graph
 from .data_type import DataType
 from .window import Window
-from .witness import TRIAL_CONFIGURATIONS, Witness
+from .witness import CANDIDATE_CONFIGURATIONS, Witness
 
 if TYPE_CHECKING:
     from .minimize import Reduction
@@ -46,7 +46,7 @@ class AnyModel(DataType):
 
 def _without_past(reduction: Reduction, whole: Witness) -> Witness | None:
     """Return a witness that begins at the last moment when nothing ran and one state was possible."""
-    budget = reduction.part(TRIAL_CONFIGURATIONS)
+    budget = reduction.part(CANDIDATE_CONFIGURATIONS)
     outcome = configuration_graph.decide(whole.calls, whole.kinds, reduction.model, reduction.initial, budget)
     if not isinstance(outcome, Refutation) or outcome.cut is None or outcome.cut.known is None:
         return None

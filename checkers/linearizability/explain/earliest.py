@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Any
 from ..calls import FOREVER, Calls, Kinds
 from ..dispatch import decide
 from ..outcome import Cut, Decided, Refutation
-from .witness import TRIAL_CONFIGURATIONS, with_crashed
+from .witness import CANDIDATE_CONFIGURATIONS, with_crashed
 
 if TYPE_CHECKING:
     from ...budget import Budget
@@ -53,7 +53,7 @@ def earlier_refutation(
         members = [call for call in invoked if call not in running or not kinds.observer[calls.kinds[call]]]
         visited += len(members)
         prefix = calls.restricted(members, running, crash_shift)
-        share = budget.part(configurations=TRIAL_CONFIGURATIONS)
+        share = budget.part(configurations=CANDIDATE_CONFIGURATIONS)
         outcome, algorithm, _ = decide(prefix, kinds, model, initial, share, method=method)
         if isinstance(outcome, Refutation) and (
             outcome.argument or (model.fast and outcome.rule.startswith("never-"))

@@ -42,7 +42,7 @@ from .data_type import data_type_of
 from .droppable import Dropping
 from .earliest import end_of
 from .window import Window, overwritten_with, states_left, windows
-from .witness import PRICING_CONFIGURATIONS, TRIAL_CONFIGURATIONS, Completion, Witness, with_crashed
+from .witness import CANDIDATE_CONFIGURATIONS, PRICING_CONFIGURATIONS, Completion, Witness, with_crashed
 
 if TYPE_CHECKING:
     from collections.abc import Hashable, Sequence
@@ -98,7 +98,7 @@ class Reduction:
         self._work = work
         self._most = MAX_VISITED_CALLS
         """Configurations that one search may visit at most."""
-        self._trials: dict[Hashable, tuple[Decided, int]] = {}
+        self._decided_candidates: dict[Hashable, tuple[Decided, int]] = {}
         """Cached outcomes of candidates, with their work. Different chunks often leave the same calls."""
         self._subsets = subsets_of(calls, kinds, model, initial, budget)
 
@@ -179,7 +179,7 @@ class Reduction:
         origins = self.everything.origins | {initial}
         window = Window(initial, origins, start, calls.invokes[start], calls.returns[start], within.end)
         whole = self.attempt(set(range(len(calls.kinds))), window, most=PRICING_CONFIGURATIONS)
-        if whole is None or whole.explored > TRIAL_CONFIGURATIONS:  # no candidate would be decided
+        if whole is None or whole.explored > CANDIDATE_CONFIGURATIONS:  # no candidate would be decided
             return whole
         return self.minimize(whole)
 
@@ -204,7 +204,7 @@ class Reduction:
         if best is not None:
             return best
         everything = set(range(len(self.calls.kinds)))
-        most = TRIAL_CONFIGURATIONS if refutation.prices is None else PRICING_CONFIGURATIONS
+        most = CANDIDATE_CONFIGURATIONS if refutation.prices is None else PRICING_CONFIGURATIONS
         for window in (self.everything._replace(end=end), self.everything):
             best = best or self.attempt(everything, window, most=most)
         return None if best is None else self.minimize(best)
@@ -251,7 +251,7 @@ class Reduction:
 
     def look(self, chosen: set[int], window: Window) -> Witness | None:
         """Decide the calls in a window, first without the crashed calls that seem unneeded."""
-        if self._is_refuted(chosen, window, TRIAL_CONFIGURATIONS) is False:
+        if self._is_refuted(chosen, window, CANDIDATE_CONFIGURATIONS) is False:
             return None
         calls = self.calls
         shown = {call for call in chosen if window.shows(calls.invokes[call], calls.returns[call])}
@@ -304,7 +304,12 @@ class Reduction:
         return refuted
 
     def attempt(
-        self, chosen: set[int], window: Window, *, method: str | None = None, most: int = TRIAL_CONFIGURATIONS
+        self,
+        chosen: set[int],
+        window: Window,
+        *,
+        method: str | None = None,
+        most: int = CANDIDATE_CONFIGURATIONS,
     ) -> Witness | None:
         """Decide the chosen calls through a window. None if they aren't refuted."""
         refuted = self._is_refuted(chosen, window, most)
@@ -333,12 +338,12 @@ class Reduction:
             )
             kinds = kinds._replace(values=[initial], initial=0)
         start = (window.start is None, window.initial)
-        trial = (tuple(members), frozenset(crashed), start, method, budget.remaining)
+        candidate = (tuple(members), frozenset(crashed), start, method, budget.remaining)
         # A container's initial contents depend on what was dropped, which the cache's key doesn't show.
-        if trial not in self._trials or self.elements is not None:
+        if candidate not in self._decided_candidates or self.elements is not None:
             decided = decide(restricted, kinds, self.model, initial, budget, method=method or self._method)
-            self._trials[trial] = decided, budget.spent
-        (outcome, algorithm, _), spent = self._trials[trial]
+            self._decided_candidates[candidate] = decided, budget.spent
+        (outcome, algorithm, _), spent = self._decided_candidates[candidate]
         self._work -= len(members) + spent
         self._hurry_if_late()
         # A data type's own argument is verified on the whole key, where that of a part may not hold.

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from ...budget import Budget, with_grace
 from ..outcome import Refutation, Undecided
 from ..search import configuration_graph, depth_first
-from .witness import TRIAL_CONFIGURATIONS, Witness
+from .witness import CANDIDATE_CONFIGURATIONS, Witness
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -34,7 +34,7 @@ def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -
     if witness.algorithm in GENERAL or witness.refutation.prices is not None:
         return True
     calls, kinds, initial = witness.problem(initial)
-    most = TRIAL_CONFIGURATIONS + CONFIGURATIONS_PER_CALL * len(witness.members)
+    most = CANDIDATE_CONFIGURATIONS + CONFIGURATIONS_PER_CALL * len(witness.members)
     if len(witness.members) > LARGE_WITNESS_CALLS:
         budget = budget.sooner(LARGE_WITNESS_SECONDS)
     for search in (configuration_graph, depth_first):

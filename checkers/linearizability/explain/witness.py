@@ -111,7 +111,7 @@ def _doubled(values: Sequence[Any]) -> Sequence[Any]:
 
 PRICING_CONFIGURATIONS = 200_000
 """Work that may be spent on prices for a witness."""
-TRIAL_CONFIGURATIONS = 20_000
+CANDIDATE_CONFIGURATIONS = 20_000
 """Configurations that the search of one candidate for a witness may visit."""
 MAX_UNPRICED_OPTIONAL_CALLS = 6
 """A witness with more optional calls gets prices, so it can be verified without trying all subsets."""
@@ -157,7 +157,7 @@ class Completion:
             whole = witness.window.start is None and witness.elements is None
             initial = self.initial if whole else shown.values[witness.window.initial]
             kinds = shown._replace(initial=witness.window.initial)
-            budget = self.budget.part(configurations=TRIAL_CONFIGURATIONS)
+            budget = self.budget.part(configurations=CANDIDATE_CONFIGURATIONS)
             walked = configuration_graph.decide(witness.calls, kinds, self.model, initial, budget)
             cut = walked.cut if isinstance(walked, Refutation) else None
         return witness._replace(furthest=cut)

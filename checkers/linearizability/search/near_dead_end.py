@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from ..calls import FOREVER, Calls, Kinds
 from ..explain.window import Window, states_left, windows
-from ..explain.witness import PRICING_CONFIGURATIONS, TRIAL_CONFIGURATIONS, with_crashed
+from ..explain.witness import CANDIDATE_CONFIGURATIONS, PRICING_CONFIGURATIONS, with_crashed
 from ..outcome import Cut, Decided, Outcome, Refutation, Undecided, Within
 from . import configuration_graph
 from .lagrangian import pricing
@@ -41,7 +41,7 @@ MAX_WIDE_STATES = 16
 WIDE_WINDOWS = 2
 FROZEN_MIN_CALLS = 64
 """If so many completed calls show only a few states, the object has probably stopped changing."""
-MAX_CONFIGURATIONS = 20 * TRIAL_CONFIGURATIONS
+MAX_CONFIGURATIONS = 20 * CANDIDATE_CONFIGURATIONS
 """The work for narrow windows. If this many are too hard, so are the rest."""
 WALK, PRICED = "configurations", "priced"
 SEARCHES = {WALK: configuration_graph.decide, PRICED: pricing.decide}
@@ -92,9 +92,9 @@ class _DeadEnd:
         for end in dict.fromkeys(self._ends[min(beyond, len(self._ends) - 1)] for beyond in RETURNS_BEYOND):
             for window in self._narrowest(end):
                 shown = self._through(window)
-                outcome = self._decide(shown, algorithm, TRIAL_CONFIGURATIONS)
+                outcome = self._decide(shown, algorithm, CANDIDATE_CONFIGURATIONS)
                 if isinstance(outcome, Undecided) and algorithm == WALK and FOREVER in shown.calls.returns:
-                    outcome = self._decide(shown, PRICED, TRIAL_CONFIGURATIONS)
+                    outcome = self._decide(shown, PRICED, CANDIDATE_CONFIGURATIONS)
                     # What was too hard for the walk here will be so in the wider windows.
                     algorithm = WALK if isinstance(outcome, Undecided) else PRICED
                 if refuted := self._as_refutation(shown, outcome, algorithm):

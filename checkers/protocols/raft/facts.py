@@ -9,7 +9,8 @@ Log matching and state-machine safety each require a digest to be unique for its
     log matching           subject (index, term)   the prefix that ends in that entry    `Facts.entries`
     state-machine safety   subject index           the prefix that was applied up to it  `Facts.states`
 
-`Prefixes` keeps the first statement about each subject, and the lowest subject about which a later statement differs.
+`Prefixes` keeps the first statement about each subject, and the lowest subject about which a later
+statement differs.
 
 A log may have millions of indices. So facts about single indices are kept in `Pages`, and name their note
 only by its `Place`. `Pages.at(index)` returns the dictionary for a range of indices, and compresses those of

@@ -206,8 +206,12 @@ def counter_bounds(facts: Facts) -> Iterator[Found]:
         yield UNTESTED
 
 
-def total_queue(facts: Facts, excused: int = 0, since: int = -1) -> Iterator[Found]:
-    """All but `excused` acknowledged elements come out; those from before a final empty dequeue are lost."""
+def total_queue(facts: Facts, unanswered: int = 0, since: int = -1) -> Iterator[Found]:
+    """Yield the anomalies of a queue from which every acknowledged element has to come out.
+
+    At most `unanswered` elements may be missing, since dequeues without an answer may have taken them. An
+    element counts as lost if it was enqueued before a final dequeue that found the queue empty.
+    """
     enqueues = _by_value(facts.of("enqueue"))
     dequeues = facts.ok("dequeue", "final-dequeue")
     taken = [each for each in dequeues if each.result is not None]
@@ -223,9 +227,9 @@ def total_queue(facts: Facts, excused: int = 0, since: int = -1) -> Iterator[Fou
         each for each in dequeues if each.result is None and each.index in facts.final and end(each) > since
     ]
     lost = missing(empty[-1].invoke) if empty else 0
-    if lost > excused:
+    if lost > unanswered:
         yield "lost-write", empty[-1]
-    if not taken or missing(math.inf) > min(excused, lost):
+    if not taken or missing(math.inf) > min(unanswered, lost):
         yield UNTESTED
 
 

@@ -215,11 +215,11 @@ class Clocks:
             (folder / LIBRARY).write_bytes(build(LIBRARY))
             self._preloaded = str(folder / LIBRARY)
         self._vdso = self._prepare_vdso((uploaded or {}).get(VDSO))
-        trial = self.clock("trial")
-        trial.set(1.0, TEST_OFFSET_SECONDS, time.monotonic_ns())
+        test_clock = self.clock("trial")
+        test_clock.set(1.0, TEST_OFFSET_SECONDS, time.monotonic_ns())
         probe = subprocess.run(  # noqa: S603  the nodes' own Python
             [python, "-I", "-S", "-c", "import time; print(time.time())"],
-            env={**os.environ, **self.environment(trial)},
+            env={**os.environ, **self.environment(test_clock)},
             capture_output=True,
             text=True,
             check=False,

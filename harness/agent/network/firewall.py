@@ -290,9 +290,9 @@ def check_source_address(local_address: str, peers: Iterable[str]) -> None:
 
 
 def _is_local(address: str) -> bool:
-    with socket.socket(type=socket.SOCK_DGRAM) as trial:
+    with socket.socket(type=socket.SOCK_DGRAM) as probe:
         try:
-            trial.bind((address, 0))
+            probe.bind((address, 0))
         except OSError:
             return False
     return True

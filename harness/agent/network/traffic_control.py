@@ -29,7 +29,7 @@ ROOT = "5b:"
 HANDLES = range(0x1000, 0x8000)
 """Each run draws its own, so that it never deletes another run's discipline. The kernel's begin at 0x8000."""
 
-TRIAL_ADDRESS = "192.0.2.1"
+PROBE_ADDRESS = "192.0.2.1"
 """Reserved for documentation, so a test with it slows nothing down."""
 
 DEFAULT = "0:"
@@ -76,8 +76,8 @@ class TrafficControl:
         lock = _lock_devices()
         try:
             try:
-                trial = [Shape(TRIAL_ADDRESS, 1, delay=0.001)]
-                self._install({_device_to(each): trial for each in destinations})
+                probe = [Shape(PROBE_ADDRESS, 1, delay=0.001)]
+                self._install({_device_to(each): probe for each in destinations})
             finally:
                 self._remove()
         except OSError:
@@ -179,9 +179,9 @@ def netem_options(shape: Shape) -> str:
 def netem_problem() -> str | None:
     """Return why links can't be delayed here; None if they can, or if we have no rights to try."""
     rights = [] if os.geteuid() == 0 else ["--user", "--map-root-user"]
-    trial = ["tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", "1ms"]
+    probe = ["tc", "qdisc", "add", "dev", "lo", "root", "netem", "delay", "1ms"]
     try:
-        run(["unshare", *rights, "--net", *trial], as_root=False)
+        run(["unshare", *rights, "--net", *probe], as_root=False)
     except OSError as error:
         if "qdisc" in str(error).partition("failed:")[2]:
             return f"This kernel has no netem, so links can't be delayed. {error}"

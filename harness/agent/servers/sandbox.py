@@ -111,13 +111,13 @@ class Sandbox:
         """
         uid, gid = self.ids(user)
         command = ["bwrap", "--die-with-parent", "--unshare-user", "--uid", str(uid), "--gid", str(gid)]
-        trial = [*command, "--ro-bind", "/", "/"]
-        if problem := _problem([*trial, "true"]):
+        probe = [*command, "--ro-bind", "/", "/"]
+        if problem := _problem([*probe, "true"]):
             raise OSError(
                 f"Images can't be run on this host, because user namespaces are not available: {problem}."
             )
         overlay = ["--overlay-src", str(self._root), "--tmp-overlay"]
-        if _problem([*trial, *overlay, "/sys", "true"]):  # it needs bubblewrap 0.11 and Linux 5.11
+        if _problem([*probe, *overlay, "/sys", "true"]):  # it needs bubblewrap 0.11 and Linux 5.11
             volumes = [each for each in self._config.get("Volumes") or () if self.on_host(each).is_dir()]
             command += ["--ro-bind", str(self._root), "/"]
             command += [word for each in ("/tmp", "/var/tmp", *volumes) for word in ("--tmpfs", each)]  # noqa: S108  private

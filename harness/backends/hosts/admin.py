@@ -175,11 +175,11 @@ def _connect(task: _AdminTask, usable: Sequence[str], supplier: Supplier) -> Map
         {name: {"reach": {"name": name, "places": places}} for name in places},
         partial(task.has_said, "reached"),
     )
-    trials = {
+    probes = {
         name: {"finish": {"name": name, "places": places, "clock_files": supplier.site(name)["clock_files"]}}
         for name in places
     }
-    task.ask(trials, partial(task.has_said, "finished"))
+    task.ask(probes, partial(task.has_said, "finished"))
     found = {"this machine": reach(places), **{name: task.said[name].get("reached", {}) for name in usable}}
     return {
         host: {name: why for name, reached in found.items() if (why := reached.get(host)) is not None}

@@ -158,7 +158,7 @@ class Network:
         )
         impaired, strained = self.links.impaired, self.links.strained
         if self.interceptor is not None and self.interceptor.active:
-            # Any link may lose or keep a message, which excuses a node that waits.
+            # Any link may lose or keep a message, so a node may rightly wait.
             between_nodes = frozenset(permutations(self._hosts, 2))
             impaired, strained = impaired | between_nodes, strained | (between_nodes - impaired)
         state = (now, silent, impaired, strained)

@@ -42,7 +42,7 @@ SAMPLED = 0.5
 CLEANING = 2.0
 """Seconds that an abandoned block gets for cleaning up before it is interrupted again."""
 
-EXCUSED = ("importlib._bootstrap", "bdb")
+SLOW_MODULES = ("importlib._bootstrap", "bdb")
 """Modules that may hold up a step: an import, and a debugger."""
 
 _watchers: list[Callable[[list[FrameType]], None]] = []
@@ -87,7 +87,7 @@ class _StepWatcher:
             self._common = []
             self._lines = {}
             return
-        if getattr(machine, "launching", False) or any(_module(each) in EXCUSED for each in stack[at:]):
+        if getattr(machine, "launching", False) or any(_module(each) in SLOW_MODULES for each in stack[at:]):
             return
         # A long gap between ticks is a suspended process or a garbage collection.
         self._spent += min(now - before, 2 * TICK)

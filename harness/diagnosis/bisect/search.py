@@ -19,7 +19,7 @@ from ...conclusion.summary import conclude_runs
 from ...conclusion.tally import Tally
 from ...errors import HarnessError, UsageError
 from ...support.workers import cores, results
-from .trials import Recording, RevisionRuns, Shown, is_drawn
+from .revision_runs import Recording, RevisionRuns, Shown, is_drawn
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -99,7 +99,7 @@ class Bisection:
     are still likely, and the elapsed seconds.
     """
 
-    trials: RevisionRuns
+    revision_runs: RevisionRuns
     suspects: Suspects
     wanted: set[str]
     seconds: float
@@ -142,8 +142,8 @@ class Bisection:
             UsageError: it can't be run, or none fails.
         """
         bad = len(self.suspects.ids) - 1
-        self.trials.tree.check_out(self.suspects.ids[bad])
-        with closing(results(self.trials, [0], self._jobs)) as shown:
+        self.revision_runs.tree.check_out(self.suspects.ids[bad])
+        with closing(results(self.revision_runs, [0], self._jobs)) as shown:
             itself = next(seen for _, seen in shown)
         if not self.wanted or self.wanted.intersection(itself.kinds):
             self.wanted = {itself.finding}
@@ -239,7 +239,7 @@ class Bisection:
         variations of the replay, and then random ones. `enough` gets how many of the random ones failed and
         passed.
         """
-        self.trials.tree.check_out(self.suspects.ids[place])
+        self.revision_runs.tree.check_out(self.suspects.ids[place])
         seen = self._seen[place]
         unseen = [number for number in dict.fromkeys([0, *reversed(self._known)]) if number not in seen]
         known = unseen[:MAX_KNOWN_FAILURES]
@@ -249,7 +249,7 @@ class Bisection:
         without_evidence = 0
         numbers = chain(known, islice(self._near, NEARBY_RUNS), self._drawn)
         try:
-            with closing(results(self.trials, numbers, self._jobs)) as shown:
+            with closing(results(self.revision_runs, numbers, self._jobs)) as shown:
                 for number, alone in shown:
                     result = self._with_doubts(place, number, alone)
                     waiting.discard(number)
@@ -299,7 +299,7 @@ class Bisection:
 
     def _recorded(self, place: int, number: int) -> Replay:
         """Return a run of a revision as a replay."""
-        self.trials.tree.check_out(self.suspects.ids[place])
-        with closing(results(Recording(self.trials), [number], self._jobs)) as recorded:
+        self.revision_runs.tree.check_out(self.suspects.ids[place])
+        with closing(results(Recording(self.revision_runs), [number], self._jobs)) as recorded:
             replayed: Replay = next(recorded)[1]
             return replayed

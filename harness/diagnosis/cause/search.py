@@ -189,7 +189,9 @@ def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, SimulatedOut
     if case.operations is None:
         case = spelled_out(case, outcome)
     end = completed_at(broken, outcome)
-    candidates = [case] if end is None else [cut_off(case, end + TAIL_NANOSECONDS, patient=False), case]
+    candidates = (
+        [case] if end is None else [cut_off(case, end + TAIL_NANOSECONDS, awaits_recovery=False), case]
+    )
     for candidate in candidates:
         outcome = simulate(candidate, resolved, trace=True)
         assessment = assess(resolved, outcome)

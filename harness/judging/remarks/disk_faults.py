@@ -326,11 +326,11 @@ def _describe_strike(record: FaultRecord, time: int) -> str:
     return f"the {record.fault} at {time / SECOND:.3f} s, which struck {place}"
 
 
-def remarks_on_exits(excused: Sequence[NodeGaveUp]) -> list[str]:
+def remarks_on_exits(allowed_exits: Sequence[NodeGaveUp]) -> list[str]:
     """Return a remark for each node that stopped on a full, failing or damaged disk, as it may."""
-    counts = Counter((stop.node, stop.disk) for stop in excused)
+    counts = Counter((stop.node, stop.disk) for stop in allowed_exits)
     remarks = []
-    last_exits = {(stop.node, stop.disk): stop for stop in excused}
+    last_exits = {(stop.node, stop.disk): stop for stop in allowed_exits}
     for key, last in last_exits.items():
         times = f" {counts[key]:,} times" if counts[key] > 1 else ""
         last_words = f": {last.reason[:REASON_CHARACTERS].removesuffix('.')}" if last.reason else ""

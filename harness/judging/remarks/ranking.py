@@ -38,7 +38,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
     notes = run.notes
     violations = draft.violations
     members = judgement.facts.members
-    excused = draft.context.get("excused")
+    outage = draft.context.get("excused")
     passes = all(result.valid is True for result in draft.results) and all(
         sanity_check.held for sanity_check in draft.gates
     )
@@ -64,7 +64,7 @@ def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional:
         lambda: hints_for_the_author(history, notes),
         lambda: remarks_on_errors(history, run.resolved, draft.gates, violations),
         # What was left out, or did not count.
-        lambda: [excused["sentence"]] if excused else (),
+        lambda: [outage["sentence"]] if outage else (),
         lambda: remarks_on_failures(history, run.resolved) if passes else (),
         lambda: remarks_on_rate(judgement.facts, run.spec) if passes else (),
         lambda: remarks_on_sampled_keys(judgement.facts),

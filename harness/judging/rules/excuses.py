@@ -3,7 +3,7 @@
 The other rules ask these functions. Each returns the first reason that applies, or None if the system is to
 blame. An `Excuse` turns a violation into a doubt, which makes the run unknown.
 
-    excuse_for_exit         a process stopped: had a fault harmed its node?
+    harm_behind_exit        a process stopped: had a fault harmed its node?
     excuse_for_errors       requests failed: was that the doing of the adapter (the user's client code) or of
                             the harness, or were they rightful aborts?
     excuse_for_silence      nodes don't serve: was the machine starved, is a fault still on, did a node stay
@@ -112,7 +112,7 @@ def _condition_after(action: Mapping[str, Any]) -> Condition | None:  # noqa: PL
     return None
 
 
-def excuse_for_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Harm | None:
+def harm_behind_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Harm | None:
     """Return the fault of its disk or membership for which a process may have stopped on purpose, if any.
 
     The process must have met that fault, and must have ended no later than `SETTLE` after its node served

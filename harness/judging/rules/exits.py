@@ -45,8 +45,8 @@ from .excuses import (
     NOT_SKIPPED,
     Condition,
     Harm,
-    excuse_for_exit,
     excuse_for_silence,
+    harm_behind_exit,
     hidden_damage,
 )
 from .objections import Doubt, Excuse, Objection, seconds, unless
@@ -150,7 +150,7 @@ def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
         return None
     if incarnation.finished:
         return _rule_on_finished_container(facts, node, incarnation)
-    harm = excuse_for_exit(facts, node, incarnation)
+    harm = harm_behind_exit(facts, node, incarnation)
     # A node in our runtime gives up on a bad disk only through a failed call, which `error` names.
     # A program that writes its own files shows no such call, so any of its exits may be deliberate.
     may_be_deliberate = node.writes_own_files or incarnation.error

@@ -31,7 +31,7 @@ from .hits import remarks_on_what_was_not_tested
 from .keys import final_reads_answered, judge_keys
 from .missed_claims import judge_stalls
 from .objections import Doubt, Objection, unless
-from .rates import judge_rates, remarks_on_excused_failures
+from .rates import judge_rates, remarks_on_allowed_failures
 from .sanity_checks import remarks_on_faults, sanity_checks
 from .service import judge_service
 from .staying_up import judge_staying_up, stay_up_time
@@ -120,7 +120,7 @@ def _collect_remarks(
         sanity_check.held for sanity_check in all_sanity_checks
     )
     if passes and not interrupted:  # in an interrupted run, failures may just not have been judged yet
-        remarks += remarks_on_excused_failures(facts)
+        remarks += remarks_on_allowed_failures(facts)
         remarks += remarks_on_late_recoveries(facts, all_sanity_checks)
         remarks += remarks_on_gaps(all_sanity_checks, facts.faults)
     return remarks

@@ -162,7 +162,7 @@ def spans_with_a_rise(facts: Facts) -> list[SpanToServe]:
     return [span for span in spans_to_serve(facts) if _judge_span(facts, span) is not None]
 
 
-def remarks_on_excused_failures(facts: Facts) -> list[str]:
+def remarks_on_allowed_failures(facts: Facts) -> list[str]:
     """Return a remark on why a run passes although operations failed while the system had to serve."""
     if not must_serve(facts):
         return []

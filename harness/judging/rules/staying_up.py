@@ -19,7 +19,7 @@ from itertools import takewhile
 from typing import TYPE_CHECKING
 
 from ...verdict import Cause
-from .excuses import excuse_for_crash_loop, excuse_for_exit, starvation
+from .excuses import excuse_for_crash_loop, harm_behind_exit, starvation
 from .exits import crash, never_came_up, never_worked
 from .facts import Facts, Span
 from .objections import Doubt, Excuse, Objection, seconds, unless
@@ -159,6 +159,6 @@ def _object_to_crash_loop(facts: Facts, node: NodeRecord, last: IncarnationRecor
         return never_came_up(node, last, f"it {exits}")
     violation = crash(node.name, last.status, last.log, last.end, f"is in a crash loop: it {exits}")
     excuse = excuse_for_crash_loop(facts, node.name, last.started)
-    if harm := excuse_for_exit(facts, node, last):
+    if harm := harm_behind_exit(facts, node, last):
         excuse = Excuse(Cause.DID_NOT_SERVE, f"it may stop {harm.condition.value}")
     return unless(excuse, violation)

@@ -79,16 +79,16 @@ def outage_rows(
     """Return the rows for the operations that were not served. `moment` is a second of the outage."""
     must_serve_in_faults = evidence.is_of_stall or bool(evidence.during)
     # A fault without an end, such as a node's death, is one that the system has to live with.
-    excusing = [] if must_serve_in_faults else [fault for fault in faults if fault.ended is not None]
-    successes, failures = _follow_nodes(history, evidence, moment, excusing)
-    if excusing and not failures:
+    unclaimed_faults = [] if must_serve_in_faults else [fault for fault in faults if fault.ended is not None]
+    successes, failures = _follow_nodes(history, evidence, moment, unclaimed_faults)
+    if unclaimed_faults and not failures:
         return outage_rows(history, evidence, moment, ())
     # The nodes that failed first are kept. Operations whose node is not known ("") come last.
     failing = sorted(failures, key=lambda node: (node == "", failures[node][0]))[:MAX_NODES]
     rows = [successes[node] for node in failing if node in successes]
     for node in failing:
         since = successes[node].time if node in successes else 0.0
-        rows.append(_first_failure(failures[node][0], since, excusing))
+        rows.append(_first_failure(failures[node][0], since, unclaimed_faults))
     # The node that served last may have been asked no more.
     last = [
         row for row in successes.values() if row.time == evidence.last_success / SECOND and row not in rows
@@ -98,7 +98,7 @@ def outage_rows(
 
 
 def _follow_nodes(
-    history: Path, evidence: Evidence, moment: float, excusing: Sequence[FaultWindow]
+    history: Path, evidence: Evidence, moment: float, unclaimed_faults: Sequence[FaultWindow]
 ) -> tuple[dict[str, Row], dict[str, list[_Failure]]]:
     """Return each node's last success, and for the accused nodes the failures that followed it."""
     successes: dict[str, Row] = {}
@@ -114,7 +114,7 @@ def _follow_nodes(
             continue
         if not was_served(answer.type, answer.error):
             is_accused = not evidence.nodes or node in (*evidence.nodes, "")
-            if is_accused and not any(_met(fault, began, ended) for fault in excusing):
+            if is_accused and not any(_met(fault, began, ended) for fault in unclaimed_faults):
                 error = answer.error if isinstance(answer.error, str) else as_json(answer.error)
                 failures.setdefault(node, []).append(_Failure(ended, node, sent.f, began, error))
         # A success up to `moment` shows that earlier failures were not this outage.

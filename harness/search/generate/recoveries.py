@@ -61,7 +61,7 @@ PERIOD = 24
 REMOTE_SECONDS = (0.006, 0.017)
 """The range of latency for a node that should get every message last.
 
-It is not so high that it would excuse an outage.
+It is not so high that it would explain an outage.
 """
 ABSENT_SECONDS = (0.8, 2.0)
 ANSWERS_BEFORE_CRASH, CATCHING_UP_SECONDS = (2, 8), 1.0

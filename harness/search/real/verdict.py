@@ -95,7 +95,7 @@ def verdict_of(
 
 def _conclude(space: RealSpace, progress: Progress, is_known: Callable[[str], bool]) -> Summary:
     tally = progress.tally
-    tally.excuse_outages(is_known)
+    tally.mark_known_outages(is_known)
     doubts = []
     runs = f"{tally.runs:,} run{'' if tally.runs == 1 else 's'}"
     counts = _fault_counts(space, _valid(progress))

@@ -39,9 +39,9 @@ if TYPE_CHECKING:
 
 FOLDER = "x-load-folder"
 """The key under which a resolved project has the folder that the commands run in."""
-TRIAL_PASSES = 2
+WARM_UP_PASSES = 2
 """The second pass shows that the load can run on what the first has left behind."""
-TRIAL_PAUSE = SECOND // 2
+WARM_UP_PAUSE = SECOND // 2
 HANG_FACTOR, HANG_SECONDS = 3, 10.0
 """A load hangs once it has taken this many times as long as its slowest pass, and these seconds more."""
 NOT_STARTED = ("exit status 126", "exit status 127")
@@ -103,8 +103,8 @@ class LoadClients(CommandClients):
         self._slowest = 0.0
         self._failure = ""
         """How the latest run of the load failed, if it did."""
-        self._trial_deadline: int | None = None
-        self._next_trial = 0
+        self._warm_up_deadline: int | None = None
+        self._next_warm_up = 0
 
     def _is_prepared(self) -> bool:
         """Try the load until it has passed twice. Raises UsageError if it is no fit load."""
@@ -112,18 +112,18 @@ class LoadClients(CommandClients):
             return False
         launch = self._cluster.launches[self._node]
         now = self._cluster.clock()
-        if self._trial_deadline is None:
-            self._trial_deadline = now + round(launch["startup"] * SECOND)
+        if self._warm_up_deadline is None:
+            self._warm_up_deadline = now + round(launch["startup"] * SECOND)
         if self._failure and self._passes:
             raise self._unfit(f"it passed once, and failed when it was repeated, with {self._failure}")
         # A service without a health check may still be starting, so early failures don't count.
-        if self._failure and (now > self._trial_deadline or self._failure.startswith(NOT_STARTED)):
+        if self._failure and (now > self._warm_up_deadline or self._failure.startswith(NOT_STARTED)):
             raise self._unfit(f"it never passed. Its last run ended with {self._failure}")
-        if self._passes >= TRIAL_PASSES:
+        if self._passes >= WARM_UP_PASSES:
             self._check_use()
             return True
-        if self._passes or now >= self._next_trial:
-            self._next_trial = now + TRIAL_PAUSE
+        if self._passes or now >= self._next_warm_up:
+            self._next_warm_up = now + WARM_UP_PAUSE
             self._run_load(lambda _result: None)
         return False
 
@@ -156,7 +156,7 @@ class LoadClients(CommandClients):
             self._execute(self._node, ["/bin/sh", "-c", self._check], checked)
 
     def _time_limit(self) -> float:
-        if self._passes < TRIAL_PASSES:
+        if self._passes < WARM_UP_PASSES:
             return self._timeout
         return min(self._timeout, round(HANG_FACTOR * self._slowest + HANG_SECONDS))
 
@@ -175,7 +175,7 @@ class LoadClients(CommandClients):
     def _passed(self, seconds: float) -> None:
         self._passes += 1
         self._slowest = max(self._slowest, seconds)
-        if self._passes >= TRIAL_PASSES:
+        if self._passes >= WARM_UP_PASSES:
             # The judge's patience with this node has to cover a run that a fault left hanging, and the next.
             record = self._cluster.records[self._node]
             record.startup = max(record.startup, 2.0 * self._time_limit())

@@ -38,7 +38,7 @@ if TYPE_CHECKING:
     from ..rules.facts import Facts
 
 
-def excused_outage(facts: Facts) -> dict[str, Any] | None:
+def longest_outage(facts: Facts) -> dict[str, Any] | None:
     """Return the `seconds` of the longest outage and a `sentence` on it, if it was longer than `recovery`."""
     if not facts.had_faults:
         return None

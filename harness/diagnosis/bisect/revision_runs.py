@@ -114,12 +114,12 @@ class RevisionRuns:
 class Recording:
     """A worker task that makes the runs of a `RevisionRuns` again, and returns each as a replay."""
 
-    trials: RevisionRuns
+    revision_runs: RevisionRuns
 
     def prepare(self) -> Callable[[int], Replay]:
         """Return the function from a number to the replay of its run."""
-        self.trials.tree.use()
-        return lambda number: record(self.trials.number(number))
+        self.revision_runs.tree.use()
+        return lambda number: record(self.revision_runs.number(number))
 
 
 def is_drawn(number: int) -> bool:
