@@ -91,10 +91,10 @@ def execute_run(
     fail_fast: bool = False,
     say: Callable[[str], object] = lambda _sentence: None,
 ) -> tuple[Verdict, RunDirectory]:
-    """Carry out a prepared run on its backend. `watch` is called as the run goes on.
+    """Carry out a prepared run on its backend, and return its verdict and its folder.
 
-    If a host doesn't support one of the default faults, the run begins again without that fault, and `say` is
-    called with a sentence that explains this.
+    `watch` is called as the run goes on. If a host doesn't support one of the default faults, the run begins
+    again without that fault, and `say` is called with a sentence that explains this.
     """
     lacks: set[str] = set()
     while True:

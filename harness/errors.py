@@ -1,4 +1,4 @@
-"""The exit codes, a contract that CI branches on, and the exceptions that end a command with one of them."""
+"""The exit codes of splitbrain, which CI jobs rely on, and the exceptions that end a command with them."""
 
 from __future__ import annotations
 
@@ -50,27 +50,33 @@ class UsageError(PicklableError):
 
 
 class UnavailableFaultError(UsageError):
-    """A host `lacks` capabilities that some faults of a run need. `why` says what it would take."""
+    """Raised when a host can't inject some of the faults of a run.
+
+    `lacks` names the missing capabilities, and `why` tells the user what the host would need.
+    """
 
     lacks: tuple[str, ...] = ()
     why = ""
 
 
 def check_limit(limit: Limit, found: float, advice: str) -> None:
-    """Raise `UsageError` if something is past one of the stated limits."""
+    """Raise `UsageError` if the amount `found` exceeds `limit`. The message ends with `advice`."""
     if not found <= limit.most:
         words = limit.exceeded(found)
         raise UsageError(f"{words[0].upper()}{words[1:]}; {advice}.")
 
 
 class UndecidedError(PicklableError):
-    """The machine kept a run from being decided, such as by a full disk. Trying again may help. Exit 2."""
+    """Raised when a problem of the machine, such as a full disk, prevents a verdict.
+
+    Trying again may help. The exit code is 2.
+    """
 
     exit_code = UNKNOWN
 
 
 class HostsAwayError(UndecidedError):
-    """Some hosts can't be used at the moment. `away` says of each why not."""
+    """Raised when some hosts can't be used at the moment. `away` maps each such host to the reason."""
 
     def __init__(self, sentence: str, away: dict[str, str] | None = None) -> None:
         super().__init__(sentence)
@@ -93,10 +99,10 @@ def writing(what: object) -> Iterator[None]:
 
 
 def ignoring_repeated_sigterm(handler: Callable[[int, Any], object]) -> Callable[[int, Any], None]:
-    """Return a signal handler for which the SIGTERMs of one second are a single request to stop.
+    """Wrap a signal handler, so that it ignores any SIGTERM that comes within a second of the first.
 
-    `timeout` signals its command, and then the command's process group. As a second interrupt, that would cut
-    the clean-up and the reports short.
+    The program `timeout` signals its command, and then the command's process group, so the signal arrives
+    twice. Treating the second as another interrupt would cut the clean-up and the reports short.
     """
     deaf_until = 0.0
 

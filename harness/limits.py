@@ -15,7 +15,10 @@ _STATM = "/proc/self/statm"
 
 
 class Limit(NamedTuple):
-    """At most `most` of something. A `unit` of "MB" counts bytes, and is shown in megabytes."""
+    """An upper limit on a size or a count. `what` names the quantity, and `most` is its largest value.
+
+    If `unit` is "MB", amounts are given in bytes and shown in megabytes.
+    """
 
     what: str
     most: int
@@ -64,7 +67,10 @@ SETTINGS = Limit("the size of a campaign file or hosts file", MEGABYTE, "MB")
 
 
 class Bounds(NamedTuple):
-    """The numbers that an option takes: from 0, or above it if they have to be `positive`, up to `most`."""
+    """The range of numbers that an option accepts.
+
+    The range starts at 0, which is excluded if `positive` is true. It ends at `most`, unless that is None.
+    """
 
     kind: type[int | float]
     positive: bool

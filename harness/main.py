@@ -1,8 +1,9 @@
-"""The entry point: runs a command and maps how it ended to an exit code.
+"""The entry point of the command line: runs a command, and turns its result or error into an exit code.
 
-Click's own codes clash with ours (2 for usage, 1 for an abort), so its standalone mode is off, and
-every import but those of the codes and the output filter happens inside the `try`. A stream that is
-closed or full must not turn a verdict into a traceback either.
+Click's own exit codes (2 for usage, 1 for an abort) clash with ours, so its standalone mode is off. Almost
+all imports happen inside a `try`, so that a failed import gets one of our codes too. Only the exit codes and
+the output filter are imported before. A closed or full output stream must not turn a verdict into a
+traceback either.
 """
 
 from __future__ import annotations
@@ -77,7 +78,10 @@ def _showing_slow_steps(words: Sequence[str]) -> contextlib.AbstractContextManag
 
 
 def _tell_of_leftovers() -> None:
-    """Say what a run against a running system has left when it was killed. That may be a fault."""
+    """Warn on stderr if a killed run did not clean up in the running system that it tested.
+
+    One of its faults may still be active there.
+    """
     with contextlib.suppress(OSError, RuntimeError, ImportError):
         if any(undo_folder().iterdir()):
             from . import parts
@@ -189,7 +193,10 @@ def _discard_output() -> None:
 
 
 def _print_error(sentence: str, code: int, fields: dict[str, Any], *, json_output: bool) -> None:
-    """Print an error to stderr. With --json it also takes the place of the verdict, with more `fields`."""
+    """Print an error message to stderr.
+
+    With `--json`, also print it to stdout in the form of a JSON verdict, with `fields` added.
+    """
     with contextlib.suppress(OSError, ValueError):
         print(f"splitbrain: {sentence}", file=sys.stderr)  # noqa: T201  the one place that ends a command
     if json_output:

@@ -1,9 +1,9 @@
-"""What the core uses of its optional parts: servers, running systems, the sweep, Maelstrom and idle time.
+"""Lazy imports of the optional parts: servers, running systems, the sweep, Maelstrom and idle time.
 
-The core imports none of them, so it can be read without them, and a run loads only the parts that it needs.
-It asks whether a run needs a part, and only then calls `parts.NAME`, which is imported on first use.
-Servers reach running systems in the same way. The parts import the core freely.
-A lint contract in `layers.toml` holds this.
+The core of the harness imports none of these parts directly. So it can be read without them, and a run loads
+only those that it needs. The core first checks whether a run needs a part, and only then uses `parts.NAME`,
+which is imported on first use. The part for servers reaches the part for running systems in the same way.
+The parts may import the core freely. A lint rule in `layers.toml` enforces this.
 """
 
 from pkgutil import resolve_name

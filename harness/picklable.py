@@ -1,6 +1,7 @@
-"""A base for exceptions with arguments of their own, so that they can leave a pool of processes.
+"""A base class that lets exceptions with their own constructor arguments be pickled.
 
-The module is in the lowest package, since the readers of histories raise such exceptions too.
+That is needed to raise them in a pool of worker processes. The module is in the lowest package, since the
+readers of histories raise such exceptions too.
 """
 
 from __future__ import annotations
@@ -9,7 +10,10 @@ from typing import Any
 
 
 class PicklableError(Exception):
-    """An exception that is unpickled without its `__init__`, which Python would call with `args` alone."""
+    """An exception that can be unpickled whatever arguments its constructor takes.
+
+    Python would call `__init__` with `args` alone. This class skips `__init__`, and restores the attributes.
+    """
 
     def __reduce__(self) -> tuple[Any, ...]:
         return _restore, (type(self), self.args), self.__dict__

@@ -1,17 +1,18 @@
-"""The kinds of remark below a verdict. Its kind decides when a remark is shown, and its words never do.
+"""The classes of remarks, the extra sentences that are printed below a verdict.
 
-The module is in the lowest package, since the readers of histories make remarks too.
+Whether a remark is shown depends only on its class, never on its text. The module is in the lowest package,
+since the readers of histories make remarks too.
 """
 
 
 class Aside(str):
-    """A remark that may explain an unknown verdict. With any other, only `--verbose` shows it."""
+    """A remark that may explain why a verdict is UNKNOWN. For other verdicts, only `--verbose` shows it."""
 
     __slots__ = ()
 
 
 class Caveat(str):
-    """A remark on something that was not tested or not checked. A pass shows each of them."""
+    """A remark that says what was not tested or not checked. It is always shown below a VALID verdict."""
 
     __slots__ = ()
 

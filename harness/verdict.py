@@ -143,7 +143,7 @@ REMARK_KINDS: dict[str, type[str]] = {"asides": Aside, "caveats": Caveat, "alarm
 
 
 def remarks_of(document: Mapping[str, Any]) -> list[str]:
-    """Return the remarks of a verdict in its JSON form, each as an instance of its kind."""
+    """Return the remarks of a JSON verdict, each as an `Aside`, a `Caveat`, an `Alarm` or a plain string."""
     # Older verdicts don't list their caveats, which are then recognised by their words.
     places = document if "caveats" in document else {**document, "caveats": old_caveats(document)}
     kinds = {place: kind for name, kind in REMARK_KINDS.items() for place in places.get(name, ())}
@@ -195,7 +195,10 @@ SANITY_CHECK_CAUSES = {
 
 
 def causes_of(checks: Sequence[CheckResult], gates: Sequence[SanityCheck] = ()) -> tuple[Cause, ...]:
-    """Return each cause for which some checks are unknown, or some sanity checks failed."""
+    """Return the reasons why a verdict is unknown, sorted and without duplicates.
+
+    They come from the `checks` that were not decided, and from the sanity checks (`gates`) that failed.
+    """
     causes = {Cause(check.cause or Cause.NOT_CHECKED) for check in checks if check.valid == "unknown"}
     causes |= {
         SANITY_CHECK_CAUSES.get(sanity_check.gate, Cause.DID_NOT_SERVE)
@@ -268,7 +271,7 @@ class Verdict:
         return as_text(self)
 
     def _repr_pretty_(self, printer: Any, _cycle: object) -> None:
-        """Let IPython and notebooks show that text too."""
+        """Make IPython and notebooks show the verdict as the command prints it."""
         printer.text(str(self))
 
     @property
@@ -278,7 +281,7 @@ class Verdict:
 
     @property
     def violations(self) -> list[Violation]:
-        """Every violation. The first is the one that the reason, the witness and the story tell of."""
+        """The violations of all checks. The verdict's reason, witness and story describe the first one."""
         return _violations_of(self.checks)
 
     @property
@@ -430,7 +433,7 @@ def ordered_violations(checks: Sequence[CheckResult]) -> list[Violation]:
 
 
 def _with_clearest_first(checks: Sequence[CheckResult], *, is_of_file: bool) -> Sequence[CheckResult]:
-    """Order the violations within each check. The order of the checks stays."""
+    """Return the checks in the same order, each with its clearest violation moved to the front."""
     if all(len(check.violations) <= 1 for check in checks):
         return checks
     from .findings.leading import put_clearest_first
@@ -457,7 +460,10 @@ def _violations_of(checks: Sequence[CheckResult]) -> list[Violation]:
 def _before_any_fault(
     violations: Sequence[Violation], context: Mapping[str, Any] | None, history: History | None
 ) -> str:
-    """Return a sentence on a violation that came before any fault, if the first reported one came later."""
+    """Return a sentence that points out a violation from before the first fault, or "".
+
+    There is such a sentence only if the violation that is reported first happened later.
+    """
     if len(violations) <= 1:
         return ""
     from .findings.before_faults import earlier_in_file, earlier_in_run
@@ -474,9 +480,10 @@ def _reason(
     gates: Sequence[SanityCheck],
     requirements: Sequence[Requirement],
 ) -> str:
-    """Return the reason of a verdict: that of the first check with the same result, or of all for a pass.
+    """Return the text that explains the overall result `valid`.
 
-    If no check has that result, only a sanity check made the verdict unknown, and the reason names it.
+    For a pass, it joins the reasons of all checks. Otherwise it is the reason of the first check that has the
+    same result. If there is none, a failed sanity check made the verdict unknown, and the text names it.
     """
     if valid is True:
         # Several properties may give the same reason. Report it once.

@@ -1,9 +1,12 @@
-"""Finds the mistakes in the operations that a test sends, before they can be blamed on the system.
+"""Validates the operations that a test sends, so that a mistake in the test is not blamed on the system.
 
-What can't work is refused at once: an unknown operation, a value of the wrong shape, or arguments that the
-adapter's method doesn't take. A value of another kind than the workload's, such as a text for a register, is
-refused at once only for a built-in adapter that can't keep it. Nodes keep any JSON value, and other adapters
-may too. There such a value is blamed only when the adapter trips over it, or gives it back as another type.
+An operation that can't work is refused at once: an unknown operation, a value of the wrong shape, or
+arguments that the adapter's method doesn't take.
+
+A value may also have another type than the workload uses, such as a string for a register of integers. That
+is refused at once only for a built-in adapter that can't store it. Nodes store any JSON value, and other
+adapters may too. For those adapters, the value is reported as the test's mistake only if the adapter fails on
+it, or returns it as another type.
 """
 
 from __future__ import annotations
@@ -54,7 +57,11 @@ class OddValue(NamedTuple):
     values: Sequence[Any]
 
     def explains(self, line: Mapping[str, Any]) -> bool:
-        """Return whether a completion shows that the adapter can't handle these values."""
+        """Return whether a line of the history shows that the adapter can't handle this unusual value.
+
+        It does if an operation on the same key failed in the adapter's own code, or returned the value as
+        another type, such as "1" for 1.
+        """
         if line["type"] == "invoke" or line.get("key") != self.key:
             return False
         results = line["value"] if isinstance(line["value"], list) else [line["value"]]
@@ -66,7 +73,10 @@ class OddValue(NamedTuple):
 
 
 def odd_value_behind(lines: Iterable[Mapping[str, Any]], odd_values: Sequence[OddValue]) -> OddValue | None:
-    """Return the value of an unexpected type that explains one of these lines of the history, or None."""
+    """Return the first of `odd_values` that the adapter mishandled in these history lines, or None.
+
+    `odd_values` are the values that the test sent with a type that the workload doesn't use.
+    """
     return next((odd for line in lines for odd in odd_values if odd.explains(line)), None)
 
 

@@ -1,10 +1,10 @@
 """`Cluster`: a simulated or real cluster that a test drives step by step.
 
-This module reads its options. Its methods are in `driving/`, one module for each job, in classes that each
-extend the previous one: `Lifecycle`, `Inspection`, `Waiting`, `Messages`, `Faults` and `Clients`.
+This module has only the constructor, which reads the options. The methods are in the package `driving/`, in
+a chain of base classes: `Lifecycle`, `Inspection`, `Waiting`, `Messages`, `Faults` and `Clients`.
 
-The options become a case, the description of a run, which has no operations or faults yet. Each
-step of the test is added to that case, so that the run can be repeated without the test.
+The constructor turns the options into a case, the description of a run, without operations or faults yet.
+Each step of the test is added to that case, so that the run can be repeated without the test.
 """
 
 from __future__ import annotations

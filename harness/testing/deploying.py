@@ -109,9 +109,10 @@ def _findable(tested: Any) -> str:
 
 
 def in_words(verdict: Verdict, record: RunRecord) -> str:
-    """Return a verdict as a failing test shows it.
+    """Return the text of a verdict for the message of a failing test.
 
-    The test has loaded the user's code, but a command may not until that is named (`allowed_code.py`).
+    The commands that the text suggests get the option that lets them load the user's code. The test has
+    already loaded that code, but a command loads it only with permission (`allowed_code.py`).
     """
     classes = (Path(file.original) for file in record.code if not file.program)
     roots = dict.fromkeys(str(package_of(file)[0]) for file in classes)

@@ -1,8 +1,8 @@
-"""Ends a run that a test has driven: hands it to the judge, and keeps its files if the test fails.
+"""Ends and judges a simulated run that a test has driven step by step. Keeps its files if the test fails.
 
-The test gives the steps of a simulation one by one. They add up to a case (`outcome.case`), from which the
-run's files and its replay are made by simulating it again. `assess` judges the outcome: it returns the
-`kinds` of its violations, and its `doubts`, the reasons why it can't pass.
+The test's steps are recorded as a case (`outcome.case`). The run's files and its replay file are made by
+simulating that case again. `assess` judges the outcome: it returns the `kinds` of the violations, and the
+`doubts`, which are the reasons why the run can't pass.
 
 There are three ways to end:
 
@@ -10,8 +10,8 @@ There are three ways to end:
     kinds_of_violations   the test expects a violation
     keep_for_reading      the test has raised an exception
 
-While Hypothesis only tries examples (`is_tried_by_hypothesis`), most failures are thrown away, so they are
-not simulated again here.
+Hypothesis throws away most of the failing examples that it tries (`is_tried_by_hypothesis`), so only the one
+that it reports is simulated again.
 """
 
 from __future__ import annotations
@@ -98,7 +98,10 @@ def kinds_of_violations(run: DrivenRun, *, closes: bool = True) -> tuple[str, ..
 
 
 def _require_decision(run: DrivenRun, outcome: SimulatedOutcome, assessment: Assessment) -> None:
-    """Raise `Inconclusive` if the run was aborted, or is UNKNOWN for more than a lack of things to check."""
+    """Raise `Inconclusive` if the run was aborted, or if its verdict is UNKNOWN.
+
+    An UNKNOWN is accepted if its only cause is that the test gave the checkers too little to check.
+    """
     __tracebackhide__ = True
     if outcome.aborted:
         raise Inconclusive(outcome.aborted)
@@ -136,7 +139,11 @@ def keep_for_reading(
 def _violation(
     run: DrivenRun, outcome: SimulatedOutcome, assessment: Assessment, directory: Path | str | None
 ) -> ViolationFound:
-    """Return the error for a violation. It names no files if the case doesn't repeat without the test."""
+    """Return the `ViolationFound` error for a run that has violated a property.
+
+    The run's files are written, and named in the message, only if simulating its recorded steps again gives
+    the same run.
+    """
     kinds = assessment.kinds
     ending = f"\n\n{IF_MEANT}" if outcome.case.closing else ""  # set only if the test's steps passed
     if is_tried_by_hypothesis() or _repeats(run, outcome):
@@ -150,6 +157,6 @@ def _violation(
 
 
 def _repeats(run: DrivenRun, outcome: SimulatedOutcome) -> bool:
-    """Return whether the run's case gives the same history and notes without the test."""
+    """Return whether simulating the test's recorded steps again gives the same history and notes."""
     again = simulate(outcome.case, run.resolved)
     return again.lines == outcome.lines and again.notes == outcome.notes

@@ -42,7 +42,10 @@ class ViolationFound(SimulationFailure):
 
 
 class NeverHappened(SimulationFailure):
-    """What a test waited for in a `Cluster` did not come. The message says what may have been in the way."""
+    """Raised when something that a test waits for in a `Cluster` doesn't happen in time.
+
+    The message lists possible causes, such as the active faults and the nodes that are down.
+    """
 
 
 class CallMisusedError(UsageError, NeverHappened):

@@ -50,7 +50,10 @@ class Steps:
         self._steps: list[tuple[Place, Callable[[], str]]] = []
 
     def watch(self, why_idle: Callable[[], str]) -> None:
-        """Remember the current step. After the run, `why_idle` returns a sentence if it did nothing."""
+        """Register the test's current step, to be checked after the run for whether it had any effect.
+
+        `why_idle` is called then. It returns the text of a warning if the step did nothing, and otherwise "".
+        """
         self._steps.append((Place.of_caller(), why_idle))
 
     def idle(self) -> list[tuple[Place, str]]:

@@ -17,7 +17,10 @@ T_co = TypeVar("T_co", covariant=True)
 
 
 class Several(Protocol[T_co]):
-    """A list, a tuple or a set, but not a single text, whose `__contains__` takes only other texts."""
+    """The type of a collection, such as a list, a tuple or a set, that excludes a plain `str`.
+
+    A type checker rejects a `str` because its `__contains__` accepts only strings.
+    """
 
     def __contains__(self, item: object, /) -> bool: ...
 

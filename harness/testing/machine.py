@@ -89,7 +89,11 @@ class ClusterMachine(RuleBasedStateMachine):
         wait=WAITS,
     )
     def inject(self, fault: str, node: str, when: str | None, lasts: float, wait: float) -> None:
-        """Let a fault hit a node for `lasts` seconds, now or after its next effect `when`. Then wait."""
+        """Inject a fault at a node for `lasts` seconds, and then let `wait` seconds pass.
+
+        The fault begins at once if `when` is None. Otherwise it begins right after the node next does what
+        `when` names: "answer", "send" or "persist".
+        """
         by_chance = {"keep": None} if fault in POWER_CUTS else {}  # a machine explores what may survive
         self.cluster.begin(fault, node, when=when, seconds=lasts, **by_chance)
         self.cluster.run(wait)

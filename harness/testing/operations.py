@@ -22,7 +22,7 @@ Names: TypeAlias = "str | Collection[str]"
 
 
 class Operation:
-    """An operation that a test has begun. It follows the run: its `outcome` is None until it has ended."""
+    """A handle on an operation that a test has begun. Its `outcome` is None until the operation has ended."""
 
     def __init__(
         self, invocation: Mapping[str, Any], history: Callable[[], Sequence[Mapping[str, Any]]]
@@ -114,11 +114,11 @@ class Load:
 
 
 class MessageKeywords(TypedDict, total=False):
-    """Which messages are meant, beside their type. A message has to meet all that is given.
+    """The keyword arguments that select messages in `hold`, `drop` and similar methods of `Cluster`.
 
-    `source` and `dest` each name a node, a role or a group, or several. Answers to clients are meant only
-    with `dest="clients"`. `among` names nodes that have to be at both ends.
-    `where` is a function that is given the `Message`.
+    A message has to match all that are given. `source` and `dest` each name a node, a role or a group, or
+    several. Answers to clients are selected only with `dest="clients"`. With `among`, both the sender and the
+    receiver have to be among those nodes. `where` is a predicate that is called with the `Message`.
     """
 
     source: Names | None
@@ -159,7 +159,7 @@ def listed(names: Names) -> list[str]:
 
 
 def members_named(names: Names, sets: Mapping[str, Sequence[str]]) -> tuple[str, ...]:
-    """Return the nodes that some names stand for. `sets` has those of each node, role and group.
+    """Return the nodes that `names` stand for. `sets` maps the name of each node, role and group to nodes.
 
     Raises:
         UsageError: a name is unknown.
@@ -173,7 +173,10 @@ def members_named(names: Names, sets: Mapping[str, Sequence[str]]) -> tuple[str,
 
 
 def as_json(value: Any, name: str) -> Any:
-    """Return a copy of a value as a replay file will have it."""
+    """Return a value after a round trip through JSON, so that it is the same when the run is replayed.
+
+    Raises `UsageError` if it can't be written as JSON. The message calls the value `name`.
+    """
     try:
         return json.loads(json.dumps(value, allow_nan=False))
     except (TypeError, ValueError) as error:

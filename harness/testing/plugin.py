@@ -1,9 +1,9 @@
-"""The pytest plugin: its options, and the fixtures `simulator` and `deployer`. pytest loads it at each start.
+"""The pytest plugin: its options, and the fixtures `simulator` and `deployer`.
 
-So it imports next to nothing here but pytest, which is there already.
+pytest loads this module whenever it starts, so the module imports almost nothing but pytest itself.
 
-For the number of seeds, the command line overrides the call, and the call overrides the ini file. A call's
-own `seed`, list of `seeds` or `directory` overrides both.
+For the number of seeds, the command line overrides the test's argument, which overrides the ini file. A
+test's own `seed`, list of `seeds` or `directory` overrides both the command line and the ini file.
 """
 
 from __future__ import annotations
@@ -53,10 +53,10 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 
 
 class _WithoutRewriting:
-    """Finds splitbrain's modules before pytest does.
+    """An import hook that keeps pytest from rewriting the assertions in splitbrain's own modules.
 
-    pytest rewrites the assertions in every package of a distribution that has a plugin, and has no option
-    against that. For our hundreds of modules it would take seconds in each new environment.
+    pytest rewrites every package of a distribution that has a plugin, and has no option against that. For our
+    hundreds of modules it would take seconds in each new environment. This hook finds them before pytest's.
     """
 
     def find_spec(

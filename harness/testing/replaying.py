@@ -1,4 +1,4 @@
-"""Replaying a file that was kept, as a regression test in one line."""
+"""`replay`: runs a saved failure again, which makes a regression test of one line."""
 
 from __future__ import annotations
 

@@ -24,7 +24,7 @@ _stack = [Defaults()]
 
 @contextmanager
 def using(defaults: Defaults) -> Iterator[None]:
-    """Set the defaults for the time of a block."""
+    """Use `defaults` as the default seed and failure folder within a `with` block."""
     _stack.append(defaults)
     try:
         yield
@@ -43,5 +43,5 @@ def chosen_folder(directory: Path | str | None) -> Path | None:
 
 
 def failure_folder(directory: Path | str | None) -> Path:
-    """Return the `chosen_folder`, or else a new temporary one."""
+    """Return the folder for a failure's files: `directory`, that of pytest's option, or a temporary one."""
     return chosen_folder(directory) or Path(tempfile.mkdtemp(prefix="splitbrain-"))

@@ -1,8 +1,9 @@
-"""`simulate`: runs seeds of a system in a test, and fails with the smallest run that was found.
+"""`simulate`: simulates a system with many seeds, and fails the test with the smallest failing run found.
 
-The subject is a system, a node class or a name. Cases name their system, so that a replay file can find it
-again: "/path/test_mine.py:MyNode". Inside the test that name resolves to the class itself. A class inside a
-function has a name that only the test can resolve, so its replay file needs `replay(path, MyNode)`.
+The test passes a system, a node class or the name of a system. A replay file refers to the system by a name
+such as "/path/test_mine.py:MyNode", so that it can be loaded again. Within the test, that name resolves to
+the class object itself. A class that is defined inside a function can't be loaded by name, so its replay file
+needs `replay(path, MyNode)`.
 
 A failing test leaves a replay file with its story, diagram and run directory, and names them in the failure
 message.

@@ -1,4 +1,7 @@
-"""The types of the fixtures. They are apart from the plugin, so that naming them needs no pytest."""
+"""The classes of the pytest fixtures `simulator` and `deployer`.
+
+They are separate from the plugin, so that they can be imported for type hints without pytest.
+"""
 
 from __future__ import annotations
 

@@ -133,17 +133,20 @@ def _narrowed(space: Space, nodes: str | None, settings: Mapping[str, Any]) -> S
 
 
 def _happens(chance: float) -> bool:
-    """Draw a boolean with that chance of being true, which shrinks to False.
+    """Let Hypothesis draw a boolean that is true with the probability `chance`, and shrinks to False.
 
-    Hypothesis has no public way to do that. If it chose among many values that all mean true, it would take
-    each for a new example. And it varies an example by copying between the draws of one strategy, which would
-    spend most examples on one seed with a fault more or less.
+    Hypothesis has no public API for that. Choosing among many values that all mean true would make it treat
+    each as a new example. It also varies an example by copying values between the draws of one strategy, so
+    most examples would have the same seed and differ by a single fault.
     """
     return bool(current_build_context().data.draw_boolean(chance))
 
 
 def _thinned(spec: RunSpec, given: Mapping[str, Any]) -> RunSpec:
-    """Let Hypothesis choose which of a seed's faults, conditions and varied settings stay."""
+    """Return a generated case with only the faults, network conditions and settings that Hypothesis keeps.
+
+    Each is kept by a separate draw, so that shrinking can remove it. The settings in `given` always stay.
+    """
     if not _happens(STAYS):
         spec = replace(spec, environment=EVEN, overrides=())
     settings = {name: value for name, value in spec.settings.items() if name in given or _happens(STAYS)}

@@ -1,14 +1,12 @@
-"""Sends the operations of clients, and the requests of an administrator, for a test's `Cluster`.
+"""The methods of `Cluster` that send client operations and an administrator's requests.
 
-`Clients` is one layer of `Cluster`, which a test runs step by step. From the layers below it uses
-`run_until`, which lets simulated time pass, and `begin` and `end` of faults. `_run` is its run, and `_case`
-its description.
+`Clients` is a base class of `Cluster`, which a test runs step by step. It inherits `run_until`, which lets
+time pass, and `begin` and `end`, which control faults. `_run` is the run, and `_case` describes that run.
+`arguments.py` validates the operations, and `samples.py` supplies examples of valid ones.
 
-`arguments.py` finds the mistakes in an operation, and `samples.py` suggests right ones.
-
-An administrator's request is carried out as a fault, `Administration`, so that it is in the run's plan and
-replays. While a server is removed, the plan has an entry without actions (a `Span`), which only tells the
-judge so.
+An administrator's request is carried out as the fault `Administration`, so that it is recorded in the run's
+plan and can be replayed. While a server is removed from the cluster, the plan has an entry without actions (a
+`Span`). It only tells the checks that the server was not a member in that time.
 """
 
 from __future__ import annotations
@@ -84,9 +82,10 @@ class Clients(Faults):
         return issubclass(self.system, Servers) and self.system.finds_the_leader()
 
     def _leader_to_ask(self, *, must_succeed: bool) -> tuple[str, ...]:
-        """Return the leader that an adapter's client should ask, or nothing if it may ask any node.
+        """Return the leader that an adapter's client should ask, as a tuple, or () if it may ask any node.
 
-        The adapter's usual client would find the leader itself, but in a scenario it stays with one node.
+        In a normal run, the adapter's client finds the leader itself. In a scenario it stays with one node,
+        so the node is chosen here.
         """
         __tracebackhide__ = True
         if self.system.leaders and (must_succeed or set(self.leaders()) & set(self.served)):
@@ -103,7 +102,10 @@ class Clients(Faults):
         return operation
 
     def _refuse_if_never_up(self, operation: Operation) -> None:
-        """Raise `UsageError` if the nodes of a successful operation were down all the while."""
+        """Raise `UsageError` if an operation succeeded although the nodes that it was sent to stayed down.
+
+        The adapter's client must then have asked another node than the test named in `at`.
+        """
         __tracebackhide__ = True
         nodes, faults_before = self._sent_to_dead_nodes[operation]
         if set(nodes).isdisjoint(self.up) and len(self._faults) == faults_before:
@@ -147,9 +149,10 @@ class Clients(Faults):
         return self.wait(self._invoke(f, key, value, at, must_succeed=True))
 
     def _may_repeat(self, f: str, value: Any) -> bool:
-        """Return whether an adapter's operation only reads, so that `call` may send it again.
+        """Return whether `call` may retry an operation, which it may only for a read through an adapter.
 
-        No operation on a lock does, since a holder loses the lock with its connection.
+        Operations of the lock workload are never retried, since a client that loses its connection also
+        loses its lock.
         """
         workload = self._resolved.workload
         if not (is_adapter(self.system) and is_ours(workload)) or workload.name == "lock":
@@ -159,10 +162,12 @@ class Clients(Faults):
         return f in READS or f == "final-read"
 
     def keep_busy(self, operations: Iterable[Mapping[str, Any]], *, clients: int = BUSY_CLIENTS) -> Load:
-        """Let some clients send operations whenever time passes, each client one after another.
+        """Start background clients that send `operations` while the test lets time pass.
 
-        An operation is given as the arguments of `invoke`, such as `{"f": "read", "key": "x"}`, and there
-        may be no end to them. Return the load, for `end`. Its `operations` are those that were begun.
+        Each client begins the next operation when its last one has ended. An operation is given as the
+        arguments of `invoke`, such as `{"f": "read", "key": "x"}`, and the iterable may be endless.
+
+        Pass the result to `end` to stop the clients. Its attribute `operations` lists those begun so far.
         """
         __tracebackhide__ = True
         free = len(self._run.free_threads(None))
@@ -178,7 +183,8 @@ class Clients(Faults):
     ) -> Mapping[str, Any] | None:
         """Send a node an administrator's request, such as `{"type": "remove_server", "server": "n3"}`.
 
-        Return its answer, or None if none came `within` so many seconds. It is no part of the history.
+        Return the node's answer, or None if there was none after `within` seconds. The request is not
+        recorded in the history.
         """
         __tracebackhide__ = True
         if is_adapter(self.system):
@@ -196,7 +202,10 @@ class Clients(Faults):
         return answer
 
     def _follow_membership(self, request: Mapping[str, Any], answer: Mapping[str, Any] | None) -> None:
-        """Record in the plan the time in which a server may be removed, so that it need not catch up then."""
+        """Record in the plan that an administrator's request has removed a server, or has added it again.
+
+        The checks then don't require the server to catch up while it may be out of the cluster.
+        """
         server = request.get("server")
         if not self.system.membership or server not in self.nodes:
             return

@@ -1,11 +1,10 @@
-"""Begins and ends the faults of a test's `Cluster`.
+"""The methods of `Cluster` that begin and end faults.
 
-`Faults` is one layer of `Cluster`, which a test runs step by step. From the layers below it uses `run_until`,
-which lets simulated time pass, and `_members`, which turns names of nodes and roles into nodes. `_run` is its
-run.
+`Faults` is a base class of `Cluster`, which a test runs step by step. It inherits `run_until`, which lets
+time pass, and `_members`, which turns names of nodes and roles into nodes. `_run` is the run.
 
 All methods go through `begin` and `end`. An `Occurrence` is one fault of the run. Its `Phase` is ARMED while
-it waits for a trigger, WAITING and BEGINNING until it is ON, and ENDING while it is being undone.
+it waits for a trigger, then WAITING and BEGINNING, ON while it is active, and ENDING while it is undone.
 """
 
 from __future__ import annotations
@@ -121,9 +120,9 @@ class Faults(Messages):
             raise self._failure(f"The fault {name} did not begin. {fault.error}")
 
     def end(self, *ended: Occurrence | Rule | Load) -> None:
-        """End faults, and wait until they are undone. Or end rules about messages, or `keep_busy`.
+        """End the given faults, message rules or `keep_busy` clients, and wait until the faults are undone.
 
-        Messages that are held stay so until `deliver`.
+        Messages that a rule has held back stay held until `deliver`.
         """
         __tracebackhide__ = True
         rules = self._rules
@@ -149,9 +148,9 @@ class Faults(Messages):
         self.run_until(lambda: all(map(is_undone, faults)), what=what)
 
     def heal(self) -> None:
-        """End all faults that are on, which restarts nodes too, and all rules about messages.
+        """End all active faults, and all rules made by `hold`, `drop` and `duplicate`.
 
-        Messages that are held stay so until `deliver`.
+        Nodes that a fault has stopped are restarted. Messages that were held back stay held until `deliver`.
         """
         __tracebackhide__ = True
         self.end(*self._faults_on(), *self._rules)
@@ -182,8 +181,8 @@ class Faults(Messages):
     def power_cut(self, *nodes: str, keep: int | None = 0) -> Occurrence:
         """Cut the power of nodes, which stay down. Each loses all that it has not synced.
 
-        In simulation, `keep` lets so many of the first unsynced writes survive. With `keep=None` a random
-        part survives, and a write may be torn.
+        In simulation, the first `keep` unsynced writes survive. With `keep=None` a random part survives, and
+        a write may be torn.
         """
         __tracebackhide__ = True
         if keep:
@@ -216,10 +215,13 @@ class Faults(Messages):
         self.run_until(lambda: names.issubset(self.up), what=f"the start of {' and '.join(sorted(names))}")
 
     def time_out(self, node: str, timer: str) -> None:
-        """Let one of a node's `timers` run out now. A name without arguments means the next of that name.
+        """Make one of a node's timers fire now, such as its election timeout.
 
-        The node's clock jumps to the time of that timer, and its other timers keep their true times. A
-        protocol that relies on clocks, as for a lease, need not survive that.
+        `timer` is a name that `timers` lists. If you leave out the timer's arguments, the timer of that name
+        that is due first is chosen.
+
+        The node's clock jumps to the time of that timer, while its other timers still fire when they would
+        have. A protocol that relies on clocks, as for a lease, need not survive that.
 
         Raises:
             UsageError: the node does not run, or has no such timer.
@@ -273,7 +275,10 @@ class Faults(Messages):
 
 
 def _node_to_watch(target: Target) -> str:
-    """Return the node or role whose effects trigger a fault, given the target that came with `when`."""
+    """Return the node or role to watch for a fault's trigger, given the `target` passed to `begin`.
+
+    Without a target this is "any". Raises `UsageError` if the target has several nodes.
+    """
     __tracebackhide__ = True
     if not isinstance(target, tuple):
         return target or "any"

@@ -1,8 +1,8 @@
-"""What a test can see of its `Cluster`. Nothing here changes the run.
+"""The methods of `Cluster` that let a test look at the nodes and the history. None changes the run.
 
-`Inspection` is one layer of `Cluster`, which a test runs step by step. `Lifecycle` supplies `_case`, the
-description of the run, and `_seen`, the run itself, which can be looked at even after its end. It then shows
-what the test's own steps have left.
+`Inspection` is a base class of `Cluster`, which a test runs step by step. It inherits `_case`, the
+description of the run, and `_seen`, the run itself. `_seen` can still be read after the run has ended, and
+then shows the state after the test's last step.
 
 A note is an event that a node reports about itself, and a record is a value that it writes to its disk.
 """
@@ -51,7 +51,7 @@ class Inspection(Lifecycle):
 
     @property
     def idle(self) -> tuple[str, ...]:
-        """The nodes that take operations and have a client without an open operation."""
+        """The nodes to which an operation can be sent now, because one of their clients is not busy."""
         return tuple(node for node in self.served if self._seen.free_threads(node))
 
     @property
@@ -66,11 +66,17 @@ class Inspection(Lifecycle):
 
     @property
     def history(self) -> list[Mapping[str, Any]]:
-        """The lines of the history so far, as in `history.jsonl`, up to the read-back after the block."""
+        """The lines of the history so far, as in `history.jsonl`.
+
+        They don't include the final reads that splitbrain sends after the `with` block.
+        """
         return self._seen.own_lines
 
     def __getitem__(self, name: str) -> Any:
-        """Return a node's own object. A restart makes a new one. If you change it, the run won't replay."""
+        """Return the Python object of a simulated node, so that a test can look at its state.
+
+        A restart makes a new object. If you change the object, the run can't be replayed.
+        """
         node = self._simulation("Looking into a node").look_at(self._node(name)).node
         if node is None:
             raise UsageError(f"{name} is down, so it has no state to look at; `up` lists the other nodes.")
@@ -111,7 +117,7 @@ class Inspection(Lifecycle):
         return {name: (timers[name] - run.now()) / SECOND for name in sorted(timers, key=timers.__getitem__)}
 
     def records(self, node: str) -> list[Any]:
-        """Return the records that a node's disk has synced, without those that have rotted."""
+        """Return the records that a node has written and synced to its disk, except for corrupted ones."""
         records = self._simulation("`records`").look_at(self._node(node)).records
         return [json.loads(record) for record in records if record is not ROTTEN]
 
@@ -127,9 +133,10 @@ class Inspection(Lifecycle):
         return deepcopy(records)
 
     def leaders(self, kind: str | None = None) -> tuple[str, ...]:
-        """Return who leads now: one node of each group that has a leader, by the system's `leaders`.
+        """Return the current leaders: one node for each group of nodes that has a leader.
 
-        Of several that claim to lead, it is the one with the highest rank, such as the newest term.
+        `kind` is a key of the system's `leaders`, by default the first. If several nodes of a group claim to
+        lead, the one with the highest rank, such as the newest term, is returned.
         """
         kinds = self._resolved.system.leaders
         if not kinds:

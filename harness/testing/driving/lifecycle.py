@@ -1,13 +1,13 @@
 """Starts a test's `Cluster`, and ends it with or without a verdict.
 
-`Lifecycle` is the lowest layer of `Cluster`, which a test runs step by step. It holds the state that the
-other layers share. How a `with` block ends decides how the run does:
+`Lifecycle` is the lowest base class of `Cluster`, which a test runs step by step. It holds the state that the
+other base classes share. What happens to the run depends on how the `with` block ends:
 
-    without an error      `check` judges it
-    by an exception       `explain` judges it, and keeps its files for the failure's message
-    by a `UsageError`     the same, but the system need not serve again. A real run is dropped, so that the
-                          test is told at once
-    by an interrupt       `close` drops it, as it does if the simulator itself has failed
+    without an error      `check` judges the run
+    by an exception       `explain` judges the run, and keeps its files for the failure's message
+    by a `UsageError`     the same, but the system is not required to recover. A run on real processes is
+                          discarded instead, so that the test gets the error at once
+    by an interrupt       `close` discards the run, as it does if the simulator itself has failed
 """
 
 from __future__ import annotations
@@ -104,7 +104,7 @@ class Lifecycle:
             self.explain(error)
 
     def start(self) -> Self:
-        """Start the nodes, where a `with` statement does not fit. Call `check` in the end."""
+        """Start the nodes without a `with` statement, and return the cluster. Call `check` at the end."""
         if self._started is not None:
             raise UsageError("The cluster was started before; make a new one.")
         if self._set_up is None:
@@ -158,22 +158,27 @@ class Lifecycle:
         return self._real_ending
 
     def _fail_after_crash(self) -> None:
-        """End and judge a run that can't go on after a node's crash.
+        """End and judge the run after a node has crashed, since it can't go on.
 
-        This raises if the crash is a violation. The override in `Waiting` raises in any case.
+        This raises `ViolationFound` if the crash is a violation. The subclass `Waiting` extends the method to
+        fail the test even if it is not.
         """
         __tracebackhide__ = True
         self._judge()
 
     def _node_records(self) -> Mapping[str, NodeRecord]:
-        """Return the processes that each node has had, after the run."""
+        """Return the record of each node's incarnations, by node name. Call this after the run has ended."""
         if isinstance(run := self._seen, DrivenRun):
             return run.world.processes.records
         assert self._real_ending is not None
         return self._real_ending.nodes
 
     def _warn(self, remarks: list[str]) -> None:
-        """Warn of what a run that has passed did not test."""
+        """Give an `IdleStep` warning for each sign that a passing test checked less than it seems to.
+
+        The signs are a step that did nothing, no successful operation, and a fault that the system doesn't
+        tolerate. Each of `remarks` becomes a warning too.
+        """
         __tracebackhide__ = True
         for place, sentence in self._steps.idle():
             place.warn(sentence)
@@ -276,6 +281,9 @@ class Lifecycle:
 
 
 def _leaves_no_verdict(error: BaseException) -> bool:
-    """Return whether an exception is an interrupt, a failure of the simulator, or steers Hypothesis."""
+    """Return whether an exception should end the run without a verdict.
+
+    This holds for an interrupt, a failure of the harness itself, and Hypothesis's own exceptions.
+    """
     is_of_hypothesis = type(error).__module__.partition(".")[0] == "hypothesis"
     return is_of_hypothesis or isinstance(error, KeyboardInterrupt | GeneratorExit | HarnessError)

@@ -1,11 +1,12 @@
-"""Chooses which messages of a test's `Cluster` arrive. `backends/sim/chosen_messages.py` applies the rules.
+"""The methods of `Cluster` that hold back, drop, duplicate and deliver single messages in the simulator.
 
-`Messages` is one layer of `Cluster`, which a test runs step by step. `_run` is its run, and `_seen` is the
-same for looking only, which also works after its end.
+`Messages` is a base class of `Cluster`, which a test runs step by step. `_run` is the run. `_seen` is the
+same run for reading only, and is still available after the run has ended.
 
-A `Rule` is an action and a `MessageChoice`, the predicate that selects its messages. The first rule that
-matches applies, so a new one is put in front. While a rule harms messages, the run's plan has an entry for it
-that has no actions (a `Span`). Without that, the verdict would say that there were no faults.
+A `Rule` is an action and a `MessageChoice`, the predicate that selects its messages.
+`backends/sim/chosen_messages.py` applies the first rule that matches, so a new rule is put in front. While a
+rule holds, drops or copies messages, the run's plan has an entry without actions for it (a `Span`). Otherwise
+the verdict would say that there were no faults.
 """
 
 from __future__ import annotations
@@ -41,7 +42,10 @@ class Messages(Waiting):
 
     @cached_property
     def message_types(self) -> tuple[str, ...] | None:
-        """The types of the messages between nodes, or None unless all nodes are made of `on_` handlers."""
+        """The types of the messages between nodes, as found from the names of the nodes' `on_` methods.
+
+        This is None if some node can also handle messages in another way.
+        """
         return handled_types(self.system, self._case.bugs)
 
     @property
@@ -52,12 +56,15 @@ class Messages(Waiting):
 
     @property
     def _rules(self) -> list[Rule]:
-        """The message rules that are on. A real cluster has none."""
+        """The active rules that hold, drop, copy or pass messages. A real cluster has none."""
         return [] if self._is_real else self._network.messages.rules
 
     @property
     def _uses_sockets(self) -> bool:
-        """Whether the nodes send bytes. A Maelstrom program sends messages, although it runs as a service."""
+        """Whether some node sends raw bytes over sockets, in which case no single message can be selected.
+
+        This is false for a Maelstrom program, which sends whole messages.
+        """
         return any_can(self._resolved.classes.values(), OWN_SOCKETS)
 
     def hold(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
@@ -72,11 +79,14 @@ class Messages(Waiting):
         return self._add_rule("hold", kind, which)
 
     def drop(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
-        """From now on, lose messages, which are chosen as for `hold`."""
+        """From now on, drop the matching messages. The arguments and the result are those of `hold`."""
         return self._add_rule("drop", kind, which)
 
     def duplicate(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> Rule:
-        """From now on, let chosen messages arrive, and hold a copy of each until `deliver`."""
+        """From now on, duplicate the matching messages. The arguments and the result are those of `hold`.
+
+        The original arrives as usual, and the copy is held back until `deliver`.
+        """
         return self._add_rule("copy", kind, which)
 
     def held(self, kind: Names | None = None, **which: Unpack[MessageKeywords]) -> list[Message]:
@@ -123,10 +133,10 @@ class Messages(Waiting):
         seconds: float | str = EXCHANGE_SECONDS,
         **which: Unpack[MessageKeywords],
     ) -> None:
-        """Deliver the held messages that match, and let new matching ones pass for 20 ms or `seconds`.
+        """Deliver the held messages that match, and let new matching ones pass for `seconds` (20 ms).
 
-        After `hold()`, a test can so take a protocol through its phases, as in
-        `exchange(["prepare", "promise"], among=["proposer1", "acceptor1"])`.
+        After `hold()` has stopped all messages, a test can use this to run a protocol one phase at a time, as
+        in `exchange(["prepare", "promise"], among=["proposer1", "acceptor1"])`.
         """
         __tracebackhide__ = True
         rule = self._add_rule("pass", kind, which)

@@ -1,7 +1,8 @@
-"""Lets time pass in a test's `Cluster`. A wait that times out says what may be in the way.
+"""The methods of `Cluster` that let time pass. If a wait times out, its error lists the possible causes.
 
-`Waiting` is one layer of `Cluster`, which a test runs step by step. `_run` is its run, whose times are
-nanoseconds. `_loads` are the clients of `keep_busy`, which get their next operations during each wait.
+`Waiting` is a base class of `Cluster`, which a test runs step by step. `_run` is the run, whose times are
+nanoseconds. `_loads` are the background clients of `keep_busy`, which are given their next operations during
+each wait.
 """
 
 from __future__ import annotations
@@ -46,7 +47,7 @@ class Waiting(Inspection):
         """Let time pass until `condition()` is true. `what` describes the condition in the error message.
 
         Raises:
-            NeverHappened: it was not true `within` so many seconds: by default 10 simulated or 30 real ones.
+            NeverHappened: it was still false after `within` seconds, by default 10 simulated or 30 real ones.
         """
         __tracebackhide__ = True
         if not callable(condition):
@@ -63,10 +64,12 @@ class Waiting(Inspection):
         kind: str | None = None,
         within: float | str | None = None,
     ) -> str:
-        """Wait until one of some nodes leads, by default any, and return its name.
+        """Wait until there is a leader, and return its name.
+
+        Only the nodes in `among` count, by default all, and never those in `other_than`.
 
         Raises:
-            NeverHappened: none did, `within` so many seconds.
+            NeverHappened: there was no such leader after `within` seconds.
         """
         __tracebackhide__ = True
         left_out = self._members(other_than)
@@ -110,7 +113,10 @@ class Waiting(Inspection):
         raise self._failure("A node crashed, after a fault that its system need not survive.")
 
     def _run_with_loads(self, condition: Callable[[], object], limit: int) -> bool:
-        """Run as `_wait` does, and stop on the way whenever a busy client needs its next operation."""
+        """Run until `condition` holds or the time is `limit`, and return whether it holds.
+
+        Meanwhile, each background client of `keep_busy` is given its next operation as soon as it is idle.
+        """
         run = self._run
         holds = False
 

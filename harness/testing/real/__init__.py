@@ -1,14 +1,14 @@
-"""What a `Cluster` needs to run on real processes.
+"""Runs a test's `Cluster` on real processes.
 
-The run is carried out by a child process, the runner, as `splitbrain run` would. So it goes on while the
-test sleeps, can be root of a user namespace, and tears the cluster down however the test's process ends.
+A child process, the runner, carries the run out as `splitbrain run` would. Being a separate process, it goes
+on while the test sleeps, can be root of a user namespace, and tears the cluster down even if the test dies.
 
-    set_up.py       what the hosts are prepared for, before any fault is known
-    patches.py      refuses a class that the test has patched
+    set_up.py       decides which faults the hosts are prepared for before the nodes start
+    patches.py      refuses a class that the test has monkeypatched
     real_run.py     the test's side: starts the runner, sends it the steps, and keeps what it reports
-    requests.py     what the two say to each other
+    requests.py     the messages between the test and the runner
     runner.py       the runner's program, which takes the steps
-    recording.py    the steps as a replay needs them
-    forwarding.py   a way from the test's process into the nodes' private network
-    failures.py     from the run's verdict to the test's failure
+    recording.py    records the steps for a replay
+    forwarding.py   forwards ports from the test's process into the nodes' private network
+    failures.py     turns the run's verdict into the test's result
 """

@@ -36,7 +36,10 @@ if TYPE_CHECKING:
 
 
 class RealStore:
-    """Where one scenario is stored: in the folder that the test has chosen, or else only if it fails."""
+    """The folder in which the run of one scenario on real processes is stored.
+
+    If the test has chosen no folder, a temporary one is made, which is kept only if the test fails.
+    """
 
     def __init__(self, directory: Path | str | None) -> None:
         self.path = failure_folder(directory).absolute()
@@ -84,7 +87,7 @@ class RealEnding:
 
     @property
     def nodes(self) -> Mapping[str, NodeRecord]:
-        """The processes that each node has had."""
+        """The record of each node's incarnations, by node name, or {} if the run recorded no outcome."""
         return {node.name: node for node in self._record.outcome.nodes} if self._record.outcome else {}
 
     def require_pass(self) -> list[str]:

@@ -1,12 +1,15 @@
-"""Refuses a class that the test has patched: other processes import it anew, and would run it unpatched.
+"""Detects that a test has monkeypatched a class, which real nodes would import anew and run unpatched.
 
-The test describes the attributes of its classes, and the globals that their methods use. The runner compares
-that with its own copy. A value may also differ without a patch, as a temporary folder does, or one that comes
-from an environment variable that the test has set. So before it refuses, the runner asks one more process
-(`python -m splitbrain.testing.real.patches`), which starts as the test's process did. A name counts as
-patched only if those two agree on it.
+The test's process takes a snapshot of the attributes of its classes, and of the globals that their methods
+use. The child process that runs the cluster compares that with a snapshot of its own.
 
-Only plain data is compared by value. A function is known by its place, and any other object by its class.
+A value may also differ without a patch, such as a temporary folder, or a value from an environment variable
+that the test has set. So before refusing, the child takes a third snapshot in a new process (`python -m
+splitbrain.testing.real.patches`), which starts with the test's original environment and folder. A name counts
+as patched only if the second and third snapshots agree on it.
+
+Only plain data is compared by value. A function is compared by its file and line, and any other object by its
+class.
 """
 
 from __future__ import annotations
@@ -63,7 +66,11 @@ def describe(resolved: Resolved) -> Description:
 
 
 def refuse_patches(of_test: Description, spec: RunSpec, resolved: Resolved) -> None:
-    """Raise `UsageError` if the test has changed a class of which `resolved` has a new copy."""
+    """Raise `UsageError` if the test has monkeypatched one of the run's classes.
+
+    `of_test` is the snapshot of the classes in the test's process. It is compared with the classes in
+    `resolved`, which this process has imported anew.
+    """
     own = describe(resolved).values
     different = [name for name, texts in of_test.values.items() if texts != own.get(name)]
     if not different or (second := _describe_in_new_process(of_test, spec)) is None:
@@ -134,7 +141,7 @@ def _names_in(code: CodeType) -> Iterator[str]:
 
 
 def _as_text(value: Any, depth: int = 0) -> str:
-    """Return a text that is the same for two loads of the same value."""
+    """Return a text by which a value can be compared between two processes that imported the same code."""
     if isinstance(value, staticmethod | classmethod):
         value = value.__func__
     if isinstance(value, str | PurePath):  # a file may be loaded through a link, or by its true path
@@ -152,7 +159,10 @@ def _as_text(value: Any, depth: int = 0) -> str:
 
 
 def _describe_in_new_process(of_test: Description, spec: RunSpec) -> Mapping[str, set[str]] | None:
-    """Return the values of the classes after one more load, or None if they can't be loaded that way."""
+    """Import the run's classes in a new process, and return a snapshot of their attributes and globals.
+
+    The process gets the test's original environment and working folder. Returns None if it fails.
+    """
     done = subprocess.run(  # noqa: S603  this Python, and a module of ours
         python_command("-m", __name__),
         input=pickle.dumps(sys.path) + pickle.dumps(spec),

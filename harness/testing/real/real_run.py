@@ -89,10 +89,10 @@ class RealRun:
             raise
 
     def _check_power_cuts(self) -> None:
-        """Validate a power cut of each node in advance, while the nodes start.
+        """Validate the plan entry for a power cut of each node in advance, while the nodes start.
 
-        Validating takes as long as some servers leave a write unsynced. So it must not come between a test's
-        write and its power cut.
+        A test may cut the power right after a write, to lose that write. Validating at that moment would take
+        long enough for some servers to sync the write first.
         """
         self._fault_named(PowerCut.name)
         for node in self._spec.names:
@@ -146,7 +146,7 @@ class RealRun:
 
     @property
     def is_over(self) -> bool:
-        """Whether the runner has ended, as it does by itself after a crash or the loss of a host."""
+        """Whether the run has ended. It also ends by itself after a node's crash or the loss of a host."""
         return self._end is not None
 
     @property
@@ -197,7 +197,11 @@ class RealRun:
         seconds: float | None,
         when: Trigger | None,
     ) -> Occurrence:
-        """Begin a fault, or arm its trigger. The result is a copy, which each answer brings up to date."""
+        """Begin a fault, or with `when` start to wait for its trigger, and return the fault's state.
+
+        The fault itself runs in the child process. The returned object is a copy, which is updated with each
+        reply from that process.
+        """
         if when is not None and when.until is not UNSET:
             raise UsageError("A scenario can't have a trigger with `until`; begin the fault again in a loop.")
         system = self._resolved.system

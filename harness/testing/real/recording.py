@@ -52,7 +52,11 @@ class Recording:
         self._milestones_seen += len(step.after)
 
     def _origin_of(self, value: Any) -> int | None:
-        """Return the number of the operation whose result gave the test this number or text, or None."""
+        """Return the number of the earlier operation that returned `value` to the test, or None.
+
+        It is None if the test used the value before any operation returned it, or if the value is neither an
+        integer nor a string.
+        """
         completions = self._stage.completions
         for number, line in islice(completions.items(), self._completions_seen, None):
             if line["type"] == "ok":

@@ -57,7 +57,7 @@ class Begin(NamedTuple):
 
 
 class FreeThreads(NamedTuple):
-    """A request for the idle client threads of a node, or with None for those that know all nodes."""
+    """A request for the idle client threads that are tied to `node`, or with None those tied to no node."""
 
     node: str | None
 
@@ -69,7 +69,10 @@ class Address(NamedTuple):
 
 
 class Finish(NamedTuple):
-    """A request to end the test's steps. With `closes`, the system then has to serve again."""
+    """The request that a test sends after its last step, to have the run ended and judged.
+
+    With `closes`, all faults are ended first, and the system has to serve again.
+    """
 
     closes: bool
 
@@ -164,9 +167,10 @@ class Answer(NamedTuple):
 
 
 class End(NamedTuple):
-    """The run is over: it is judged and stored in `folder`, or else the harness has raised the `error`.
+    """The last message to a test from the process that runs its real cluster.
 
-    `news` is the last state of the faults, with the history up to the end of the steps' operations.
+    Either the run was judged and is stored in `folder`, or the harness raised `error`. `news` has the final
+    state of the faults, and the remaining history lines of the test's own operations.
     """
 
     folder: Path | None = None

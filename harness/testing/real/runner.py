@@ -98,7 +98,10 @@ class LiveSteps:
         self._recording.add(self._recording.timed(LastStep()))
 
     def _turn(self, now: int) -> bool:
-        """Answer the test in one turn of the loop, and return whether the steps are over."""
+        """Handle the test's next request, if there is one, and return whether the test's steps are over.
+
+        The run's event loop calls this once in each iteration.
+        """
         if self._stage.is_over:
             return True
         if self._look is not None:  # the loop has woken, so something has happened or the time is up

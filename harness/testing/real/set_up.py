@@ -1,7 +1,8 @@
-"""What the hosts of a real scenario are prepared for.
+"""Decides which faults the hosts of a test's real cluster are prepared for.
 
-A firewall, a faulty disk or a clock has to be in place before the first node starts, when the test has not
-begun any fault yet. So the hosts get what the usual faults need, as far as they can, and what the test names.
+A firewall, a faulty disk or a fake clock has to be in place before the first node starts. At that time it is
+not known which faults the test will begin. So the hosts are prepared for the faults that the test names in
+`faults`, and, as far as they can be, for partitions and tolerated power cuts.
 """
 
 from __future__ import annotations
