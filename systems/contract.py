@@ -89,7 +89,7 @@ class TimerFired(NamedTuple):
 
 
 class Persisted(NamedTuple):
-    """The record persisted under `id`, and every earlier one, is durable."""
+    """The event that tells a node that its log record `id`, and all earlier ones, are synced to disk."""
 
     id: int
 
@@ -131,7 +131,11 @@ class CancelTimer(NamedTuple):
 
 
 class Persist(NamedTuple):
-    """Append `record`, a JSON object as text, to the node's log under `id`. `type` is the record's type."""
+    """An effect that appends a record to the node's log on disk.
+
+    `record` is a JSON object as text, and `type` is its type. The driver answers with `Persisted(id)` once
+    the record is durable.
+    """
 
     id: int
     type: str
@@ -146,11 +150,11 @@ class Replace(NamedTuple):
 
 
 class Note(NamedTuple):
-    """Report the node's state or an action to the harness. A note has no effect on the protocol.
+    """An effect by which a node tells the harness what it is doing, such as that it was elected.
 
-    Properties, sanity checks ("an election happened") and coverage read notes, and faults use them to find
-    the leader. Each system documents its kinds. `again` marks a note that is repeated when the log is
-    replayed after a crash.
+    A note has no effect on the protocol. Properties, sanity checks ("an election happened") and coverage read
+    notes, and faults use them to find the leader. Each system documents its kinds. `again` marks a note that
+    is repeated when the log is replayed after a crash.
     """
 
     kind: str

@@ -88,10 +88,11 @@ class Request(NamedTuple):
 
 
 class _LatestRequest:
-    """A client's newest request: the number of its copies that are unanswered, and the cached answer.
+    """What a node remembers of a client's newest request, so that a retry is not executed twice.
 
-    `receive_request` counts `unanswered` up, and `reply` counts it down. Together the two fields decide what
-    happens to a retry, unless the node has turned `once` off and serves every copy:
+    `answer` is the cached answer. `unanswered` counts the copies of the request that wait for an answer:
+    `receive_request` increases it, and `reply` decreases it. Together they decide what happens to a retry,
+    unless the node has turned `once` off and serves every copy:
 
         unanswered   answer   the request                     a retry
         above 0      None     is being served                 is ignored
@@ -190,27 +191,29 @@ class Node(contract.BaseNode):
         return True
 
     def surviving(self, started: Started) -> Sequence[Json]:
-        """Return the records to replay at a start, by default all that were written completely.
+        """Return the log records to replay when the node starts: by default all that were written completely.
 
-        A torn record can be left out, because it was never synced, and so no message depends on it.
+        A partly written last record can be left out. It was never synced, so no message depends on it.
         """
         return started.records
 
     def compact_state(self) -> Sequence[tuple[str, Mapping[str, Json]]] | None:
-        """Return a few records, each a type and its fields, from which a restart gets the durable state.
+        """Override this to return a snapshot of the node's durable state, which then replaces its log.
 
-        They replace the log after `compact_after` records, if the system has that setting. This is also the
-        time to forget what is no longer needed. If you return None, the log is kept. It is also kept in a
-        subclass that changes the `wrote_` methods but not this one, which would lose the subclass's state.
+        The snapshot is a list of records, each a type and its fields, which a restart replays. It is taken
+        after `compact_after` records, if the system has that setting. This is also the time to forget what is
+        no longer needed. If you return None, the log is kept. It is also kept in a subclass that overrides
+        `wrote_` methods but not this one, since the snapshot would lack the subclass's state.
         """
         return None
 
     @classmethod
     def has_fitting_compaction(cls) -> bool:
-        """Return whether `compact_state` was written for the `wrote_` methods that this class has.
+        """Return whether this class can compact its log without losing state.
 
-        It was not if a subclass has changed those methods, but not `compact_state`. A system with such nodes
-        doesn't inherit `bounded_log`, the claim that each node's log stays short.
+        It can't if it has no `compact_state`, or if a subclass has overridden the record handlers (`wrote_`)
+        but not `compact_state`. A system with such nodes doesn't inherit `bounded_log`, the claim that each
+        node's log stays short.
         """
         return compacts_its_log(cls)
 
@@ -314,7 +317,7 @@ class Node(contract.BaseNode):
         self.effects.append(_new(Note, (kind, checked, wait, self._replaying)))
 
     def note_transfer(self, snapshot: int, received: int) -> None:
-        """Report that the node has `received` so many bytes of a snapshot that it is being sent.
+        """Report the progress of a snapshot that is being sent to this node: `received` bytes have arrived.
 
         `snapshot` is the position in the log up to which that snapshot reaches. See `System.catches_up`.
         """
@@ -354,7 +357,10 @@ class Node(contract.BaseNode):
         return number
 
     def start_over(self, records: Sequence[tuple[str, Mapping[str, Json]]]) -> int:
-        """Reset the state and adopt another node's log. Return the number of the write."""
+        """Discard the node's state and log, and rebuild both from `records`, such as another node's log.
+
+        Return the number of the write that replaces the log, for use as `after`.
+        """
         number = self.replace_log(records)
         self._latest_requests.clear()
         self.setup()
@@ -381,9 +387,10 @@ class Node(contract.BaseNode):
         return f"{self.name}.{self._incarnation}.{self._ids_issued}"
 
     def wrote_life(self, number: int) -> None:
-        """Record how many of the node's processes have called `new_id`, so that no restart repeats an id.
+        """Apply the log record that `new_id` writes on its first call after each start of the node.
 
-        An id leaves the node only after this record is durable.
+        `number` grows with each such record, and is part of every id, so that no id is repeated after a
+        restart. A message with an id is sent only after this record is durable.
         """
         self._incarnation = number
 
@@ -436,7 +443,11 @@ class Node(contract.BaseNode):
         return self.effects
 
     def _keep_log_short(self, threshold: int) -> None:
-        """Compact the log if that is due. Only between two steps does the state match the records."""
+        """Replace the log by a snapshot if it has grown by `threshold` records and is worth compacting.
+
+        From time to time, also report the log's length in a note. This is called only after an event has been
+        handled completely, since only then does the node's state match its records.
+        """
         has_enough_records = self._records_in_log - self._records_after_compaction >= threshold
         is_due = has_enough_records and self._log_size.is_worth_compacting()
         can_compact = is_due and compacts_its_log(self.__class__)
@@ -530,7 +541,10 @@ class Node(contract.BaseNode):
 
 @cache
 def compacts_its_log(node: type) -> bool:
-    """Return whether a class has a `compact_state` that was written for its present record handlers."""
+    """Return whether a node class has a `compact_state` that covers all of its state.
+
+    It doesn't if a subclass has added or overridden a record handler (`wrote_`), but not `compact_state`.
+    """
     # Going up from the class, `compact_state` must come no later than the first `wrote_` method.
     for ancestor in node.__mro__:
         if "compact_state" in vars(ancestor):

@@ -188,7 +188,10 @@ class Actions:
             self._supervisor.start(node)
 
     def started(self, node: str, outcome: dict[str, Any], error: str | None = None) -> None:
-        """Complete the restarts that waited for a node. Without a `pid`, it did not come up."""
+        """Report the `Restart` actions that waited for a node as done.
+
+        `outcome` has the node's new `pid`, or none if the node did not come up.
+        """
         for ticket in self._awaiting_start.pop(node, ()):
             self._complete(ticket, {"pid": None, **outcome}, error)
 
@@ -200,7 +203,7 @@ class Actions:
             self.advance_pauses(node)
 
     def _note_paused(self, node: NodeProcess, incarnation: Incarnation) -> None:
-        """Remember which processes of a node are stopped, for `_check_still_paused`."""
+        """Remember which of a node's processes are stopped, to detect if something else resumes them."""
         self._paused.pop(node.name, None)
         if incarnation.stopped:
             tree = [incarnation.pid, *process_tree.descendants(incarnation.pid)]
@@ -214,9 +217,10 @@ class Actions:
             self._early_ends[ticket] = f"something else let {node.name} continue (SIGCONT)"
 
     def advance_pauses(self, node: NodeProcess) -> None:
-        """Work through a node's queue of pauses and resumes, after its process has stopped or gone on.
+        """Continue with a node's queued `Pause` and `Resume` actions, after its process has changed state.
 
-        Those whose state the process has reached are completed, and the signal for the next one is sent.
+        Each action whose state the process has reached is reported as done. Then the signal for the next
+        action is sent.
         """
         waiting = self._pause_queues[node.name]
         while waiting:

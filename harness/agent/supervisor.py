@@ -102,7 +102,7 @@ class Supervisor:
         self._site: Site | None = None
 
     def run(self) -> None:
-        """Serve until the cluster is closed or the controller is gone; nothing of it is left then."""
+        """Handle commands until the cluster is closed or the controller is gone, then kill all its nodes."""
         ending = dict.fromkeys((signal.SIGTERM, signal.SIGINT, signal.SIGHUP), self._kill_all_and_close)
         # SIGCHLD only has to wake the loop, which then reaps.
         self.loop.catch({signal.SIGCHLD: lambda: None, **ending})
@@ -194,9 +194,10 @@ class Supervisor:
         self._allow_startup(node, incarnation)
 
     def _allow_startup(self, node: NodeProcess, incarnation: Incarnation) -> None:
-        """Kill a node's new process if it is not up after the node's `startup` seconds.
+        """Set a timer that kills a node's new process if it is not up after the node's `startup` seconds.
 
-        `skipped` is the idle time that `--skip-idle` has skipped so far.
+        The timer also remembers how much idle time `--skip-idle` has skipped so far. If more is skipped
+        meanwhile, the node gets its time again.
         """
         skipped = node.devices.skipped
         self.loop.after(node.launch["startup"], lambda: self._kill_if_not_up(node, incarnation, skipped))
@@ -271,9 +272,10 @@ class Supervisor:
                     self._handle_state_change(node, node.incarnation, status)
 
     def _handle_state_change(self, node: NodeProcess, incarnation: Incarnation, status: int) -> None:
-        """Handle a status from `waitpid`: a pause, a resume, an end that was ordered, or the node's own exit.
+        """Handle a status from `waitpid`: a node's process was paused, resumed or killed, or has exited.
 
-        `incarnation.ending` is set if the process was told to end. `_actions` completes the waiting tickets.
+        `incarnation.ending` tells a kill that was ordered from an exit of the node's own. The actions that
+        waited for the change, such as a `Kill` or a `Pause`, are reported as done.
         """
         if os.WIFSTOPPED(status) or os.WIFCONTINUED(status):
             incarnation.stopped = os.WIFSTOPPED(status)
@@ -307,10 +309,10 @@ class Supervisor:
         self._actions.died(node, incarnation)
 
     def _apply_restart_policy(self, node: NodeProcess, incarnation: Incarnation, status: int) -> bool:
-        """Schedule a restart if the node's policy covers this exit, and return whether it does.
+        """Schedule a restart of a node that has exited, if its restart policy asks for one.
 
-        It doesn't if the cluster has failed to open within the node's `startup`, or if the cause lies outside
-        the node's code.
+        Return whether the policy applies. It doesn't if the cluster as a whole has not come up within the
+        node's `startup` seconds, or if the exit has a cause outside the node's code.
         """
         policy = node.launch.get("restart", "no")
         is_covered = policy == "always" or (policy == "on-failure" and status != 0)

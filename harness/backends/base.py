@@ -65,10 +65,11 @@ class Kill:
 class PowerCut:
     """Kill a node with SIGKILL, and keep only a random prefix of the bytes that it had not synced.
 
-    `tear` asks that the kept prefix end inside a record where there is one to tear. Outcome:
-    {"pid": old, "unsynced": bytes, "kept": bytes, "torn": bool}. With `names`, unsynced creations, renames
-    and deletions can be lost too, and "names_lost" lists those that were. `keep` can say how many
-    unsynced writes survive, in place of the seed. On real processes it can only be 0.
+    With `tear`, the kept prefix ends in the middle of a record, if possible. `keep` sets the number of
+    unsynced writes that survive, which `seed` otherwise decides. On real processes it can only be 0.
+
+    Outcome: {"pid": old, "unsynced": bytes, "kept": bytes, "torn": bool}. With `names`, unsynced creations,
+    renames and deletions of files can be lost too, and "names_lost" lists those that were.
     """
 
     node: str
@@ -147,7 +148,7 @@ class Disarm:
 
 @dataclass(frozen=True)
 class Release:
-    """Let a node go on that has stopped at a trigger, the point that `Arm` has set for a fault."""
+    """An action that lets a node continue after it has stopped at a fault's trigger (see `Arm`)."""
 
     node: str
 
@@ -248,7 +249,7 @@ class FireTimer:
 
 @dataclass(frozen=True)
 class Forge:
-    """Send a message in the name of a simulated node, which knows nothing of it."""
+    """An action that injects a message to `dest` as if the simulated `node` had sent it."""
 
     node: str
     dest: str
@@ -257,11 +258,11 @@ class Forge:
 
 @dataclass(frozen=True)
 class Harass:
-    """Start a hostile client against a node, or stop it if `bodies` is empty.
+    """An action that starts a deliberately misbehaving client against a node, or stops it.
 
-    Each session sends all `bodies` twice. If nodes have ports, the client also misuses those. Outcome,
-    counted since it started: {"tried": attempts, "refused": attempts that got an error or a closed
-    connection}.
+    The client is stopped if `bodies` is empty. Otherwise each of its sessions sends all `bodies` twice. If
+    nodes have ports, the client also misuses those. Outcome, counted since the client started: {"tried":
+    attempts, "refused": attempts that got an error or a closed connection}.
     """
 
     node: str
@@ -286,12 +287,14 @@ class Maintain:
 
 @dataclass(frozen=True)
 class ChangeMembers:
-    """One step of a change of membership.
+    """An action that takes one step in removing a server from its cluster and adding it again.
 
-        request   ask for the node's removal for at most `within` seconds. With `through`, ask that node once
-        remove    insist on it
-        add       if it was removed, have the others add it again
-        await     if it was removed, wait until it serves
+    `step` is one of:
+
+        request   try to remove the node for at most `within` seconds. With `through`, ask that node once
+        remove    keep asking until the node is removed
+        add       if the node was removed, have the others add it again
+        await     if the node was removed, wait until it serves
 
     Outcome: {"on": the node that was asked, "attempts": n, "result": what the adapter returned}. A removal
     also has {"removed": whether that was confirmed, "why": if not, "in_doubt": whether it may have happened}.

@@ -1,16 +1,16 @@
 """The `Backend` that runs nodes as real processes. `parts.py` defines the parts that it is made of.
 
-The placement says on which host each node runs, and starts an agent there, a process that supervises the
-host's nodes (`splitbrain.agent`). A `Launch` says how one node is started. The clients hold the connections
-over which operations are sent.
+A `Placement` says on which host each node runs. On each host it starts an agent, a process that supervises
+that host's nodes (`splitbrain.agent`). A `Launch` says how one node is started. The `clients` object holds
+the connections over which operations are sent.
 
-This class starts the roles in their order. Then `perform` turns each action into orders for the agents, and
-`heard` turns their messages into events, which `poll` hands to the runner. All pipes and sockets share one
-selector, which `turn` serves. Only `open`, `poll` and `close` block.
+`ProcessCluster` starts the nodes role by role. Then `perform` turns each action into commands for the agents,
+and `heard` turns their messages into events, which `poll` hands to the runner. All pipes and sockets share
+one selector, on which `turn` waits. Only `open`, `poll` and `close` block.
 
-For example, `perform(Kill("n1"))` returns a number, the ticket, and sends an order with it to the agent of
-n1. The agent's `done` comes to `heard`. Once every host that got a part of the order has reported, `Orders`
-queues an `ActionDone` with that ticket, which the next `poll` returns.
+For example, `perform(Kill("n1"))` returns a number, the ticket, and sends a command with that number to the
+agent of n1. The agent's reply `done` arrives in `heard`. Once every host that got a command for the action
+has replied, `Orders` queues an `ActionDone` with that ticket, which the next `poll` returns.
 
 The optional `skipper` moves the nodes' clocks ahead while all of them sleep (`--skip-idle`). In a sweep, an
 agent holds back each message of a server until the controller decides on it (`on_tap`, `answer_tap`).
@@ -231,11 +231,11 @@ class ProcessCluster:
             record.count_from(began)
 
     def _start_roles(self) -> None:
-        """Start the nodes that wait for other roles, and return when all roles serve.
+        """Start the nodes that have to wait for other roles, and return once all roles serve.
 
-        The agents start all other nodes at once. A launch's `after` maps a role to the state that it awaits:
-        "started" once none of that role's nodes is waiting, or "ready" once the role serves. `clients.form`
-        says which roles serve, of those whose nodes are all up.
+        The agents start all other nodes at once. A node's launch says in `after` which roles it waits for,
+        and for which state: "started" once all nodes of that role were started, or "ready" once the role
+        serves. `clients.form` is given the roles whose nodes are all up, and returns those that serve.
         """
         nodes_by_role: dict[str, set[str]] = defaultdict(set)
         for node, launch in self.launches.items():
@@ -274,7 +274,7 @@ class ProcessCluster:
         return self.clock() + round((self.startup + SILENCE_SECONDS) * SECOND)
 
     def _check_start(self) -> None:
-        """Raise the error with which an agent has given up, or for a host that was lost."""
+        """Raise an error if a host's agent could not start its nodes, or if a host was lost."""
         # An abort once all nodes are up belongs to the run, which records it.
         is_of_run = isinstance(self._failure, UndecidedError) and self._came_up.issuperset(self.nodes)
         if self._failure is not None and not is_of_run:
@@ -385,7 +385,10 @@ class ProcessCluster:
         return ticket
 
     def answer_tap(self, node: str, connection: int, *, is_reply: bool, passes: bool) -> None:
-        """Let a message that an agent holds back go on, or else drop it and reset its connection."""
+        """Tell a node's host what to do with a message that it has intercepted for a sweep.
+
+        If `passes` is true, the message is delivered. Otherwise it is dropped, and its connection is reset.
+        """
         if agent := self.placement.agents.get(self.placement.homes[node]):
             agent.write({"tap": {"connection": connection, "is_reply": is_reply, "passes": passes}})
 
@@ -417,8 +420,8 @@ class ProcessCluster:
     def _set_links(self, ticket: int, action: SetLinks) -> None:
         """Send each link's policy, such as a cut or a delay, to the hosts at both ends of the link.
 
-        `CLIENTS` as an end stands for all clients. They get such a policy too (`lay`), and if they apply it
-        themselves, no host does.
+        A link whose end is `CLIENTS` stands for the connections of all clients. Its policy is also given to
+        `self.clients`. If the clients apply policies themselves, it is not sent to any host.
         """
         self._links_by_fault[action.fault] = action.links.keys()
         client_links = {ends: policy for ends, policy in action.links.items() if CLIENTS in ends}
@@ -558,7 +561,7 @@ class ProcessCluster:
 
 
 def _quote_log_tail(log: str) -> str:
-    """Return a sentence, with a space before it, that quotes the end of a log. "" if there is nothing."""
+    """Return a sentence that quotes the last lines of a log, with a leading space, or "" if it is empty."""
     log_tail = " | ".join(line.strip()[:200] for line in log.splitlines()[-ABORT_LOG_LINES:])
     return f" Its standard error ends with `{log_tail}`." if log_tail else ""
 
@@ -566,7 +569,11 @@ def _quote_log_tail(log: str) -> str:
 def _nodes_that_may_start(
     waiting: Mapping[str, Mapping[str, str]], roles_by_state: Mapping[str, Collection[str]]
 ) -> list[str]:
-    """Return the `waiting` nodes whose awaited roles have all reached the awaited states."""
+    """Return the nodes that can be started now, because the roles that they depend on are far enough.
+
+    `waiting` maps each node to the state, "started" or "ready", that it requires of each such role.
+    `roles_by_state` lists the roles that have reached each state.
+    """
     return [
         node
         for node, awaited in waiting.items()

@@ -77,11 +77,11 @@ class Injection:
 
 
 class Room(NamedTuple):
-    """The limits within which a fault draws its target and parameters for a random plan.
+    """What `Fault.draw` is told when it chooses a target and parameters for a random plan.
 
-    `aim` is the role to target this time ("" if there is only one), and `nodes` are its members. At most
-    `spare` of them may be lost while the system is expected to serve; if `wild` is true, the fault may take
-    more. `turn` counts the occurrences of this fault in the plan, so that targets can alternate.
+    `aim` is the role to target this time ("" if there is only one), and `nodes` are its members. The system
+    is expected to keep serving with up to `spare` of them down or cut off. The fault may affect more only if
+    `wild` is true. `turn` counts the occurrences of this fault in the plan, so that targets can alternate.
     `clock_bound` is the drift that the system tolerates, as a fraction.
     """
 
@@ -94,7 +94,10 @@ class Room(NamedTuple):
     wild: bool = False
 
     def target(self, quantity: str) -> str:
-        """Return a plan's target for a quantity of nodes in the role `aim`, such as "one of worker"."""
+        """Return a plan's target for a `quantity` of the nodes in the targeted role, such as "one of worker".
+
+        If the system has only one role, this is just the quantity.
+        """
         return f"{quantity} of {self.aim}" if self.aim else quantity
 
 
@@ -160,7 +163,10 @@ class Fault(ABC):
 
     @abstractmethod
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw target and parameters for a random plan, which loses at most `room.spare` nodes if it can."""
+        """Choose this fault's target and parameters for a random plan.
+
+        If possible, the fault should take at most `room.spare` nodes out of service.
+        """
 
     def capabilities(self) -> tuple[str, ...]:
         """Return the required backend capabilities. Override this if they depend on the parameters."""
@@ -188,7 +194,9 @@ class Fault(ABC):
 
     @abstractmethod
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Resolve the target of a checked entry and return the actions to perform.
+        """Choose the nodes that a planned fault hits now, and return the actions that begin and end it.
+
+        `entry` has passed `check`, and `view` is the current state of the cluster.
 
         Raises:
             UnresolvedTargetError: the target is a leader, and there is none at the moment.
@@ -196,12 +204,12 @@ class Fault(ABC):
 
 
 def faults_like(faults: Mapping[str, Fault], *plain_names: str) -> list[str]:
-    """Return the names of the `faults` that are in `plain_names`, or can stand in for one of those names.
+    """Return the names of those `faults` that are among the basic faults `plain_names`, or can replace one.
 
-    A fault can stand in for the first name in its `acts_like` if it only keeps its nodes away from the
-    others.
+    A fault can replace the first name in its `acts_like` if all it does is to keep its nodes away from the
+    others (`makes_outage`).
 
-    The names come in the order of `plain_names`. A fault that is aimed at a role, such as `kill@worker`,
+    The names come in the order of `plain_names`. A fault that is restricted to a role, such as `kill@worker`,
     can't hit an arbitrary node, so it is left out.
     """
     names = []
@@ -216,7 +224,7 @@ def faults_like(faults: Mapping[str, Fault], *plain_names: str) -> list[str]:
 
 
 def check_size(name: str, fault: Fault, nodes: int) -> None:
-    """Raise `UsageError` if a cluster of so many nodes is too small for a fault."""
+    """Raise `UsageError` if a fault needs more nodes than the `nodes` that the cluster has."""
     if nodes < (least := fault.minimum_nodes):
         raise UsageError(
             f"The fault {name} needs at least {least} nodes, and this test has {nodes}. Choose another "
@@ -282,7 +290,10 @@ def not_promised(system: type[System], faults: Collection[str]) -> str:
 
 
 def _implied_by(name: str) -> str | None:
-    """Return the fault of which a registered one is a special case, or None. No user's file is loaded."""
+    """Return the name of the more general fault that covers this one, such as "kill" for "crash-stop".
+
+    Returns None if there is none, or if the fault is not registered. No user's file is loaded.
+    """
     if name not in registry.names("faults") and ("faults", name) not in registry.UNLISTED:
         return None
     fault: type[Fault] = registry.find("faults", name).value

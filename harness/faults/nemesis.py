@@ -101,7 +101,7 @@ class EndFault:
 class Served(NamedTuple):
     """Tells the nemesis that a node has answered an operation successfully.
 
-    A fault that follows the serving node waits for this (`chase.py`).
+    Some faults use this to keep moving to whichever node serves the clients (`chase.py`).
     """
 
     node: str
@@ -117,13 +117,15 @@ class Nemesis:
 
     `faults` maps the plan's names to faults. `journal` appends a line to `faults.jsonl`, and `record(f,
     value, now)` appends one to the history. `clock_bound` is the drift that the system tolerates, as a
-    fraction. `served` counts successful operations, by which repeated crashes are paced. Times are
-    nanoseconds since the run began. Without `probes`, a fault of links counts if it was applied and met a
-    message. With `repeats_lost_probes`, a link that lost a probe after its fault is probed again before any
-    other. A simulation does without that, because its probes are part of the trace that stored runs have to
-    repeat.
+    fraction. `served` returns the number of successful operations, which sets the pace of repeated crashes.
+    Times are nanoseconds since the run began.
 
-    A node that has stopped at a trigger is released as soon as that fault is on, or is given up.
+    Probes are test messages that show whether a link is cut. If `probes` is false, a network fault counts as
+    effective if it was applied and affected a message. With `repeats_lost_probes`, a link that still loses a
+    probe after its fault has ended is probed again before any other. A simulation leaves that off, because
+    its probes are part of the trace that stored runs have to repeat.
+
+    A node that has stopped at a fault's trigger is released as soon as that fault is active, or is given up.
 
     A simulated run polls the nemesis thousands of times, but it has work only a few dozen times. So
     `next_wake` and the flags of `status` are cached, and recomputed when its state changes (`_refresh`).
@@ -223,7 +225,7 @@ class Nemesis:
         return None if self._wake == NEVER else self._wake
 
     def leading(self) -> Mapping[str, tuple[str, ...]]:
-        """Return the current leaders, by the name of their elected position, with one for each group."""
+        """Return the current leaders: for each kind of leader that the system has, one node per group."""
         return self._nodes.leading()
 
     def down(self) -> frozenset[str]:
@@ -231,7 +233,7 @@ class Nemesis:
         return self._nodes.down
 
     def _refresh(self) -> None:
-        """Work out `next_wake` and the flags of `status` after a change."""
+        """Recompute the cached time of the next work, and the flags of `status`, after a change of state."""
         status = self.status
         status.put_away()  # takes the faults that are over out of `current`
         wakes = [occurrence.next_wake() for occurrence in status.current]
@@ -272,7 +274,7 @@ class Nemesis:
         return occurrence
 
     def _leaders(self) -> tuple[str, ...]:
-        """Return the nodes that lead now. If the system has several elected positions, the first counts."""
+        """Return the current leaders. If the system has several kinds of leader, only the first counts."""
         return next(iter(self._nodes.leading().values()), ())
 
     def _end_all(self, now: int) -> None:
@@ -312,10 +314,10 @@ class Nemesis:
         self.status.take_up(now)
 
     def _advance_series(self, series: Series, now: int) -> None:
-        """Plan the next crash of a repeating fault if that is due.
+        """Schedule the next crash of a fault that repeatedly crashes servers at disk calls, if one is due.
 
-        If the previous crash still waits for its trigger, it is cancelled when it is replaced or no longer
-        wanted.
+        If the previous crash still waits for its disk call, it is cancelled when a new one replaces it, or
+        when it is no longer wanted.
         """
         wake = series.next_wake()
         last = series.last
@@ -352,7 +354,10 @@ class Nemesis:
                 self._arm_on(node, occurrence, now)
 
     def _arm_on(self, node: str, occurrence: Occurrence, now: int, *, again: bool = False) -> None:
-        """Set a trigger in one node. If it is set `again` after a match, it skips no further matches."""
+        """Set a fault's trigger in one node.
+
+        `again` means that the trigger has matched there before, so the plan's `skip` is not applied anew.
+        """
         when = occurrence.entry.when
         assert when is not None
         self._submit(Arm(node, occurrence.entry.id, when.effect, when.where, 0 if again else when.skip), now)
@@ -550,7 +555,10 @@ class Nemesis:
     def _carry_out(
         self, occurrence: Occurrence, stage: Stage, actions: Sequence[Action | Ask], now: int
     ) -> None:
-        """Execute a fault's actions, at once unless they are `in_order`. Each ends in `_record_outcome`."""
+        """Start the actions that begin or end a fault, as `stage` says.
+
+        They all start at once, unless the fault wants them `in_order`. `_record_outcome` gets each result.
+        """
         assert occurrence.injection is not None
         occurrence.pending = len(actions)
         if not actions:
@@ -603,7 +611,10 @@ class Nemesis:
     # Helpers.
 
     def _sight(self, occurrence: Occurrence, *, ended: bool = False) -> Sight:
-        """Return which links can be probed for a fault, given the nodes' states and the other faults."""
+        """Return an object that says over which links test messages can show a fault's effect or its end.
+
+        That depends on the states of the nodes, and on the other active faults.
+        """
         return sight_over(self._nodes, lambda: self._other_active_faults(occurrence), ended=ended)
 
     def _other_active_faults(self, occurrence: Occurrence) -> list[Occurrence]:
@@ -623,7 +634,10 @@ class Nemesis:
 
 
 def _without_probes(injection: Injection) -> Injection:
-    """Return an injection whose evidence needs no probes of links."""
+    """Return a fault's `Injection`, changed so that no test messages are sent to verify the fault.
+
+    A network fault then counts as effective if it affected real traffic.
+    """
     if not injection.took_effect.links:
         return injection
     return replace(

@@ -54,11 +54,11 @@ class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
     """The event at which a fault begins, such as a node sending some message or syncing a file.
 
     `effect` names the event, and `where` says what its fields must hold. `node` is "any", a member, a role, a
-    group or a kind of leader. The trigger is set `after` seconds into the run, and lets the first `skip`
-    matching events on each node pass.
+    group or a kind of leader. The trigger is set `after` seconds into the run, and ignores the first `skip`
+    matching events on each node.
 
-    With `until`, a trigger on the disk, `served` or `moved` fires again and again until that second of the
-    run.
+    With `until`, the trigger fires repeatedly until that second of the run. This is possible only for calls
+    on the disk, and for the effects `served` and `moved` (`chase.py`).
     """
 
     effect: str
@@ -75,14 +75,18 @@ class Trigger(Struct, frozen=True, forbid_unknown_fields=True):
 
     @property
     def is_of_chase(self) -> bool:
-        """Whether the fault follows the node that serves clients, or begins when such a fault moves on."""
+        """Whether the trigger is `served` or `moved`.
+
+        With `served`, a fault keeps moving to whichever node has just served clients. With `moved`, a fault
+        begins whenever another fault makes such a move.
+        """
         return self.effect in (SERVED, MOVED)
 
 
 class ChaseConditions(Struct, forbid_unknown_fields=True):
-    """The options (`where`) of a fault that follows the serving node, with the trigger `served`.
+    """The options of a fault that keeps moving to whichever node has just served clients.
 
-    Each option is the share of the fault's moves to which it applies.
+    They are the `where` of the trigger `served`. Each is the fraction of the moves to which it applies.
     """
 
     majority: Share = 0.0
@@ -94,25 +98,26 @@ class ChaseConditions(Struct, forbid_unknown_fields=True):
 
 
 class CompanionConditions(Struct, forbid_unknown_fields=True):
-    """The options of a fault that begins when another fault moves on to the newly serving node.
+    """The options of a fault that accompanies another, which keeps moving to the node that serves clients.
 
-    They are the `where` of the trigger `moved`, and say at what share of those moves the fault begins.
+    They are the `where` of the trigger `moved`. `share` is the fraction of the other fault's moves at which
+    this fault begins.
     """
 
     share: Share = 1.0
 
 
 class _DiskConditions(Struct, forbid_unknown_fields=True):
-    """What `where` may hold in a trigger on the disk.
+    """The options (`where`) of a trigger that begins a fault at one of a server's file system calls.
 
-    phase      whether to strike before or after the call
-    follows    the previous call on the file
+    phase      whether the fault begins before or after the call
+    follows    the call that must have come before on the same file
     recovery   count only the calls after the node's next restart
     failing    count only the calls that `disk-error` can fail
-    prefer     pairs of `effect` and `follows` that strike as soon as they come
+    prefer     pairs of `effect` and `follows` that fire the trigger as soon as they occur
     besides    patterns of files whose calls don't count
-    watch      seconds for which calls are only observed, before any may strike
-    stall      seconds from holding the call to the strike
+    watch      seconds for which calls are only observed, before any may fire the trigger
+    stall      seconds for which the call is blocked before the fault begins
     """
 
     phase: Literal["before", "after"] = "before"
@@ -158,16 +163,16 @@ class PlannedFault(Struct, frozen=True, forbid_unknown_fields=True, rename={"las
 
 
 class Plan(Struct, frozen=True, forbid_unknown_fields=True):
-    """All faults of a run, in the order of their times; `duration` and `recovery` are in seconds.
+    """All faults of a run, in the order of their times. `duration` and `recovery` are in seconds.
 
-    The main phase lasts `duration`; then every fault ends, and operations go on for `recovery`. If the
-    plan is `paced`, a real run goes on when clients are served again (`runner/pacing.py`). That delays its
-    faults, and those that would then end after `limit` are left out.
+    The main phase lasts `duration`. Then every fault ends, and operations go on for `recovery`. If the plan
+    is `paced`, a real run waits until clients are served again before it goes on (`runner/pacing.py`). That
+    delays the later faults, and those that would then end after `limit` are left out.
 
-    The faults of a `dense` plan overlap and wait for rare effects, so some hide each other and some never
-    begin. Its run has to show only that some took effect, and it claims only those. A run that is
-    `safety_only` has settings or a load under which a slow machine may not keep up. So the system need not
-    serve, and no probes add to the load.
+    In a `dense` plan, faults overlap and wait for rare events, so some hide each other and some never begin.
+    Only some have to take effect, and only those count as tested. A `safety_only` run has settings or a load
+    under which a slow machine may not keep up. So the system is not required to serve, and no test messages
+    are sent over the links, which would add to the load.
 
     The plan of a sweep has `trials`, each an operation with faults at its messages. They run one after
     another, in place of the workload's load.
@@ -239,7 +244,10 @@ def read_plan(path: Path, system: str = "") -> Plan:
 
 
 def _with_open_ends(document: Any) -> Any:
-    """Let each `crash-stop` without `for` last to the plan's end. Malformed parts are left to the reader."""
+    """Return a plan's JSON document with a duration filled in for each `crash-stop` fault that has none.
+
+    Such a fault lasts until the plan's end. Malformed parts are left for the parser to report.
+    """
     faults = document.get("faults") if isinstance(document, dict) else None
     if not isinstance(faults, list):
         return document
@@ -284,9 +292,10 @@ def validate_plan(plan: Plan, faults: Mapping[str, Fault], cluster: Cluster) -> 
 
 
 def _check_chase(entry: PlannedFault, when: Trigger, fault: Fault) -> None:
-    """Check a planned fault that follows the serving node, or that begins when such a fault moves on.
+    """Validate a planned fault with the trigger `served` or `moved`, or raise `UsageError`.
 
-    Those have the triggers `served` and `moved`. They need an end, and may not choose their nodes.
+    With `served`, a fault keeps moving to whichever node has just served clients. With `moved`, it begins at
+    each such move of another fault. Both need an end time (`until`), and the plan may not name their nodes.
     """
     if when.until is UNSET or when.until <= when.after:
         raise UsageError(

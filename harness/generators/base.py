@@ -80,7 +80,7 @@ PENDING = Pending()
 
 
 class Context(NamedTuple):
-    """The state that a generator may inspect.
+    """What a generator is told about the run when it is asked for an operation.
 
     `threads` are the client threads that this generator may use, and `free` are those of them that are not
     waiting for an answer. Both are bit masks, in which bit i stands for thread i. `processes[i]` is the
@@ -89,8 +89,8 @@ class Context(NamedTuple):
     `draw` is a random 64-bit number, which is new in every call. If your function needs randomness, seed
     `random.Random` with it.
 
-    `wanted` names a kind of operation, one of the workload's `functions`, that the run has still been lacking
-    since a fault began or ended. A generator that is free to choose should send that kind.
+    `wanted` names a kind of operation, one of the workload's `functions`, of which the run has had none since
+    a fault began or ended. A generator that is free to choose should send that kind.
     """
 
     time: int
@@ -107,7 +107,7 @@ class Context(NamedTuple):
         return cls(0, everyone, everyone, tuple(range(concurrency)), draw)
 
     def free_thread(self) -> int:
-        """Return one of the free threads, picked by `draw`. At least one must be free."""
+        """Return a free client thread, chosen by the random number `draw`. At least one must be free."""
         free = self.free
         has_several = free & (free - 1)  # which clears the lowest bit
         if not has_several:
@@ -120,7 +120,7 @@ class Context(NamedTuple):
         return (free & -free).bit_length() - 1
 
     def free_threads(self) -> list[int]:
-        """Return all free threads in cyclic order, starting with the one picked by `draw`."""
+        """Return all free client threads in cyclic order, starting at one chosen by the random `draw`."""
         count = len(self.processes)
         start = self.draw % count
         in_turn = (*range(start, count), *range(start))

@@ -69,8 +69,8 @@ class Workload(ABC):
     """The base class of workloads, which say what operations the clients send and how those are checked.
 
     `generator` makes the operations. List the kinds of operation that it sends in `functions`. A run is
-    UNKNOWN if one of them met no fault, unless chance explains that. `options` has the names and the defaults
-    of what users can change with `--workload-option`.
+    UNKNOWN if one of those kinds was never tried during a fault, unless chance explains that. `options` has
+    the names and the defaults of what users can change with `--workload-option`.
     """
 
     name: ClassVar[str]
@@ -140,7 +140,7 @@ class Workload(ABC):
 
     @classmethod
     def has_final_operations(cls) -> bool:
-        """Return whether a run ends with a look at all data, such as the read of a whole set."""
+        """Return whether the workload has operations for the end of a run, such as reading a whole set."""
         return cls.final_generator is not Workload.final_generator
 
     def until_ready(self, options: Mapping[str, Any]) -> Liftable:
@@ -183,17 +183,19 @@ class Workload(ABC):
         return None
 
     def other_writes(self, number: int) -> Mapping[str, Any]:
-        """Return the operations besides `write_back` that change a key, each name with a value to send.
+        """Return further operations that change a key, as a mapping from each one's name to a value for it.
 
-        Different values of `number` must give different values.
+        The operation that `write_back` returns is not among them. Different values of `number` must give
+        different values. By default there are none.
         """
         return {}
 
     @classmethod
     def name_among(cls, listed: Collection[str]) -> str:
-        """Return the name under which an adapter with the `listed` workloads knows this workload.
+        """Return the name by which an adapter refers to this workload, given the workloads that it `listed`.
 
-        That is `same_operations_as`, if it is set and the adapter doesn't list this workload's own name.
+        That is the workload's own name, unless the adapter doesn't list it and `same_operations_as` names
+        another workload with the same operations.
         """
         return cls.name if cls.name in listed else cls.same_operations_as or cls.name
 
@@ -218,7 +220,10 @@ class Workload(ABC):
 
 
 class Operations(Generator):
-    """A generator of a workload that gives its operations to any free thread, and learns from completions."""
+    """A base class for a workload's generator whose operations may go to any free client thread.
+
+    A subclass implements `next` to make an operation, and may override `after` to react to completions.
+    """
 
     __slots__ = ()
 
@@ -233,7 +238,7 @@ class Operations(Generator):
         return self.after(event) if isinstance(event, Completion) else self
 
     def after(self, done: Completion) -> Generator:
-        """Return this generator after a completion. The default ignores it."""
+        """Return the generator to use after an operation has completed. By default it is unchanged."""
         return self
 
 

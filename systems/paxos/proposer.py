@@ -19,7 +19,10 @@ MAX_BACKOFF = 10
 
 
 class Preparation(NamedTuple):
-    """A ballot, and for each acceptor that has promised it, what that acceptor had accepted."""
+    """A proposer's phase 1 in progress: its ballot, and the promises that it has received.
+
+    `promises` maps each acceptor that has promised to the last proposal that this acceptor had accepted.
+    """
 
     ballot: list[Json]
     promises: dict[str, list[Json]]

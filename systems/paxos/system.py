@@ -17,10 +17,11 @@ from .proposer import Proposer
 
 
 class Proposals(Requests):
-    """Sends requests to the first proposer, and to another only if that doesn't answer.
+    """Makes Paxos clients that ask the first proposer, and another only if the first doesn't answer.
 
-    Without faults this makes one proposer distinguished, so it is never outbid (Lamport 2001, 2.4). Without
-    the setting `distinguished` each client has its own proposer, and decisions take longer.
+    Without faults, the first is then the distinguished proposer, and no higher ballot preempts it (Lamport
+    2001, 2.4). If the setting `distinguished` is off, each client prefers its own proposer, and decisions
+    take longer.
     """
 
     def __call__(

@@ -69,10 +69,11 @@ class _Stall(NamedTuple):
 
 
 class Hosts(Placement):
-    """Hosts to which the nodes are assigned round-robin. `run` identifies the cluster there.
+    """Places the nodes of a cluster on several hosts, round-robin, and talks to the agent on each host.
 
-    An agent runs its nodes only while its lease is renewed. So when a host has been silent for longer than
-    the lease, and counts as lost, it has stopped its nodes and undone its faults by itself.
+    `run` identifies the cluster on the hosts. An agent runs its nodes only while the controller renews its
+    lease. So when a host has been silent for longer than the lease, and counts as lost, it has stopped its
+    nodes and undone its faults by itself.
     """
 
     def __init__(
@@ -101,7 +102,10 @@ class Hosts(Placement):
         self._on_measured: Callable[[str, Load, int], None] = lambda _host, _load, _waited: None
 
     def place_for(self, node: str) -> tuple[str, str]:
-        """Return a node's address, and a new folder on its host: short, for the sake of Unix sockets."""
+        """Return a node's address, and the path of a new folder for it on its host.
+
+        The path is short, since the path of a Unix socket in that folder has a limited length.
+        """
         host = self._hosts[self.homes[node]]
         folder = (host.folder or "/var/tmp/splitbrain").rstrip("/")  # noqa: S108  the agent makes it, or refuses
         if host.is_remote and host.folder:
@@ -220,7 +224,10 @@ class Hosts(Placement):
         return min((answer.margin for answer in recent), default=0)
 
     def pump(self) -> int:
-        """Renew the leases without which agents stop their nodes, if due. Return when that is due next."""
+        """Renew the lease of each host's agent if that is due, and return the time of the next renewal.
+
+        An agent whose lease expires stops its nodes.
+        """
         now = self.cluster.clock()
         if now - self._renewed_at >= RENEW:
             self._renew(now)
@@ -234,7 +241,10 @@ class Hosts(Placement):
             pipe.write({"lease": {"sent": now}})
 
     def _note_stall(self, now: int) -> None:
-        """Remember if the harness itself was too late to renew the agents' leases, so no host is blamed."""
+        """Record it if the controller was held up for so long that the agents' leases may have expired.
+
+        If a host is lost right afterwards, the controller is then blamed instead of the host.
+        """
         # A host's last answer is older than the last renewal, by up to the time between two of them.
         if self._renewed_at and now - self._renewed_at > stretched(HOST_TIMEOUT_NS) - 2 * RENEW:
             self._last_stall = _Stall(ended=now, length=now - self._renewed_at)

@@ -164,7 +164,7 @@ class Remote:
         }
 
     def ask(self, step: str, order: Mapping[str, Any]) -> None:
-        """Send the host's agent an order about packages or files, and begin to wait for its `answer`.
+        """Send the host's agent a request to install packages or files. Its reply will be put in `answer`.
 
         `step` names this step of setting up the host, for the message if it fails.
         """
@@ -202,7 +202,7 @@ class Remote:
             self._pass_on(message)
 
     def _send_agent(self, *, has_archive: bool) -> None:
-        """Send the agent's archive unless the host has it, and then the agent's first order, if any."""
+        """Upload the archive with the agent's code unless the host has it, then any first command for it."""
         self._begin_step("upload")
         if not has_archive:
             self.pipe.send(self._logins.archive)

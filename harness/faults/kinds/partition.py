@@ -3,12 +3,13 @@
 Each shape is a pure function from nodes to the set of directed links that are cut. A node that sends to
 itself uses no link, so "sees a majority" counts the node itself.
 
-`draw` picks a shape for a random plan, and `check` validates a plan's entry. When its time has come, `begin`
+`draw` picks a shape for a random plan, and `check` validates a plan's entry. When the fault is due, `begin`
 returns the actions that cut and restore the links, and the evidence to look for: test messages, or probes,
 must vanish on cut links, and arrive again afterwards.
 
-The `Room` limits a draw. `spare` nodes may be lost while the system must serve, unless the draw is `wild`.
-`aim` is the role to hit, if there are several. `turn` counts this fault's occurrences in the plan.
+`draw` is given a `Room`. It may cut off up to `spare` nodes, which the system can do without, or more if
+`wild` is true. `aim` is the role to hit, if there are several. `turn` counts this fault's occurrences in the
+plan.
 """
 
 from __future__ import annotations
@@ -224,11 +225,11 @@ def split(groups: Sequence[Sequence[str]], nodes: Sequence[str]) -> frozenset[Li
 
 
 def majorities_ring(order: Sequence[str]) -> frozenset[Link]:
-    """Cut so that each node sees a majority both ways and no two nodes see the same one.
+    """Return the links to cut so that each node reaches a majority, but no two nodes the same majority.
 
-    The nodes stand in a ring in the given order, and each sees its nearest neighbours on both sides,
-    the fewest that make a majority with itself. Needs at least four nodes: of three, each majority
-    that is symmetric is everyone. The idea is Jepsen's (`nemesis/majorities-ring`).
+    The nodes stand in a ring in the given order. Each keeps the links to and from its nearest neighbours on
+    both sides, the fewest that make a majority with itself. This needs at least four nodes: with three, no
+    link would be cut. The idea is Jepsen's (`nemesis/majorities-ring`).
     """
     size = len(order)
     reach = (size // 2 + 1) // 2  # neighbours on each side: of 5 nodes 1, so each sees 3; of 7 nodes 2
@@ -240,7 +241,7 @@ def majorities_ring(order: Sequence[str]) -> frozenset[Link]:
 
 
 def bridge(order: Sequence[str]) -> frozenset[Link]:
-    """Cut two halves apart but for the node in the middle of the order, which sees both.
+    """Return the links to cut so that two halves are apart, and only the middle node of `order` sees both.
 
     Needs at least three nodes. The idea is Jepsen's (`nemesis/bridge`).
     """
@@ -251,7 +252,7 @@ def bridge(order: Sequence[str]) -> frozenset[Link]:
 
 
 def one_way(chosen: Iterable[str], direction: str, nodes: Sequence[str]) -> frozenset[Link]:
-    """Cut what the others send to the `chosen` nodes ("in"), or what those send to others ("out")."""
+    """Return the links from all other nodes to the `chosen` ones ("in"), or the reverse links ("out")."""
     chosen = set(chosen)
     inside = [node for node in nodes if node in chosen]
     others = [node for node in nodes if node not in chosen]
@@ -259,10 +260,10 @@ def one_way(chosen: Iterable[str], direction: str, nodes: Sequence[str]) -> froz
 
 
 def outside(cut: Iterable[Link], nodes: Sequence[str]) -> tuple[str, ...]:
-    """Return the nodes that are not on the larger side of a cut: those outside the largest connected group.
+    """Return the nodes that are not on the largest side of a partition, given the links that are `cut`.
 
-    A group whose members are not all linked to each other both ways is no side. So a bridge, a ring or a
-    one-way cut has no side at all, and every node is returned.
+    A side is a group of nodes that all reach each other in both directions, and have no link to any other
+    node. So a bridge, a ring or a one-way cut has no side at all, and every node is returned.
     """
     cut = set(cut)
     groups = []

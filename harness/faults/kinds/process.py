@@ -1,23 +1,24 @@
 """Faults of a node's process: kills, pauses and power cuts.
 
-Each fault has two methods. `draw` picks a target for a random plan, within the `Room` that the system can
-spare. `begin` resolves that target to nodes when the time has come. It returns the actions that begin and end
-the fault, and how to see that they worked. The nemesis carries them out.
+Each fault has two methods. `draw` picks a target for a random plan. `begin` resolves that target to nodes
+when the fault is due. It returns the actions that begin and end the fault, and how to see that they worked.
+The nemesis carries them out.
 
-In a `Room`, `nodes` are the members of the role `aim`, of which `spare` may be lost while the system must
-serve. A `wild` draw may take more. `turn` counts this fault's occurrences in the plan, so that targets can
-alternate. A target is a tuple of nodes, or a word such as "one", "minority" or "leader".
+`draw` is given a `Room`. Its `nodes` are the members of the role `aim`, and the system should keep serving
+without `spare` of them. If `wild` is true, the fault may hit more. `turn` counts this fault's occurrences in
+the plan, so that targets can alternate. A target is a tuple of nodes, or a word such as "one", "minority" or
+"leader".
 
 The class attributes describe a fault to the rest of the harness:
 
     search_weight     how often a search picks it, relative to the others
-    acts_like         the groups of faults for which it can stand in when a known finding needs one
-    by_hand           how a report tells a person to begin and to end it
+    acts_like         the basic faults that it can replace, as when a known finding needs one of them
+    by_hand           how a bug report tells a person to begin and to end it
     makes_outage      it only keeps its nodes away from the others, so that they fall behind
     is_final          its nodes never come back, so a random plan has it last
-    overlaps          other faults may be on at the same time
+    overlaps          other faults may be active at the same time
     adds_up           repeating it could exceed what the system tolerates
-    needs_true_time   idle time may not be skipped while it is on
+    needs_true_time   idle time may not be skipped while it is active
     implied_by        a system that tolerates that fault must tolerate this one
 """
 
@@ -118,8 +119,8 @@ class CrashStop(ProcessFault):
     def draw(self, random: Random, room: Room) -> Draw:
         """Choose the target for a random plan: the leader, a minority or one node.
 
-        If the role that is aimed at can spare no node, the target is left open, and a node of any role will
-        do.
+        If the system can't do without any node of the targeted role, no target is set, so that a node of any
+        role may be killed.
         """
         if room.spare == 0:
             return Draw(None, {})
@@ -280,7 +281,7 @@ class Blackout(PowerCut):
     overlaps = False  # another fault would find every node down
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Aim at every node, of any role."""
+        """Choose all nodes, of every role, as the target in a random plan."""
         del random, room
         return Draw("all", {})
 
