@@ -66,7 +66,11 @@ class _Ordered:
 
 
 def restart_allowance(backend: Backend) -> int:
-    """Return the nanoseconds that a restart may take: `startup` for the node, and again for its hook."""
+    """Return how many nanoseconds the restart of a node may take.
+
+    That is twice the backend's `startup` time: once for the node, and once for its restart hook. With
+    `--skip-idle` it is doubled again, and the time that may be skipped is added.
+    """
     allowance = round(2 * getattr(backend, "startup", 0.0) * SECOND)
     skippable: int = getattr(backend, "skippable", 0)
     if skippable:  # the agent's count begins anew after the last skip
@@ -93,7 +97,10 @@ class Performer:
         return min(ordered.give_up for ordered in self._open.values()) if self._open else None
 
     def submit(self, action: Action, done: Done, now: int, *, at_once: bool = False) -> None:
-        """Perform an action `at_once`, or else after those on the same node that were submitted before."""
+        """Perform an action, and call `done` with its outcome.
+
+        The action waits for those that were submitted earlier for the same node, unless `at_once` is true.
+        """
         node = None if at_once or isinstance(action, UNORDERED) else getattr(action, "node", None)
         ordered = _Ordered(action, done, node)
         if node is not None:
@@ -110,7 +117,7 @@ class Performer:
             self._complete(ordered, event.outcome, event.error, now)
 
     def cut_restart_short(self, node: str, now: int) -> None:
-        """Stop waiting for a node to come up, so that the next action strikes it while it starts."""
+        """Count a node's pending restart as done, so that the next action can hit it while it starts."""
         for ticket, ordered in tuple(self._open.items()):
             if ordered.action == Restart(node):
                 self._complete(self._open.pop(ticket), {"cut_short": True}, None, now)
@@ -168,7 +175,10 @@ Candidates: TypeAlias = Callable[[str], Sequence[str]]
 
 
 class Inquiry:
-    """One `Ask` in progress. `until` is its deadline, or None for no deadline. Times are nanoseconds."""
+    """An administrator's request (`Ask`) that is being retried on one node after another until one confirms.
+
+    `until` is its deadline, or None for no deadline. Times are nanoseconds.
+    """
 
     def __init__(
         self,

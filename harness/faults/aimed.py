@@ -26,7 +26,9 @@ CHOOSE_LINKS = ("shape", "direction", "groups")
 
 
 def aimed(fault: type[Fault], system: type[System], aim: str) -> type[Fault]:
-    """Return a fault that draws its targets as the text after `@` says.
+    """Return a variant of a fault class that hits only one role, or only the links between two roles.
+
+    `aim` is the text after the `@` in a name such as `kill@worker` or `partition@worker/redis`.
 
     Raises:
         UsageError: the system has no such role, or the fault can't be aimed at links.

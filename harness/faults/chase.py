@@ -68,9 +68,9 @@ REMOVAL, RESTART, MORE_SERVICE = 0.03, 0.07, 0.25
 
 
 class _Wait(NamedTuple):
-    """What a fault that follows the serving node waits for before its next step.
+    """The condition on which a fault that keeps moving to the serving node takes its next step.
 
-    It goes on at the time `until`, or once the `nodes` have served so many `operations`.
+    It goes on at the time `until`, or as soon as the `nodes` have served a number of `operations`.
     """
 
     until: int
@@ -82,7 +82,10 @@ _Script: TypeAlias = "Generator[_Wait, None, None]"
 
 
 class _Sides(NamedTuple):
-    """The two sides of a cut. `share` is that of the serving node's side among the voters of its group."""
+    """The two sides of a partition: `near` has the node that was `serving` clients, and `far` the others.
+
+    `share` is the fraction of the voting nodes in that node's group that are on the `near` side.
+    """
 
     serving: str
     near: list[str]
@@ -137,7 +140,10 @@ class Chase:
         return self._wait and self._wait.until
 
     def served(self, node: str, now: int) -> bool:
-        """Count a successful operation of a node, and return whether the fault can now take its next step."""
+        """Count a successful operation of `node`, and return whether the fault has waited for enough of them.
+
+        If so, the fault takes its next step, such as moving to another node, at the next `advance`.
+        """
         self._last_server = node
         wait = self._wait
         if wait is None or node not in wait.nodes:
@@ -146,7 +152,7 @@ class Chase:
         return wait.operations <= 1
 
     def advance(self, now: int) -> None:
-        """Plan the next faults on the serving node that are due, and the ends of the earlier ones."""
+        """Take the next step, such as moving the fault to the node that now serves, if the wait is over."""
         if self._wait is not None and now >= self._wait.until:
             self._now = now
             self._wait = next(self._script, None) if now + 2 * TICK < self._until else None
@@ -265,9 +271,9 @@ class Chase:
     # Its means.
 
     def _companions(self, is_wanted: Callable[[Fault], bool]) -> list[PlannedFault]:
-        """Draw which faults with the trigger `moved` begin at this move of the fault to another node.
+        """Choose at random which accompanying faults begin now, as the main fault moves to another node.
 
-        Only those that `is_wanted` accepts are considered.
+        Those are the plan's entries with the trigger `moved`. Only faults that `is_wanted` accepts count.
         """
         return [
             each
@@ -279,7 +285,11 @@ class Chase:
         ]
 
     def _strike(self, entry: PlannedFault, target: tuple[str, ...] | None, **parameters: Any) -> Occurrence:
-        """Add a timed fault to the run. It begins a `TICK` from now, and lasts until the chase ends."""
+        """Add one occurrence of a planned fault to the run, and return it.
+
+        It begins a short delay (`TICK`) from now. Unless it is ended earlier, it lasts until the time at
+        which the main fault stops moving between nodes.
+        """
         at = self._now + TICK
         strike = PlannedFault(
             f"{entry.id}.{next(self._numbers)}",
@@ -292,7 +302,10 @@ class Chase:
         return self._around.add(strike, entry.id)
 
     def _end(self, strikes: list[Occurrence], after: int = 0) -> None:
-        """End these faults a `TICK` from now, or `after` so many more nanoseconds, and empty the list."""
+        """Schedule the end of the faults in `strikes`, and empty that list.
+
+        They end `after` nanoseconds from now, plus a short delay (`TICK`).
+        """
         while strikes:
             strike = strikes.pop()
             began = round(strike.entry.instant * SECOND)

@@ -61,7 +61,11 @@ def implies_crash_stop(
 
 
 def draw_lost_node(system: type[System], members: Sequence[Member], random: Random, turn: int) -> Target:
-    """Return the target of a `crash-stop`: by turns the leader and a spare node. None if none is spare."""
+    """Choose the node that a `crash-stop` fault kills for good, and return it as a plan's target.
+
+    It is a random node that the system can do without, or None if there is none. If the system can do without
+    any node, every other `turn` targets the leader instead.
+    """
     spare = _spare_nodes(system, members)
     if system.leaders and turn % 2 == 0 and len(spare) == len(members):
         return next(iter(system.leaders))
@@ -69,7 +73,7 @@ def draw_lost_node(system: type[System], members: Sequence[Member], random: Rand
 
 
 def _spare_nodes(system: type[System], members: Sequence[Member]) -> list[str]:
-    """Return the members that may be killed, and without each of which the system has to serve."""
+    """Return the nodes that may be killed, and of which the system claims to survive the loss of any one."""
     roles = roles_exposed_to(system, Kill.name, Kill)
     names = {member.name for member in members}
     mortal = (member.name for member in members if member.role in roles)
@@ -77,10 +81,11 @@ def _spare_nodes(system: type[System], members: Sequence[Member]) -> list[str]:
 
 
 def default_faults(possible: Sequence[str], *, nodes: int, seconds: float, seed: int) -> list[str]:
-    """Choose the faults of a run among those that are claimed and possible.
+    """Choose the faults for a run whose user named none, among the `possible` ones.
 
-    Besides the usual ones, a run of some length has a power cut of all nodes at once: nothing else shows that
-    a replicated store doesn't sync. It also has one of the others, so that over the seeds each is used.
+    The usual faults come first. A run that is long enough also gets a power cut of all nodes at once, since
+    nothing else shows that a replicated store doesn't sync. It gets one more fault at random too, so that
+    each is used with some seed.
     """
     chosen = [name for name in USUAL_FAULTS if name in possible][:MAX_USUAL_FAULTS]
     if not chosen:

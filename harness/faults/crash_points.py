@@ -141,7 +141,7 @@ def as_series(
 ) -> PlannedFault:
     """Return a planned fault changed to hit again and again at disk calls, such as writes and syncs.
 
-    It does so from its planned time `until` another, in seconds.
+    It repeats from its planned time up to the second `until` of the run.
     """
     drawn = entry.target if isinstance(entry.target, str) else ""
     quantity, _, role = drawn.partition(" of ")
@@ -168,7 +168,10 @@ def at_one_point(entry: PlannedFault, triggered_by: Mapping[str, Any]) -> Planne
 
 
 class _State(Enum):
-    """What a fault that repeats at disk calls is doing. That follows from the phase of its latest crash."""
+    """The states of a fault that crashes nodes repeatedly at disk calls, such as writes and syncs.
+
+    The state follows from the phase of the latest crash.
+    """
 
     NOT_BEGUN = auto()
     STRIKING = auto()
@@ -203,7 +206,7 @@ class Series:
         self._served_goal: int | None = None
 
     def next_wake(self) -> int | None:
-        """Return when `next_strike` has to be asked again; None once the series is over."""
+        """Return when to check again whether the next crash is due, or None if no more will come."""
         return 0 if self._wake is not None and self._state(()) is _State.RECOVERY_AHEAD else self._wake
 
     def close(self) -> None:
@@ -231,9 +234,10 @@ class Series:
         return _State.STRIKING
 
     def next_strike(self, now: int, served: int, down: Collection[str]) -> PlannedFault | None:
-        """Return the next crash if one is due. `served` counts the operations that have succeeded.
+        """Return the plan entry for the next crash if one is due, and otherwise None.
 
-        If `last` is still armed, the new strike takes its place.
+        `served` counts the operations that have succeeded. If the previous crash (`last`) still waits for its
+        disk call, the new one replaces it.
         """
         self._wake = now + POLL_INTERVAL
         match self._state(down):

@@ -75,7 +75,10 @@ class Evidence:
     counters: bool = False
 
     def judged(self, observations: Sequence[Observation]) -> bool | None:
-        """Apply the judge. An exception in a custom judge counts as no evidence, and does not end the run."""
+        """Return whether the observations confirm the fault's effect, or None if they don't decide that.
+
+        This calls the function `judge`. If a user's function raises, the result is None, and the run goes on.
+        """
         try:
             return self.judge(observations)
         except Exception:  # noqa: BLE001  user code
@@ -83,7 +86,7 @@ class Evidence:
 
 
 def actions_succeeded(stage: Stage) -> Judge:
-    """Return a judge that confirms when every action of `stage` succeeded."""
+    """Return a check that all of a fault's actions in `stage`, "begin" or "end", ran without an error."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         errors = [observation.error for observation in observations if observation.stage == stage]
@@ -93,7 +96,10 @@ def actions_succeeded(stage: Stage) -> Judge:
 
 
 def processes_died(observations: Sequence[Observation]) -> bool | None:
-    """Judge a kill or power cut: each process was reported dead, and never came back under its old pid."""
+    """Return whether a kill or a power cut took effect, or None if that is not known yet.
+
+    It did if each process was reported dead, and none came back under its old pid.
+    """
     hit = _node_actions(observations, "begin", Kill | PowerCut)
     came_back = _node_actions(observations, "end", Restart)
     if any(observation.error for observation in hit.values()):
@@ -111,7 +117,7 @@ def processes_died(observations: Sequence[Observation]) -> bool | None:
 
 
 def processes_stopped(observations: Sequence[Observation]) -> bool | None:
-    """Judge a pause: each process that was alive was seen stopped."""
+    """Return whether a pause took effect: each live process was seen stopped. None if none was alive."""
     hit = _node_actions(observations, "begin", Pause)
     alive = [observation for observation in hit.values() if "already" not in observation.outcome]
     if not alive:
@@ -122,7 +128,10 @@ def processes_stopped(observations: Sequence[Observation]) -> bool | None:
 
 
 def processes_run(observations: Sequence[Observation]) -> bool | None:
-    """Judge the end of a kill, power cut or pause: each node runs, a killed one under a new pid."""
+    """Return whether a kill, power cut or pause has ended, or None if that is not known yet.
+
+    It has ended if each node runs again, and each one that was killed has a new pid.
+    """
     hit = {
         **_node_actions(observations, "begin", Kill | PowerCut | Pause),
         **_node_actions(observations, "end", Kill | PowerCut),
@@ -156,15 +165,16 @@ def links_silent(observations: Sequence[Observation]) -> bool | None:
 
 
 def links_were_used(observations: Sequence[Observation]) -> bool | None:
-    """Judge a fault of links without probes: it was applied, and is refuted if it has met no message.
+    """Return whether a network fault took effect, judged without sending test messages.
 
-    Only a delay by the kernel has no count, and is taken to work once it is applied.
+    It did if it was applied without error, unless its counters show that it affected no message. Only a delay
+    by the kernel has no counters, and is assumed to work once it is applied.
     """
     return actions_succeeded("begin")(observations) and _messages_met(observations) != 0
 
 
 def _messages_met(observations: Sequence[Observation]) -> int | None:
-    """Return how many of the nodes' messages or packets a fault of links has met, if they were counted."""
+    """Return how many of the nodes' messages or packets a network fault affected, or None if not counted."""
     lifted = [seen.outcome for seen in observations if isinstance(seen.action, ClearLinks)]
     counts = [
         outcome[kind]
@@ -219,9 +229,10 @@ def counter_rose(name: str) -> Judge:
 
 
 def packets_hit(observations: Sequence[Observation]) -> bool:
-    """Judge a fault of a server's links: it is refuted if it hit none of the server's own packets.
+    """Return False if a network fault affected none of the server's packets, or none of its clients'.
 
-    Probes show only that a rule works. If such packets are not counted, the fault is not refuted.
+    Test messages show only that a firewall rule works, and not that the real traffic passes through it. If
+    the packets were not counted, the result is True.
     """
     lifted = [seen.outcome for seen in observations if isinstance(seen.action, ClearLinks)]
     return all(outcome.get(kind) != 0 for outcome in lifted for kind in ("server_packets", "client_packets"))
@@ -246,7 +257,7 @@ def every(*judges: Judge) -> Judge:
 
 
 def settings_applied(stage: Stage) -> Judge:
-    """Return a judge of clocks and disks: each is reported to be as it was set."""
+    """Return a check that each clock or disk reports the settings that a fault gave it in `stage`."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         seen = _in_stage(observations, stage, SetClock | SetDisk)
@@ -261,7 +272,7 @@ def _as_set(observation: Observation) -> bool:
 
 
 def calls_hit(observations: Sequence[Observation]) -> bool:
-    """Judge a slow or full disk of a server: it is refuted if it delayed or refused none of its calls."""
+    """Return False if a slow or full disk is known to have delayed or refused none of the server's calls."""
     stages: tuple[Stage, Stage] = ("begin", "end")
     before, after = (
         [seen.outcome.get("hits") for _, seen in sorted(_node_actions(observations, stage, SetDisk).items())]
@@ -271,13 +282,16 @@ def calls_hit(observations: Sequence[Observation]) -> bool:
 
 
 def call_failed(observations: Sequence[Observation]) -> bool | None:
-    """Judge a disk error: by its end, the disk had failed a call."""
+    """Return whether a `disk-error` fault made a disk call fail, or None before the fault has ended."""
     ends = _node_actions(observations, "end", FailCall)
     return any(end.outcome.get("failed") for end in ends.values()) if ends else None
 
 
 def syncs_lost(observations: Sequence[Observation]) -> bool | None:
-    """Judge a disk that loses syncs: the power cut at its end found writes that were not durable."""
+    """Return True if a `lost-sync` fault took effect: its final power cut found unsynced writes.
+
+    Returns False if that power cut failed, and otherwise None.
+    """
     cuts = _node_actions(observations, "end", PowerCut)
     if any(cut.error for cut in cuts.values()):
         return False
@@ -285,7 +299,10 @@ def syncs_lost(observations: Sequence[Observation]) -> bool | None:
 
 
 def records_spoiled(observations: Sequence[Observation]) -> bool | None:
-    """Judge bit rot or a wiped disk: records are unreadable or gone. An empty disk had none to spoil."""
+    """Return True if bit rot or a wiped disk has destroyed some record, and False if the action failed.
+
+    Returns None if nothing was destroyed, as on an empty disk.
+    """
     spoiled = _node_actions(observations, "begin", SpoilDisk)
     if any(damage.error for damage in spoiled.values()):
         return False
@@ -293,7 +310,7 @@ def records_spoiled(observations: Sequence[Observation]) -> bool | None:
 
 
 def answered(stage: Stage) -> Judge:
-    """Return a judge of requests to the cluster: each got the expected reply."""
+    """Return a check that each request which a fault sent to the cluster in `stage` was confirmed."""
 
     def judge(observations: Sequence[Observation]) -> bool | None:
         asked = _in_stage(observations, stage, Ask)
@@ -303,7 +320,7 @@ def answered(stage: Stage) -> Judge:
 
 
 def hostile_requests_refused(observations: Sequence[Observation]) -> bool | None:
-    """Judge hostile clients: the nodes refused their attempts."""
+    """Return whether the nodes refused any attempt of the hostile clients, or None if these made none."""
     seen = _in_stage(observations, "end", Harass)
     if not any(report.outcome.get("tried") for report in seen):
         return None

@@ -1,13 +1,13 @@
-"""The steps of a test that drives a cluster. Each is an entry of the plan, so that its run replays.
+"""Faults that only a test can inject by hand, as steps of a `splitbrain.testing.Cluster`.
 
-No random plan can have them, so the registry finds them by name but does not list them.
+Each such step becomes an entry in the run's plan of faults, so that the run can be replayed. No random plan
+can have them, so the registry finds them by name but does not list them.
 
-A `Cluster` is the simulated cluster that such a test drives by hand, and the plan is the list of a run's
-faults. Like any fault, an intervention only describes what to do. Its `begin` resolves the entry's target to
-nodes, and returns an `Injection`: those nodes, the actions that begin it, and the actions that end it.
+Like any fault, each only describes what to do. Its `begin` resolves the entry's target to nodes, and returns
+an `Injection`: those nodes, the actions that begin it, and the actions that end it.
 
 The class attributes are those of `Fault`. A system that tolerates the fault in `implied_by` has to tolerate
-this one too. `acts_like` names the plain faults whose place it can take, and `asks` the capabilities that it
+this one too. `acts_like` names the basic faults that it can replace, and `asks` the capabilities that it
 needs of a backend.
 """
 
@@ -37,7 +37,7 @@ class Intervention(Fault):
     asks: ClassVar[tuple[str, ...]] = ("single-steps",)
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Refuse, since only a test knows what to do."""
+        """Raise `UsageError`, since this fault can only be a step of a test, never part of a random plan."""
         del random, room
         raise UsageError(
             f"{self.name} can't be injected at random. Leave it out of the faults, and use it as a step of a "
@@ -131,7 +131,7 @@ class Span(Intervention):
     asks = ()
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-        """Name the target as hit."""
+        """Return an injection without actions, which only records that the target's nodes are affected."""
         return Injection(resolve(entry, view, random, default=1), (), ())
 
 

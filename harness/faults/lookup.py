@@ -22,10 +22,12 @@ if TYPE_CHECKING:
 
 
 def find_fault(system: type[System], name: str, *, beside: type | Path | None = None) -> registry.Plugin:
-    """Find a fault for a run of a system. Its name may end in an aim. `beside` is as for `registry.find`.
+    """Look a fault up by name, among the system's own faults and then in the registry.
+
+    The name may restrict the fault to a role, as in `kill@worker`. `beside` is passed to `registry.find`.
 
     Raises:
-        UsageError: there is no such fault, or it can't be aimed like that.
+        UsageError: there is no such fault, or it can't be restricted like that.
     """
     plain, aim = split_aim(name)
     if "=" in plain.rpartition(":")[2]:
@@ -53,7 +55,10 @@ def find_fault(system: type[System], name: str, *, beside: type | Path | None = 
 
 
 def roles_exposed_to(system: type[System], name: str, fault: type[Fault]) -> tuple[str, ...]:
-    """Return the roles that a fault may hit if it is not aimed: of an adapter, those that tolerate it."""
+    """Return the roles that a fault may hit if its name doesn't restrict it to one, as `kill@worker` does.
+
+    For an adapter these are the roles that tolerate the fault, if any do. Otherwise they are all roles.
+    """
     if not is_adapter(system):
         return tuple(system.roles)
     claim = "kill" if fault is Stop else name
@@ -68,5 +73,5 @@ def hits_disks(fault: type[Fault]) -> bool:
 
 
 def roles_to_hit(system: type[System]) -> tuple[str, ...]:
-    """Return the roles of an adapter that tolerate any fault. Other systems don't tell their roles apart."""
+    """Return the roles of an adapter that tolerate at least one fault, or () if the system is no adapter."""
     return parts.roles_that_tolerate(system, "") if is_adapter(system) else ()

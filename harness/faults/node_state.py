@@ -86,7 +86,10 @@ class Nodes:
         return frozenset(name for name, node in self._nodes.items() if node.incarnation != "up" or node.stops)
 
     def changes(self, node: str) -> int:
-        """Count the changes of a node's state. An observation that spans a change proves nothing."""
+        """Return how often a node's state has changed so far.
+
+        Callers compare this before and after an observation, which proves nothing if the state changed.
+        """
         return self._nodes[node].changes
 
     def leading(self) -> dict[str, tuple[str, ...]]:
@@ -179,7 +182,7 @@ class Nodes:
         self.forget(name)
 
     def forget(self, name: str) -> None:
-        """Discard the notes and trigger stops of a node whose process ended."""
+        """Forget a node's reports of leadership, and that it waited at a trigger, since its process ended."""
         node = self._nodes[name]
         node.notes.clear()
         node.stops = 0
@@ -196,7 +199,10 @@ class Nodes:
         self._nodes[name].changes += 1
 
     def goes_on(self, name: str) -> bool:
-        """Release a node from a trigger; return whether it was stopped at one. A killed node is not."""
+        """Record that a node is let go on after it stopped at a fault's trigger.
+
+        Return whether it was stopped at one. A node that has been killed meanwhile is not.
+        """
         node = self._nodes[name]
         stood = node.stops > 0
         node.stops -= stood

@@ -1,4 +1,4 @@
-"""Gathers evidence of one fault until its judge decides or time is up."""
+"""Watches the cluster until it is clear whether one fault has taken effect or has ended, or time is up."""
 
 from __future__ import annotations
 
@@ -112,10 +112,11 @@ class Watch:
             self.performer.submit(action, partial(self._seen, action, self._state(action)), now)
 
     def _links_to_probe(self) -> Sequence[Link]:
-        """Return the links to probe next. With `insists`, those that have only lost probes come first.
+        """Return the links over which to send test messages (probes) next.
 
-        A probe is lost if its link is just reconnecting, and the fault counts as ended only once each link
-        that was probed has carried one.
+        With `insists`, the links on which every probe so far was lost come first. A probe can be lost just
+        because its link is reconnecting, and a fault counts as ended only once a probe has arrived over each
+        link that was tried.
         """
         links = self.sight.links(self.evidence.links)
         if self.insists:

@@ -85,7 +85,10 @@ IDLE = (Phase.WAITING, Phase.ARMED, Phase.OVER)
 
 @dataclass
 class Occurrence:
-    """One entry of the plan. `wake` is when it next needs attention, and `due` when it has to end."""
+    """The state of one planned fault during a run.
+
+    `wake` is when the nemesis next has to look at it, and `due` is when it has to end.
+    """
 
     entry: PlannedFault
     fault: Fault
@@ -118,7 +121,11 @@ class Occurrence:
         return round(self.entry.lasts * SECOND)
 
     def ends(self, now: int) -> int:
-        """Return when the fault is to end: for one with a trigger or a slow start, `lasts` from now."""
+        """Return the time at which the fault should end, in nanoseconds.
+
+        Its duration usually counts from its planned start. It counts from `now` if the fault waits for a
+        trigger, or is slow to begin.
+        """
         return (
             now if self.entry.at is None or self.fault.is_slow_to_begin else round(self.entry.at * SECOND)
         ) + self.lasts

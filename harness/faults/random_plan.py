@@ -196,7 +196,11 @@ def _draw_rotation(
     roles: Sequence[str],
     seed: int,
 ) -> _RoleRotation:
-    """Shuffle the chosen `roles`. If none were chosen, take all in their order."""
+    """Return the order in which successive faults hit the system's roles.
+
+    If `roles` are given, those are shuffled. Otherwise all roles are taken in their order, starting at one
+    that the seed selects.
+    """
     # If the system has a leader, every other turn is for the leader, so the role changes only after two.
     turns_per_role = 2 if cluster.leaders else 1
     if roles and len(rooms) > 1:
@@ -232,9 +236,10 @@ def _draw_plan_with_final_fault(
     recovery: float,
     random: Random,
 ) -> Plan:
-    """Return a plan of the other faults, after which a final one takes each spare node in turn.
+    """Return a random plan that ends with a fault whose nodes never come back, such as `crash-stop`.
 
-    Each loss begins one window after the previous one, and all of them last to the end of the plan.
+    `draw_others` plans the faults before it. The final fault then takes one node after another, at equal
+    intervals, as many as the system can do without. All of them stay down until the end of the plan.
     """
     # One room for each node that can be lost. If none can, the fault is still planned once.
     losses = [room._replace(spare=1) for room in rooms for _ in range(room.spare)] or [rooms[0]]
@@ -458,7 +463,10 @@ def _lengthen(slots: list[_Slot], duration: float, window: float, gap: float) ->
 
 
 def _spread_time(slots: Sequence[_Slot], seconds: float, random: Random, *, gaps: bool = True) -> float:
-    """Spread a plan's unused time at random over its faults and gaps; return what goes before the first."""
+    """Distribute a plan's unused `seconds` at random over its faults and the gaps between them.
+
+    Return the seconds that go to the quiet time before the first fault.
+    """
     # Slot n has share 2n for its window and 2n + 1 for its gap. The last share is for the quiet start.
     shares = [random.random() for _ in range(2 * len(slots) + 1)]
     if not gaps:
@@ -493,7 +501,10 @@ def _draw_wild_member(slot: _Slot, random: Random) -> int | None:
 
 
 def _draw_entries(slot: _Slot, start: float, random: Random, room: Room) -> list[PlannedFault]:
-    """Draw targets and parameters for a slot's faults. The entries have no ids yet."""
+    """Return plan entries with random targets and parameters for one fault, or for two that overlap.
+
+    They begin at `start` seconds. The entries have no ids yet.
+    """
     shares = _divide_spare_nodes(slot, room.spare, random)
     wild_member = _draw_wild_member(slot, random)
     offset = STAGGER_SECONDS if len(slot.members) > 1 else 0.0

@@ -25,10 +25,13 @@ if TYPE_CHECKING:
 
 
 def begin_on_hosts(fault: Fault, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
-    """Return what `fault.begin` does, with the links that the hosts will really hit.
+    """Call `fault.begin`, and adjust the resulting `Injection` for nodes that share a host.
+
+    A firewall can't tell those nodes apart. So a fault on one link hits all links between the two hosts, and
+    none within a host.
 
     Raises:
-        UnresolvedTargetError: as for `begin`, or all of its links are within a host.
+        UnresolvedTargetError: as for `begin`, or all of the fault's links are within a host.
     """
     if not view.cluster.shared_hosts:
         return fault.begin(entry, view, random)
@@ -62,7 +65,11 @@ def begin_on_hosts(fault: Fault, entry: PlannedFault, view: ClusterView, random:
 
 
 def _view_for(fault: Fault, entry: PlannedFault, view: ClusterView) -> ClusterView:
-    """Let a partition that chooses its own sides see one node of each host, so that its shape is kept."""
+    """Return the view of the cluster from which a fault chooses its nodes, if nodes share hosts.
+
+    A partition that chooses its own sides sees only one node of each host. It then splits whole hosts, and
+    keeps its shape. Any other fault sees all nodes.
+    """
     if not isinstance(fault, Partition) or entry.target or fault.groups or fault.links:
         return view
     first_nodes = {nodes[0] for nodes in view.cluster.shared_hosts}

@@ -56,7 +56,10 @@ class PlanStatus:
         heappush(self._upcoming, (round(planned.entry.instant * SECOND), self._planned, planned))
 
     def take_up(self, until: int) -> None:
-        """Move the faults that are planned up to a time into `current`, or if they repeat into `series`."""
+        """Move the faults whose planned time is at most `until` out of the queue of upcoming faults.
+
+        A single fault goes into `current`, and a repeating one into `series`.
+        """
         while self._upcoming and self._upcoming[0][0] <= until:
             _, _, planned = heappop(self._upcoming)
             if isinstance(planned, Occurrence):
@@ -91,7 +94,7 @@ class PlanStatus:
 
     @property
     def records(self) -> list[FaultRecord]:
-        """The record of each fault and each strike, in the order of their planned times."""
+        """The record of each fault, and of each repetition of one, in the order of their planned times."""
         return [fault.record() for fault in sorted(self.occurrences.values(), key=_instant)]
 
 

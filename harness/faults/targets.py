@@ -127,7 +127,10 @@ def links_between(target: object, cluster: Cluster) -> list[tuple[str, str]]:
 
 
 def watched(when: Trigger, cluster: Cluster) -> tuple[str, ...]:
-    """Return the nodes on which a trigger is armed: for a leader all that may lead, since that can change."""
+    """Return the nodes in which a fault's trigger has to be set.
+
+    If the trigger is for a leader, these are all nodes that may become the leader, since that can change.
+    """
     if when.node in cluster.nodes:
         return (when.node,)
     aim = read_aim(when.node, cluster)
@@ -215,7 +218,9 @@ class ClusterView:
 
 
 def resolve(entry: PlannedFault, view: ClusterView, random: Random, *, default: int) -> tuple[str, ...]:
-    """Return the nodes that a checked target means now; null means a choice of `default` nodes.
+    """Return the nodes that a planned fault's target, such as "leader" or "minority", stands for right now.
+
+    If the entry has no target, `default` is the number of nodes that are chosen at random.
 
     Raises:
         UnresolvedTargetError: the target is a leader, and there is none at the moment.
@@ -267,7 +272,10 @@ def leader(
 
 
 def draw_target(random: Random, room: Room) -> str:
-    """Draw a target among `room.nodes`: all if no service is expected, or else a minority."""
+    """Choose a random fault's target among `room.nodes`, and return it in words, such as "one of worker".
+
+    It is one node or a minority. It is all of them if `room.wild` says that the system need not keep serving.
+    """
     size = len(room.nodes)
     if room.wild or minority(size) == 0:
         return room.target("all" if room.wild or size == 1 else "one")

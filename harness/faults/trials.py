@@ -105,9 +105,9 @@ class MessagePoint(Struct, frozen=True, forbid_unknown_fields=True, omit_default
 
     @property
     def is_known_by_reply(self) -> bool:
-        """Whether the request is picked by its reply, as a poll that found work is.
+        """Whether only its reply shows that a request is the one meant, as for a poll that found work.
 
-        By the time that is known, the request itself has passed.
+        The request itself has been delivered by then.
         """
         return self.only in (REPLY_NAMES_KEY, REPLY_HAS_DATA) or self.unlike is not None
 
@@ -195,12 +195,16 @@ class Trial(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_
 
     @property
     def overdue_after(self) -> float:
-        """Seconds after which the operation or the rival is no longer merely slow."""
+        """The seconds after which an operation of the trial counts as blocked, and not merely as slow."""
         return OVERDUE_FACTOR * self.takes
 
     @property
     def patience(self) -> float:
-        """Seconds that clients must wait. One that gave up on a held operation would hide what it did."""
+        """The client timeout in seconds that this trial needs.
+
+        A client that gave up on an operation while its message is held back would hide that operation's
+        result.
+        """
         # The operation may run until it is overdue, then wait as long for its rival, and then go on.
         running = (3 + self.repeats) * self.overdue_after
         stalls = sum(fault.seconds for fault in self.faults)

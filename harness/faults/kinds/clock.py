@@ -59,7 +59,11 @@ class _ClockFault(Fault):
         check_target(entry, _without_true_clocks(cluster))
 
     def _target(self, random: Random, room: Room) -> Target:
-        """Draw a target. Use another role if all members of the current one have `true_clock`."""
+        """Choose at random the nodes whose clocks a fault changes, and return them as a plan's target.
+
+        Nodes with the setting `true_clock` are never hit. If the targeted role has such a node, one node is
+        chosen among all the others in the cluster.
+        """
         free = _without_true_clocks(room.cluster).nodes
         if set(room.nodes).issubset(free):
             return draw_target(random, room)

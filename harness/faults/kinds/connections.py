@@ -156,10 +156,11 @@ class ConnectionReset(_Striking):
 
 
 def strikes_for(system: type[System], backend: str) -> tuple[str, ...]:
-    """Return the faults that break connections which a search uses without being asked to.
+    """Return the names of the connection faults, such as `lost-reply`, that a search adds by default.
 
-    They need more of a host than a partition does, and their absence must not keep a search from running. So
-    over ssh, where the hosts are not known yet, they have to be named.
+    There are none unless the system tolerates partitions. They also need more of a host than a partition
+    does, and that must not keep a search from running. So they are left out if iptables is missing, and over
+    SSH, where the hosts are not known yet.
     """
     if "partition" not in system.tolerated() or has(backend, REMOTE) or _lacks_iptables(backend):
         return ()
@@ -167,7 +168,7 @@ def strikes_for(system: type[System], backend: str) -> tuple[str, ...]:
 
 
 def strikes_left_out(system: type[System], backend: str) -> str:
-    """Return a sentence if a search does without these faults only because a program is missing, or ""."""
+    """Return a hint for the user if a search omits the connection faults for lack of iptables, or else ""."""
     if "partition" not in system.tolerated() or not _lacks_iptables(backend):
         return ""
     return f"The search leaves out {' and '.join(CONNECTION_FAULTS)}: install the package iptables for them."

@@ -161,7 +161,7 @@ class _SpoiledDisk(ProcessFault):
     """A glob pattern for the file to damage, relative to the data folder."""
 
     def capabilities(self) -> tuple[str, ...]:
-        """Ask for real files if one is named."""
+        """Return what the backend must support. If `file` says which files to damage, it needs real files."""
         return self.asks if self.file is None else ("files",)
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:

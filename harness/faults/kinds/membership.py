@@ -51,7 +51,7 @@ class Membership(Fault):
     empty_disk: bool = False
 
     def capabilities(self) -> tuple[str, ...]:
-        """Ask for what `wiped-disk` needs if the disk is to be emptied."""
+        """Return what the backend must support. With `empty_disk`, it has to be able to wipe a disk."""
         return WipedDisk.asks if self.empty_disk else self.asks
 
     def draw(self, random: Random, room: Room) -> Draw:

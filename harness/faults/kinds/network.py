@@ -54,13 +54,16 @@ class LinkFault(Fault):
         """Return what happens to the messages on the links."""
 
     def capabilities(self) -> tuple[str, ...]:
-        """Return what the policy needs. A delay that would close connections needs buffering instead."""
+        """Return what the backend must support to apply this fault's link policy.
+
+        A delay so long that it would close connections needs the capability "hold" instead of "delay".
+        """
         policy = self.policy()
         is_long = policy.delay + policy.jitter > MAX_DELAY_SECONDS
         return tuple("hold" if name == "delay" and is_long else name for name in policy.capabilities)
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a target that the system can spare."""
+        """Choose the nodes whose links are disturbed in a random plan, usually one node or a minority."""
         return Draw(draw_target(random, room), {})
 
     def begin(self, entry: PlannedFault, view: ClusterView, random: Random) -> Injection:
