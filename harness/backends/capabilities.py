@@ -1,7 +1,8 @@
-"""Capabilities of backends, systems and nodes (`systems/external.py`), to ask for instead of their kinds.
+"""Says what each backend, system and node class can do, so that other code need not test for their types.
 
-Support on a particular host depends on its kernel, tools and permissions, and is checked at deployment: the
-agent prepares what the run's faults need, and refuses the run if it can't.
+Nodes declare their capabilities in `systems/external.py`. Support on a particular host depends on its kernel,
+tools and permissions, and is checked at deployment: the agent prepares what the run's faults need, and
+refuses the run if it can't.
 """
 
 from __future__ import annotations
@@ -78,17 +79,20 @@ CONVERGES = "converges"
 
 
 def has(backend: str, trait: str) -> bool:
-    """Return whether a backend has a trait. One that is unknown has none."""
+    """Return whether `TRAITS` lists a trait, such as `REMOTE`, for a backend. An unknown backend has none."""
     return trait in TRAITS.get(backend, ())
 
 
 def is_simulated(backend: str) -> bool:
-    """Return whether a run follows from its specification alone, and measures no real time."""
+    """Return whether a backend is the simulator, whose runs are deterministic and use no real time."""
     return backend == SIM
 
 
 def can(system: type, capability: str) -> bool:
-    """Return whether a system or a node has a capability. No user's class has an attribute of this name."""
+    """Return whether a system or node class lists a capability in its `splitbrain_capabilities`.
+
+    That name is chosen not to clash with the attributes of users' classes. The default is `STEPS` alone.
+    """
     return capability in getattr(system, "splitbrain_capabilities", (STEPS,))
 
 

@@ -43,7 +43,10 @@ LONG_NUMBER = re.compile(rb"\d{19}")
 
 
 class NodeClients(Clients):
-    """The clients of nodes that have a port for our own protocol. Events come in the order of happening."""
+    """The client connections to nodes that speak splitbrain's own protocol on a TCP port.
+
+    Events are reported in the order in which they happen.
+    """
 
     applies_policies = True
 
@@ -115,7 +118,10 @@ class NodeClients(Clients):
     # Links
 
     def pump(self) -> int | None:
-        """Deliver the lines that are due and give up late requests. Return when the next of either is due."""
+        """Deliver the delayed messages that are due, and time out overdue administrative requests.
+
+        Return when this has to be called again, or None if nothing is pending.
+        """
         shaped = [link for link in self._links.values() if not link.plain]
         for link in shaped:
             self._pump(link)
@@ -182,7 +188,7 @@ class NodeClients(Clients):
         return connection
 
     def arrived(self, connection: _Connection, lines: bytes) -> None:
-        """Take whole lines that a node sent to a session, through the link's policies."""
+        """Deliver the lines that a node sent to a client, unless a fault drops or delays them."""
         link = self._replies[connection.node]
         if link.plain:
             link.lines += lines.count(b"\n")

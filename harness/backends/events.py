@@ -95,13 +95,13 @@ class Aborted(NamedTuple):
 
 
 class Woken(NamedTuple):
-    """Somebody else who shares the cluster's selector has work, so the loop has to take a turn."""
+    """An event that only wakes the runner's loop, because other code that shares its selector has work."""
 
 
 class Triggered(NamedTuple):
-    """A node stopped after the effect that an armed trigger names, and is waiting.
+    """A node has done what a fault's trigger waits for, such as sending a vote, and is now suspended.
 
-    For a disk trigger, `where` has the rest of the crash point; it is empty if the disk was idle.
+    For a trigger on the disk, `where` has further details of the disk call. It is empty if the disk was idle.
     """
 
     node: str
@@ -111,7 +111,7 @@ class Triggered(NamedTuple):
 
 
 class ActionDone(NamedTuple):
-    """The action with this ticket is complete. `error` is the message if it failed."""
+    """An action has completed. `ticket` is the number that `perform` returned. `error` says why it failed."""
 
     ticket: int
     outcome: Mapping[str, Any]

@@ -79,7 +79,7 @@ class IncarnationRecord(Struct, frozen=True, kw_only=True, omit_defaults=True, f
 
     @property
     def left_node_down(self) -> bool:
-        """Whether the process ended by itself, and only the end of a fault would start another."""
+        """Whether the process exited by itself, was not a finished job, and is not restarted by a policy."""
         return self.ended is not None and not (self.asked or self.restarts or self.finished)
 
 
@@ -119,7 +119,10 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def writes_own_files(self) -> bool:
-        """Whether the node uses its disk without our runtime, so that only its exit shows a disk error."""
+        """Whether the node writes its files itself, and not through splitbrain's node runtime.
+
+        A disk error then shows only if the node exits.
+        """
         return self.protocol != STEPS_PROTOCOL
 
     @property
@@ -133,9 +136,10 @@ class NodeRecord(Struct, kw_only=True, forbid_unknown_fields=True):
         return bool(self.lives) and self.lives[-1].finished
 
     def start(self, now: int) -> None:
-        """Record a new process.
+        """Record that a new process of the node has started.
 
-        Nothing is recorded for a job that has finished. What is started for it then only answers our probes.
+        Nothing is recorded for a one-off job that has finished. A process that is started for it afterwards
+        only answers the test messages that check links.
         """
         if not self.has_finished:
             self.lives.append(IncarnationRecord(started=now))

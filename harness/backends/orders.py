@@ -27,7 +27,10 @@ class Orders:
         self._open: dict[int, _Order] = {}
 
     def begin(self, ticket: int, hosts: Iterable[str], outcome: Mapping[str, Any]) -> None:
-        """Expect reports from hosts, which are added to `outcome`."""
+        """Register an action under `ticket`. It is done once all `hosts` have reported.
+
+        Their reports are merged into `outcome`.
+        """
         self._open[ticket] = _Order(set(hosts), dict(outcome))
         self._settle(ticket)
 

@@ -46,10 +46,13 @@ class Placement(ABC):
 
     @abstractmethod
     def start_agents(self, shipment: Shipment) -> Mapping[str, Any]:
-        """Start an agent on each host. Return the fields of their `Site` that they can't know themselves."""
+        """Start an agent on each host, and return the settings that all agents need from the controller.
+
+        The result becomes part of each agent's configuration (`Site`).
+        """
 
     def site_of(self, host: str) -> Mapping[str, Any]:
-        """Return the fields of one agent's `Site` that differ between hosts."""
+        """Return the part of an agent's configuration (`Site`) that is specific to its host."""
         return {"launches": {node: self.cluster.launches[node] for node in self.nodes_of(host)}}
 
     @abstractmethod
@@ -65,7 +68,7 @@ class Placement(ABC):
         """End the agents, and with them everything that they started."""
 
     def pump(self) -> int | None:
-        """Do what is due, and return when to be called again at the latest."""
+        """Do any periodic work that is due, and return the latest time to call this again, or None."""
         return None
 
     def lag(self, source: str, destination: str) -> int:  # noqa: ARG002  negligible locally
@@ -88,7 +91,7 @@ class Clients(ABC):
 
     @abstractmethod
     def open(self, cluster: ProcessCluster) -> None:
-        """Get ready, in the network of the nodes and before they start."""
+        """Prepare the clients. This is called within the nodes' network, before the nodes start."""
 
     @abstractmethod
     def send(self, client: str, dest: str, body: Mapping[str, Any]) -> None:
@@ -107,7 +110,7 @@ class Clients(ABC):
         """Begin or refuse an action, and return True. Return False if the hosts' agents must perform it."""
 
     def heard(self, kind: str, what: Mapping[str, Any]) -> bool:  # noqa: ARG002  for subclasses
-        """See a message of an agent before the cluster does; return whether it is dealt with."""
+        """Inspect a message from a host's agent, and return True if the cluster need not handle it too."""
         return False
 
     def exited(self, node: str) -> None:  # noqa: B027  for subclasses
@@ -121,7 +124,7 @@ class Clients(ABC):
         return roles
 
     def pump(self) -> int | None:
-        """Do what is due, and return when to be called again at the latest."""
+        """Do any timed work that is due, and return the latest time at which to call this again, or None."""
         return None
 
     def lay(self, fault: str, policies: Mapping[tuple[str, str], LinkPolicy]) -> None:  # noqa: B027  see `applies_policies`

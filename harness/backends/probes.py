@@ -28,7 +28,10 @@ class Probes:
         self._open: dict[int, _Probe] = {}
 
     def begin(self, ticket: int, link: tuple[str, str], within: float, lag: int = 0) -> None:
-        """Expect a probe. `lag` estimates the time for the order to arrive and the report to return."""
+        """Start to wait for a test message on a link, which counts as lost after `within` seconds.
+
+        `lag` is the estimated nanoseconds for the command to reach the sender and the report to come back.
+        """
         began = self._clock() + lag
         self._open[ticket] = _Probe(link, began, began + round(within * SECOND), lag)
 

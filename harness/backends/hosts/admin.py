@@ -41,7 +41,11 @@ class Report:
 
 
 class PlannedTest(NamedTuple):
-    """What a run would ask of the hosts: its supplies, each node's host, and what its faults need."""
+    """What a run would need of the hosts, so that they can be checked without running it.
+
+    `supplies` are the files and packages, `homes` has each node's host, and `needs` has the capabilities that
+    the faults require.
+    """
 
     supplies: Supplies
     homes: Mapping[str, str]
@@ -168,7 +172,10 @@ def check(hosts: Sequence[Host], patience: float, test: PlannedTest | None = Non
 
 
 def _connect(task: _AdminTask, usable: Sequence[str], supplier: Supplier) -> Mapping[str, Mapping[str, str]]:
-    """Have the hosts try their links and faults; return, by host, who can't connect to it and why."""
+    """Have the hosts test their connections to each other, and which faults they can inject.
+
+    Return, for each host, the machines that can't connect to it, each with the reason.
+    """
     places = {name: (task.hosts[name].address, task.said[name]["examined"]["port"]) for name in usable}
     places = {name: place for name, place in places.items() if place[1] is not None}
     task.ask(

@@ -72,7 +72,11 @@ START_OF_PATH = r"""(?:^|[\s"'`=:;,(\[{<>@&|]|://)(?:-\w)?"""
 
 
 def projects_of(system: type) -> list[Path]:
-    """Return the projects of a system's class and of its bases. A run's copy of the code is its own."""
+    """Return the root folders of the projects in which a system's class and its base classes are defined.
+
+    A file's project is its Git checkout, or else its folder. If the file is a stored run's copy of the code,
+    the folder of that copy is the project.
+    """
     found = (
         run / CODE if (run := run_with_copy(file)) else checkout_of(file) or file.parent
         for file in adapter_files(system)
@@ -182,7 +186,10 @@ class Bundle:
                 )
 
     def stored_at(self, path: Path) -> Path:
-        """Return where the bundle has the contents of a path, and enter the links that lead there."""
+        """Return the path under which a file's contents are uploaded, after following symbolic links.
+
+        The links on the way are added to the upload too.
+        """
         if path not in self._stored:
             stored = path if path == path.parent else self.stored_at(path.parent) / path.name
             self._stored[path] = self._follow(stored) if stored.is_symlink() else stored
@@ -204,7 +211,10 @@ class Bundle:
         return sorted(set(map(self.stored_at, self.files)) - self.links.keys())
 
     def add_libraries(self) -> list[Path]:
-        """Add the libraries that compiled files load from the project. Return all that no package has."""
+        """Add to the upload the shared libraries within the project that its compiled programs load.
+
+        Return all loaded libraries that lie outside the folders of the Linux distribution.
+        """
         binaries = [
             file for file in self.regular_files() if is_binary(str(file)) and not environment_of(file)
         ]
@@ -237,7 +247,7 @@ class Bundle:
         )
 
     def by_home(self) -> dict[str, list[str]]:
-        """Return the files by their project, or else by the folder in which their program is installed."""
+        """Return the files to upload, grouped by the project or installation folder that they are in."""
         homes: dict[str, list[str]] = {}
         for file in sorted(self.files):
             folder = file.parents[1] if file.parent.name in ("bin", "sbin") else file.parent
@@ -264,7 +274,10 @@ def placed(value: Any, place: str, mounted: Sequence[str] = ()) -> Any:
 
 
 def _visible_beside(file: Path, named: Path) -> list[Path]:
-    """Return what goes with a named path in the folder of a file, without hidden files."""
+    """Return the files to upload for the path `named`, which lies in the same folder as `file`.
+
+    Hidden files and folders are left out, unless they are part of `named` itself.
+    """
     return [
         found
         for found in files_beside([file], [str(named)])
@@ -292,7 +305,10 @@ def _matches(pattern: str, folder: Path) -> list[Path]:
 
 
 def _longest_paths(text: str, folder: str) -> list[Path]:
-    """Return what the beginning of a text names: the longest path or pattern that exists, blanks and all."""
+    """Return the existing files that a text names at its start, which is the path of `folder`.
+
+    A path may contain spaces, so each possible end is tried, the longest first. It may be a glob pattern.
+    """
     for end in reversed([found.start() for found in END_OF_PATH.finditer(text, len(folder))]):
         if matches := _matches(text[len(folder) : end].lstrip("/") or ".", Path(folder)):
             return matches
@@ -304,7 +320,10 @@ def _normal(path: Path) -> Path:
 
 
 def environment_of(path: Path) -> Path | None:
-    """Return the installation of Python that a path is part of, which works only where it was made."""
+    """Return the virtual environment or private Python installation that contains a path, or None.
+
+    Such a folder works only on the machine where it was made.
+    """
     if sys.base_prefix not in ("/usr", "/usr/local") and path.is_relative_to(sys.base_prefix):
         return Path(sys.base_prefix)
     return next(

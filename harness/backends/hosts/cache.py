@@ -1,4 +1,4 @@
-"""Keeps what the controller makes for hosts, its Python and the clock library, in the user's cache folder."""
+"""Caches files that are built for upload to hosts: the packed Python, and the library that fakes clocks."""
 
 from __future__ import annotations
 
@@ -20,7 +20,10 @@ if TYPE_CHECKING:
 
 
 def cached_file(kind: str, sources: object, make: Callable[[], bytes]) -> Path:
-    """Return a file with what `make` returns. That is called only if the `repr` of `sources` is new."""
+    """Return the path of a cached file with the bytes that `make` returns.
+
+    The cache key is `kind` and the `repr` of `sources`. `make` is called only if there is no such file yet.
+    """
     folder = _folder()
     file = folder / f"{kind}-{hashlib.sha256(repr(sources).encode()).hexdigest()[:16]}"
     with suppress(FileNotFoundError):
@@ -39,7 +42,7 @@ def cached_file(kind: str, sources: object, make: Callable[[], bytes]) -> Path:
 
 
 def _folder() -> Path:
-    """Return the folder. A user without a home gets one that lasts as long as this process."""
+    """Return the cache folder, or a temporary one for this process if the user's cache is not writable."""
     with suppress(OSError, RuntimeError):
         folder = cache_folder() / "hosts"
         folder.mkdir(parents=True, exist_ok=True)

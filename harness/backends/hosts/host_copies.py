@@ -1,6 +1,7 @@
-"""Says where a host's nodes may see other files than those on the controller.
+"""Finds where the nodes on a remote host may see other versions of the user's files than this machine has.
 
-What is known to differ refuses the run. What only may differ is named in the verdict.
+If a file that the run needs is known to differ, the run is refused. If it only may differ, the verdict says
+so in a remark.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ MAX_NAMED_FILES = 6
 
 
 class ProjectView(NamedTuple):
-    """What the nodes of one agent see at the paths of the projects."""
+    """Which files the nodes on one host see under the user's project folders: uploaded ones or the host's."""
 
     mounted: Sequence[str] = ()
     """The project folders at which the nodes see the uploaded files."""
@@ -65,7 +66,11 @@ def unusable_environment(bundle: Bundle, view: ProjectView, missing: Collection[
 
 
 def remarks_on_uploads(bundle: Bundle, views: Mapping[str, ProjectView]) -> Iterator[str]:
-    """Yield a sentence for the files that were left out, and for each copy that a host has of a project."""
+    """Yield warnings for the verdict about files that may differ on the hosts.
+
+    One names the hidden files that were not uploaded. The others name hosts on which the nodes could see an
+    own, perhaps stale, copy of a project.
+    """
     if hidden := bundle.left_out():
         yield (
             f"Hidden files may hold secrets, so the nodes ran without {shown(hidden)}. List in `ship` what "
@@ -84,7 +89,10 @@ def remarks_on_uploads(bundle: Bundle, views: Mapping[str, ProjectView]) -> Iter
 
 
 def shown(paths: Sequence[Path]) -> str:
-    """Return the first of some paths, relative to the current folder if they lie in it."""
+    """Return a short list of paths for a message: the first few, and then how many more there are.
+
+    Paths within the current folder are shown relative to it.
+    """
     here = Path.cwd()
     names = [str(path.relative_to(here) if path.is_relative_to(here) else path) for path in paths]
     rest = len(names) - MAX_NAMED_FILES

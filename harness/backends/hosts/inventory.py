@@ -48,7 +48,7 @@ class NamedHost(Struct, frozen=True, omit_defaults=True, forbid_unknown_fields=T
             raise ValueError(f"`ports` must be FIRST-LAST, such as {PORTS[0]}-{PORTS[1]}, not {self.ports}")
 
     def line(self) -> str:
-        """Return the line that names it, as `read_host` takes it."""
+        """Return this host as a line of a hosts file: its name, and its non-default settings."""
         usual = NamedHost(self.name)
         settings = {name: getattr(self, name) for name in self.__struct_fields__}
         changed = [f"{name}={value}" for name, value in settings.items() if value != getattr(usual, name)]

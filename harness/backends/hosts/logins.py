@@ -66,7 +66,10 @@ class Logins:
 
     @cached_property
     def python(self) -> Future[PortablePython]:
-        """Our Python, for hosts without one. A thread packs it, since other hosts don't wait that long."""
+        """A future of this machine's Python, packed for upload to hosts that have none.
+
+        It is packed in a thread, since the other hosts would time out meanwhile.
+        """
         from .portable_python import portable_python
 
         packer = ThreadPoolExecutor(1)

@@ -1,4 +1,4 @@
-"""What has to be installed on a host, and the one message that says all that the hosts lack."""
+"""Lists the programs that a run needs on a host, and builds one error message for all that are missing."""
 
 from __future__ import annotations
 
@@ -41,7 +41,10 @@ NOTES_FOR_DNF = {
 
 
 class Requirement(NamedTuple):
-    """A host needs one of some programs or files. `source` names Debian's packages, or is advice in words."""
+    """Something that has to be installed on a host. Any one of the `programs`, or files, is enough.
+
+    `source` names the Debian packages that provide it, or is a sentence of advice.
+    """
 
     programs: tuple[str, ...]
     source: str = ""
@@ -71,7 +74,10 @@ def installation_allowed() -> Iterator[None]:
 
 
 def package_names(source: str) -> list[str]:
-    """Return the packages in a value of an adapter's `packages`, or none if that is a sentence."""
+    """Return the package names in a text such as "etcd-server etcd-client", or [] if it is a sentence.
+
+    An adapter's `packages` may hold either.
+    """
     words = source.split()
     is_list = (
         all(map(PACKAGE_NAME.fullmatch, words)) and ENGLISH.isdisjoint(words[1:]) and words[:1] != ["the"]
@@ -80,7 +86,10 @@ def package_names(source: str) -> list[str]:
 
 
 def tools_for(needs: Collection[str], protocol: str, *, has_lone_node: bool) -> list[Requirement]:
-    """Return what a run's faults need on each host, as the links in `agent/network` will ask for it."""
+    """Return the programs, such as a firewall tool, that each host needs for a run's network faults.
+
+    This has to agree with what the code in `agent/network` uses.
+    """
     if protocol == "own":
         return [tool for tool in (FIREWALL, PACKET_QUEUE) if not set(needs).isdisjoint(tool.capabilities)]
     cuts_packets = protocol == "steps" and has_lone_node and ("cut" in needs or "loss" in needs)
@@ -96,7 +105,7 @@ class Lack(NamedTuple):
 
     @property
     def packages(self) -> list[str]:
-        """The packages that would help, by the host's names for them."""
+        """The packages to install on the host, under the names that its package manager uses."""
         names = {name for needed in self.requirements for name in package_names(needed.source)}
         return sorted({NAMES_FOR_DNF.get(name, name) for name in names} if self.manager == "dnf" else names)
 
@@ -142,7 +151,10 @@ class Lack(NamedTuple):
 
 
 def refuse_lacking(lacks: Mapping[str, Lack]) -> UsageError:
-    """Return one error for all hosts. If only faults are concerned, a run may go on without those."""
+    """Return one error that lists the missing programs of all hosts.
+
+    If only faults need them, it is an `UnavailableFaultError`, so that a run can go on without those faults.
+    """
     hosts = defaultdict(list)
     for host, lack in lacks.items():
         hosts[lack.failure()].append(host)

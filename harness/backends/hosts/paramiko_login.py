@@ -117,7 +117,10 @@ def _check_host_key(key: paramiko.PKey, known: Sequence[KnownKey], config: SshCo
 
 
 def _allowed(config: SshConfig, option: str, algorithms: Sequence[str]) -> list[str]:
-    """Return those of the algorithms that an option lists, in its order; all if this ssh lacks the option."""
+    """Return those of the `algorithms` that an option of the SSH configuration allows, in its order.
+
+    All are returned if the installed `ssh` doesn't have that option.
+    """
     listed = config.one(option.lower(), ",".join(algorithms)).split(",")
     return [each for each in listed if each in algorithms]
 
@@ -161,7 +164,10 @@ def _load(file: Path) -> paramiko.PKey | None:
 
 
 class _Agent(AgentSSH):
-    """The key agent at a socket; paramiko's own knows only SSH_AUTH_SOCK. One that is gone has no keys."""
+    """A connection to the SSH key agent at a given socket. If the agent is not running, it has no keys.
+
+    Paramiko's own class can only use the socket in SSH_AUTH_SOCK.
+    """
 
     def __init__(self, path: str | None, seconds: float) -> None:
         super().__init__()

@@ -37,9 +37,11 @@ logging.getLogger("paramiko").addHandler(logging.NullHandler())  # it would prin
 
 @dataclass
 class _Account:
-    """A user at an sshd, which blocks a machine after a few failed logins. So paramiko fails there once.
+    """The state that all logins of one user at one SSH server share.
 
-    Logins take turns only until one has worked. On a slow host, the last would otherwise miss its deadline.
+    A server may block a machine after a few failed logins. So logins take turns, and once paramiko has
+    failed, the others use the fallback at once. They stop taking turns when one has worked, since on a slow
+    host the last would otherwise miss its deadline.
     """
 
     turn: threading.Lock = field(default_factory=threading.Lock)
@@ -64,7 +66,7 @@ class ParamikoTransport:
         self._closed = False
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
-        """Log in and start a command there, in threads of their own."""
+        """Log in and start a command on the host, in background threads. Return the pipes to that command."""
         output, tell = os.pipe()
         orders, order = os.pipe()
         errors = os.dup(log.fileno())

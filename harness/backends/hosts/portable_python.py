@@ -76,7 +76,7 @@ class PortablePython(Struct, frozen=True):
 
 
 def portable_python() -> PortablePython:
-    """Return this Python, which is packed only once. Raises OSError if it can't be."""
+    """Return this machine's Python, packed for upload. The result is cached on disk. May raise OSError."""
     interpreter = Path(sys.executable).resolve()
     standard = Path(sysconfig.get_path("stdlib"))
     modules = sorted(_modules(standard))

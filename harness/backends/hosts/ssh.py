@@ -62,7 +62,10 @@ def reach(hosts: Sequence[NamedHost]) -> list[Host]:
 
 
 def reach_for_each(nodes: Sequence[str], hosts: Sequence[NamedHost]) -> list[Host]:
-    """Return a login for each node, on the hosts in turn. It raises what `reach` does."""
+    """Return one `Host` entry for each node, assigning the hosts round-robin.
+
+    A host with several nodes gets several entries, and so several logins. This raises what `reach` raises.
+    """
     logins = reach(hosts)
     while waiting := nodes[len(logins) :]:
         further = zip(waiting, reach(hosts[: len(waiting)]), strict=False)
@@ -109,9 +112,10 @@ def _host(config: SshConfig) -> Host:
 
 
 def default_folder(user: str) -> str:
-    """Return the folder of a login. Commands name it before we log in, so it can't have the user's ID.
+    """Return the folder that splitbrain uses on a host for an SSH user, unless another is chosen.
 
-    The path stays short and plain, for the sake of Unix sockets and of scripts.
+    It is derived from the user's name, because it is needed before the login, when the numeric ID is not
+    known. The path is short and has no special characters, for the sake of Unix sockets and of scripts.
     """
     is_plain = re.fullmatch(r"[\w.-]{1,12}", user, re.ASCII)
     return DEFAULT_FOLDER + (user if is_plain else hashlib.sha256(user.encode()).hexdigest()[:12])

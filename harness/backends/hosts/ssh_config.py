@@ -34,7 +34,7 @@ class KnownKey(NamedTuple):
 
     @property
     def forget(self) -> str:
-        """The command that removes it."""
+        """The `ssh-keygen` command that removes this host's keys from the known_hosts file."""
         return shlex.join(["ssh-keygen", "-f", str(self.file), "-R", self.host])
 
 
@@ -73,12 +73,15 @@ class SshConfig(NamedTuple):
 
     @property
     def known_hosts_files(self) -> list[str]:
-        """The files of known keys. `ssh -G` quotes nothing, so a name with a blank comes in pieces."""
+        """The paths of the user's and the system's known_hosts files.
+
+        `ssh -G` doesn't quote them, so a path that contains a space is wrongly split in pieces.
+        """
         names = f"{self.one('userknownhostsfile')} {self.one('globalknownhostsfile')}".split()
         return [name for name in names if name != "none"]
 
     def known_keys(self) -> list[list[KnownKey]]:
-        """Return the lines for the host, for each name under which ssh looks it up, in ssh's order."""
+        """Return the host's known_hosts entries: one list for each name that ssh looks up, in ssh's order."""
         host = self.one("hostname")
         port = self.one("port", "22")
         names = [host] if port == "22" else [f"[{host}]:{port}", host]

@@ -91,13 +91,16 @@ class Supplier:
         return self._lacks()
 
     def upload(self) -> None:
-        """Give each agent its bundle. A second agent of a host finds the files in the cache of the first."""
+        """Upload the run's files to each agent.
+
+        If a host has several agents, one goes first, so that the others find the files in the host's cache.
+        """
         first = {remote.host.machine for remote in self._remotes.values()}
         for agents in (first, self._remotes.keys() - first):
             self._talk("upload", {agent: self._upload(agent) for agent in sorted(agents)})
 
     def site(self, agent: str) -> dict[str, Any]:
-        """Return the fields of an agent's `Site` that depend on its bundle."""
+        """Return the part of an agent's configuration (`Site`) that has the paths of the uploaded files."""
         clock_files = {name: f"{ON_HOST}{file}" for name, file in self._clock_files_for(agent).items()}
         place = self._places.get(agent, "")
         mounted = self._views[agent].mounted
@@ -233,7 +236,7 @@ class Supplier:
         self._remotes[agent].failure = unusable_environment(bundle, self._views[agent], missing)
 
     def _copies(self, agent: str) -> Iterator[BundledFile]:
-        """Yield the files beside the named ones of which a host may have an equal copy."""
+        """Yield the files near the uploaded ones that a host has too, with the same path and size."""
         bundle = self._supplies.bundle
         room = MAX_COPIED_BYTES
         homes = bundle.by_home()
@@ -266,7 +269,10 @@ class Supplier:
         return f"{', '.join(names)} ({max(0.1, sum(file.size for file in files) / 1e6):,.1f} MB)"
 
     def _adapted(self, launch: Launch, agent: str) -> Launch:
-        """Return a launch that uses the substitutes, and the host's Python in place of one that it lacks."""
+        """Return a node's launch settings, adapted to the programs that its host lacks.
+
+        They then use the copies uploaded from this machine, and the host's own Python if ours is not there.
+        """
         substitutes = self._substitutes(agent)
         seen = self._seen[agent]
         adapted = launch.copy()

@@ -85,7 +85,10 @@ def supplies_of_nodes(system: type, classes: Mapping[str, Any], launches: Mappin
 
 
 def _add_command(bundle: Bundle, node: Any) -> None:
-    """Add the files of a class's command, which the class itself looks for (`systems/external.py`)."""
+    """Add the files that a node class's `command` names to the upload.
+
+    The command is not rewritten, since the class finds the uploaded copies itself (`systems/external.py`).
+    """
     command = getattr(node, "command", None)
     if not isinstance(command, tuple | list):
         return

@@ -35,7 +35,7 @@ class Transport(Protocol):
     """A connection to one host, for one command."""
 
     def run(self, command: Sequence[str], log: IO[bytes]) -> Ends:
-        """Start a command there, with its standard error in `log`. Raises OSError if that can't be tried."""
+        """Start a command on the host, with its stderr in `log`. Raises OSError if it can't be tried."""
 
     def failure(self, stderr: str) -> HostFailure:
         """Return why the command ended prematurely. `stderr` is its standard error."""
@@ -63,7 +63,7 @@ class CommandTransport:
             return Ends(os.dup(process.stdout.fileno()), os.dup(process.stdin.fileno()))
 
     def start(self, command: Sequence[str], stdin: int, stdout: int, stderr: int) -> subprocess.Popen[bytes]:
-        """Start a command there, with these file descriptors."""
+        """Start a command on the host, with these file descriptors as its standard streams."""
         words = [shlex.join(command)] if self._one_line else command
         self._process = subprocess.Popen(  # noqa: S603  the caller's own command
             [*self._prefix, *words],

@@ -31,7 +31,7 @@ HERE = "localhost"
 
 
 class Local(Placement):
-    """This machine's loopback. `python` runs the nodes."""
+    """Places all nodes on this machine, on the loopback address. `python` is their interpreter."""
 
     def __init__(self, nodes: Iterable[str], python: str = sys.executable) -> None:
         super().__init__(dict.fromkeys(nodes, HERE))
@@ -41,7 +41,7 @@ class Local(Placement):
 
     @property
     def archive(self) -> Path:
-        """The agent's file, while it runs."""
+        """The path of the zip archive with the agent's code, which exists while the agent runs."""
         return self.cluster.directory.resolve() / "agent.pyz"
 
     @property

@@ -24,7 +24,10 @@ MAX_QUERY_BYTES = 4096
 
 
 class NameServer:
-    """Serves in the current network namespace. `names` has those of each node that its container knows."""
+    """A DNS server that resolves the names of containers. It listens in the current network namespace.
+
+    `names` maps each node to the host names by which it can be looked up. Only running nodes are resolved.
+    """
 
     def __init__(
         self,

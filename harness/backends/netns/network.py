@@ -37,7 +37,10 @@ MAX_HOSTS = 253
 
 
 class Network:
-    """Hosts by name, in the order of their addresses or with a `fixed` one. Use it in one thread."""
+    """A private network with one network namespace for each of the `hosts`. Use it in one thread only.
+
+    The hosts get the addresses 10.0.0.1, 10.0.0.2 and so on, except those that have one in `fixed`.
+    """
 
     def __init__(self, hosts: Sequence[str], fixed: Mapping[str, str] | None = None) -> None:
         self._fixed = fixed = fixed or {}

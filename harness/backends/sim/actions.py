@@ -75,7 +75,10 @@ class Actions:
         return {"lines": self._schedule.messages, **self._network.links.counters}
 
     def _do_Probe(self, action: base.Probe, ticket: int) -> None:  # noqa: N802  as above
-        """Send a probe: a message that the hosts answer for their nodes."""
+        """Send a test message over a link, and report later whether it arrived in time.
+
+        The simulator receives it on behalf of the destination, so the node's own code never sees it.
+        """
         now = self._queue.time
         self._probes.add(ticket)
         late = {"arrived": False, "seconds": None}

@@ -115,7 +115,7 @@ class ChosenMessages:
             self._queue.at(echo_due + held_for, held.receive, *echo)
 
     def lose(self, message: Message) -> None:
-        """Give up a held message. It counts as lost already, as long as it is not delivered."""
+        """Discard a held message. Nothing else is recorded, since it counts as lost until it is delivered."""
         del self.held[message]
 
     def sent(self) -> list[Message]:
@@ -128,7 +128,10 @@ class ChosenMessages:
         ]
 
     def overrides(self) -> tuple[Override, ...]:
-        """Return the fates of the chosen messages. One that is still held counts as lost."""
+        """Return what the test did to single messages, as overrides that repeat the run without the test.
+
+        A message that is still held counts as lost.
+        """
         sent_before: Counter[tuple[str, str, str]] = Counter()
         overrides = []
         for message in self.sent():
@@ -171,7 +174,10 @@ class ChosenMessages:
         return source != dest and network.link(source, dest) not in network.links.cuts
 
     def _handle_echo(self, receive: Receive, source: str, dest: str, body: Any, number: int) -> None:
-        """Give a duplicate that a fault has made the fate of its original, as an override does."""
+        """Handle a duplicate that a fault has made of a message: hold or delay it just like its original.
+
+        A replay treats it in the same way.
+        """
         delay = self._fates.get(number, _Fate(self._latency)).delay
         if delay is None:
             self._echoes.setdefault(number, []).append(self._queue.time)

@@ -43,9 +43,10 @@ class Interference(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Adversary(Struct, frozen=True, forbid_unknown_fields=True):
-    """Interferes up to the time `until`. Rules apply in order until one drops, delays or holds a message.
+    """Rules that drop, delay or hold back chosen types of messages, up to the time `until`.
 
-    A node that does something again after more than `pause` is at a turning point.
+    The rules apply in order, until one drops, delays or holds the message. If a node does something again
+    after more than `pause` nanoseconds, that counts as a turning point of the protocol.
     """
 
     rules: tuple[Interference, ...]
@@ -108,7 +109,10 @@ class Environment(Struct, frozen=True, forbid_unknown_fields=True):
     """From this time on, network and disks are fast and lose nothing. Left out of files if unset."""
 
     def settled(self) -> Environment:
-        """Return the environment that applies after `settles`."""
+        """Return a calm version of this environment, which applies after the time `settles`.
+
+        It loses no messages, and the latencies of network and disks are capped at about a millisecond.
+        """
         network = self.network
         disk = self.disk
         return replace(

@@ -19,10 +19,11 @@ UNTOLD_FIELDS = ("type", "in_reply_to", "digest", "round")
 
 
 class Breach(Struct, frozen=True, forbid_unknown_fields=True):
-    """A broken invariant: the node did `what` at `said_at`, and the disks did not back that at `time`.
+    """The record of a broken invariant: a node sent a message that the synced data did not justify.
 
-    `after` is the event that made it untrue, such as "a restart", or is "" if it was untrue at once.
-    `explanation` is the invariant's own sentence on what was true instead.
+    `what` describes the message, which was sent at `said_at`. The mismatch was found at `time`. `after` is
+    the event that caused it, such as "a restart", or is "" if the message was wrong at once. `explanation` is
+    the invariant's own sentence on what was true instead.
     """
 
     node: str

@@ -198,7 +198,7 @@ class InvariantMonitor:
                 )
 
     def synced(self, name: str, *, was_compacted: bool) -> None:
-        """Check that a node's disk still backs its earlier messages, after it has synced new records."""
+        """Check that what a node said in earlier messages still holds on its disk, after it has synced."""
         monitored = self._nodes[name]
         for rule, standing in monitored.standing.items():
             if was_compacted:
@@ -208,7 +208,7 @@ class InvariantMonitor:
                 self._check(monitored, rule, next(reversed(standing.values())), "a later write")
 
     def restarted(self, name: str, node: BaseNode | None) -> None:
-        """Check that a node which has just restarted still backs its earlier messages.
+        """Check that what a node said in earlier messages still holds in the state that it has recovered.
 
         `node` is None if it has crashed again.
         """

@@ -55,5 +55,8 @@ class CrashPoint(Struct, frozen=True, forbid_unknown_fields=True, rename={"label
 
 
 def is_coarse(label: str) -> bool:
-    """Return whether a label matches a note, or effects of any type. Searches never generate such labels."""
+    """Return whether a crash point's label names a note, or a bare verb such as "send" without a type.
+
+    Searches never generate such labels.
+    """
     return label.startswith("note ") or label in ("send", "answer", "persist")

@@ -25,9 +25,10 @@ REACH_ALL_PROBABILITY = 0.4
 
 
 class PartitionGroup(NamedTuple):
-    """From `began` to `ends` a node talks with those `inside`, and not with those `outside`.
+    """The peers that one node can reach for a while: those `inside`, and not those `outside`.
 
-    `phases` are those that it has begun since its last first one, each a type of message and a round.
+    It holds from `began` to `ends`. `phases` lists the protocol phases that the node has begun since it last
+    began the protocol's first phase, each as a type of message and a round.
     """
 
     phases: tuple[tuple[str, int], ...] = ()
@@ -42,7 +43,10 @@ NO_GROUP = PartitionGroup()
 
 
 class PartitionGroups:
-    """The partition groups of all nodes in one run. If two disagree about a link, the newer one wins."""
+    """For each node, the peers that it can currently reach, which change with the phases of the protocol.
+
+    If the groups of two nodes disagree about the link between them, the newer group wins.
+    """
 
     def __init__(self, members: Sequence[Member]) -> None:
         self._peers = {
@@ -55,11 +59,14 @@ class PartitionGroups:
         self._last_end = 0
 
     def any_lasts(self, now: int) -> bool:
-        """Return False if every group has ended."""
+        """Return whether some node may still be restricted to a group of peers at the time `now`."""
         return now < self._last_end
 
     def is_due(self, node: str, rule: Interference, round_number: int, now: int) -> bool:
-        """Return whether a node needs a new group for a message of this rule and round."""
+        """Return whether to choose anew which peers a node can reach, as it sends a message of `rule`'s type.
+
+        That is due if its last group has expired, or as a rule if the message begins a new phase or round.
+        """
         group = self._groups.get(node, NO_GROUP)
         phase = (rule.type, round_number)
         if now >= group.ends:
@@ -69,7 +76,10 @@ class PartitionGroups:
         return phase not in group.phases and not group.is_minority
 
     def draw(self, link: tuple[str, str], rule: Interference, round_number: int, now: int, seed: int) -> None:
-        """Draw a group for the link's sender from the receiver and its peers."""
+        """Choose at random which peers the sender of `link` can reach in the protocol phase that it begins.
+
+        They are a majority or a minority of the receiver and its peers, or sometimes all of them.
+        """
         node = link[0]
         random = Random(seed)
         peers = self._peers[link[1]]

@@ -78,7 +78,7 @@ class ProgramNetwork(Network):
             self._queue.events.append(Aborted(sentence))
 
     def _carry_reliably(self, source: str, destination: str, body: Any, receive: Any) -> None:
-        """Carry a message to or from a service, which no fault reaches."""
+        """Deliver a message to or from one of Maelstrom's built-in services. No fault affects it."""
         queue = self._queue
         arrivals = self._schedule.message(source, destination, body["type"], queue.time)
         number = queue.count()

@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 
 
 class ServiceClients(Clients):
-    """Sessions. Operations for all other nodes are sent as usual."""
+    """The simulated clients of a `Service`, which run its `request` method on a separate simulated host.
+
+    Operations for any other kind of node are sent as usual.
+    """
 
     _network: ProgramNetwork
 

@@ -39,14 +39,17 @@ class TimerStep(NamedTuple):
 
 
 class Steps(Struct, frozen=True, forbid_unknown_fields=True):
-    """The only steps of a run. Other messages are lost, and other timers are late. None stands for all."""
+    """The only messages that arrive and timers that fire in a shrunk run.
+
+    Other messages are lost, and other timers fire late. If a field is None, nothing of that kind is left out.
+    """
 
     messages: tuple[MessageStep, ...] | None = None
     timers: tuple[TimerStep, ...] | None = None
 
 
 class StepFilter:
-    """Confines a run of some nodes to `Steps`."""
+    """Restricts a simulated run to the messages and timers that a `Steps` object lists."""
 
     def __init__(self, steps: Steps, nodes: Collection[str]) -> None:
         self._nodes = nodes
@@ -57,14 +60,17 @@ class StepFilter:
             self._firings.setdefault((node, name), []).append(time)
 
     def loses(self, time: int, source: str, destination: str, kind: str) -> bool:
-        """Return whether a message that is sent at that time is left out."""
+        """Return whether a message that is sent at `time` is dropped, because the run's `Steps` omit it."""
         is_step = destination in self._nodes and destination != source and kind != PROBE
         return (
             is_step and self._messages is not None and (time, source, destination, kind) not in self._messages
         )
 
     def firing(self, time: int, node: str, name: str) -> int | None:
-        """Return when a timer fires that is due at that time, or None for never."""
+        """Return when a timer that is due at `time` really fires, or None if it never does.
+
+        That is the next time at which the run's `Steps` list this timer.
+        """
         if self._has_all_timers:
             return time
         times = self._firings.get((node, name), [])
@@ -73,7 +79,10 @@ class StepFilter:
 
 
 def steps_of(entries: Iterable[TraceEntry], until: int) -> Iterator[tuple[MessageStep | TimerStep, bool]]:
-    """Yield the steps of a trace up to a time, and whether each only continues another, as a timer of 0 s."""
+    """Yield each message that arrived and each timer that fired in a trace, up to the time `until`.
+
+    Each comes with a flag that is true for a timer with a delay of 0, which only continues an earlier step.
+    """
     sent: dict[int, TraceEntry] = {}
     delays: dict[tuple[str, str], int] = {}
     for each in entries:

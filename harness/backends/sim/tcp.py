@@ -76,7 +76,7 @@ class Tcp:
         """The incarnation of each node that its last power cut ended."""
 
     def send(self, source: str, destination: str, body: Any) -> None:
-        """Take a segment from a process."""
+        """Accept a TCP segment that a simulated process sends, and queue it for delivery."""
         name, port, _, kind = body[HEADER]
         if kind == "connect":
             self._ends[source][name] = _End(source, destination, name, port)
@@ -90,7 +90,10 @@ class Tcp:
             self._enqueue(end, body)
 
     def _is_struck(self, end: _End, body: Any) -> bool:
-        """Lose a segment and its connection if a fault strikes, as `agent/network/tcp_strikes.py` does."""
+        """Return whether a fault such as `lost-reply` hits this segment. If so, reset its connection.
+
+        The segment is then lost. `agent/network/tcp_strikes.py` does the same for real servers.
+        """
         queue = self._queue
         request_bytes = end.request_bytes or None
         if request_bytes:
@@ -114,7 +117,7 @@ class Tcp:
         return True
 
     def _reset(self, source: str, destination: str, end: _End, receive: Any) -> None:
-        """Send a reset at once, though after the step that the process is in."""
+        """Send a TCP reset that arrives without delay, as soon as the current event has been handled."""
         body = _control(end.name, end.port, "reset")
         message = self._queue.count()
         self._queue.tell("send", source, destination, message, fields=body)

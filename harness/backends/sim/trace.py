@@ -107,7 +107,10 @@ class Trace:
 
 
 def performed(entries: Iterable[TraceEntry], nodes: Collection[str]) -> Iterator[tuple[str, str, Any]]:
-    """Yield what nodes did, by the names of `systems/outbox.py`: the node, the name and the fields."""
+    """Yield each message that the `nodes` sent and each write that they made in a trace.
+
+    Each is a tuple of the node, a label such as "send vote" (`systems/outbox.py`), and the fields.
+    """
     for each in entries:
         if each.node not in nodes or (each.kind == "send" and each.fields["type"] == PROBE):
             continue

@@ -17,7 +17,10 @@ MAX_TEXT_CHARS = 60
 
 
 def waits(entries: Sequence[TraceEntry], hosts: Mapping[str, Host], roles: Sequence[str]) -> list[str]:
-    """Return a sentence for each group of like nodes. Notes of the kinds `roles` announce roles."""
+    """Return sentences on what the nodes sent and received in the last second of a stalled run.
+
+    Nodes with the same role and behaviour share a sentence. `roles` are the kinds of note that tell a role.
+    """
     own: dict[str, list[TraceEntry]] = defaultdict(list)
     for entry in entries[last_second(entries) :]:
         if entry.kind in ("send", "receive") and entry.fields.get("type") != PROBE:

@@ -98,7 +98,10 @@ class _StepWatcher:
             raise _Stop(self, self.stopped)
 
     def _sample(self, frames: list[FrameType]) -> None:
-        """Keep the frames that never returned: the innermost of them has the loop."""
+        """Take a sample of the stack, and keep only the frames that were in every sample so far.
+
+        The innermost of those frames contains the endless loop.
+        """
         self._common = [each for each in self._common or frames if each in frames]
         for frame in self._common:
             self._lines.setdefault(frame, set()).add(_line(frame))
