@@ -10,7 +10,7 @@ MAX_TRANSFERS = 16
 
 
 class TransferClock:
-    """Says when to note that a snapshot is still arriving: once a second, so never for a quick one."""
+    """Limits a node's progress reports on an incoming snapshot to one a second. A quick transfer has none."""
 
     def __init__(self) -> None:
         self._since: dict[int, int] = {}  # by snapshot: the time of its first chunk or its last note

@@ -53,7 +53,10 @@ def _nodes_of(system: type[System]) -> list[type]:
 
 
 def _other_nodes(system: type[System], claimant: type[System]) -> str:
-    """Return why a system's nodes are not those that a claim was made for, or "". It may have added roles."""
+    """Return why a claim of the base class `claimant` doesn't carry over to `system`, or "" if it does.
+
+    It carries over if `system` still uses each node class of `claimant`, or a subclass. It may add roles.
+    """
     nodes = _nodes_of(system)
     for original in _nodes_of(claimant):
         if not any(issubclass(node, original) for node in nodes):

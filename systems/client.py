@@ -195,7 +195,10 @@ class SessionClient(Client):
         return self._refused(src, body, now) if kind == "error" else []
 
     def _refused(self, src: str, body: Body, now: int) -> list[ClientEffect]:
-        """Handle an error: settle the attempt if the error is definite, and retry if that can help."""
+        """Handle a node's error reply, and retry if that can help.
+
+        If the error is definite, the attempt is recorded as having had no effect.
+        """
         code = body.get("code")
         self._error = refusal(code, src, body.get("text", ""))
         assert self._operation is not None
@@ -216,9 +219,9 @@ class SessionClient(Client):
         return self._rest(now)
 
     def _unreachable(self, event: Unreachable, now: int) -> list[ClientEffect]:
-        """Settle an attempt that was never delivered, and retry elsewhere.
+        """Record that a request was never delivered, and so had no effect, and retry at another node.
 
-        A late report about an earlier operation's attempt is ignored.
+        A late report about an earlier operation's request is ignored.
         """
         dest = event.dest
         if self._operation is None or event.msg_id not in (None, self._msg_id):
@@ -228,7 +231,7 @@ class SessionClient(Client):
         return self._rest(now) if dest == self._target and not self._pausing else []
 
     def _disconnected(self, dest: str, now: int) -> list[ClientEffect]:
-        """Retry elsewhere. Attempts on `dest` stay in doubt."""
+        """Handle a broken connection by retrying elsewhere. What was sent to `dest` may have taken effect."""
         if self._operation is None or dest != self._target or self._pausing:
             return []
         self._error = f"the connection to {dest} broke"

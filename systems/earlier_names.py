@@ -23,7 +23,10 @@ class EarlierName:
 
 
 def definition_of(holder: object, name: str) -> tuple[object, str] | None:
-    """Return the object or class that defines an attribute for `holder`, and the name that it uses."""
+    """Find where an attribute of `holder` is defined, under its current `name` or its former one.
+
+    Return the defining object or class and the name that it uses, or None.
+    """
     places = holder.__mro__ if isinstance(holder, type) else (holder, *type(holder).__mro__)
     for place in places:
         own = getattr(place, "__dict__", {})
@@ -35,6 +38,9 @@ def definition_of(holder: object, name: str) -> tuple[object, str] | None:
 
 
 def attribute_of(holder: object, name: str) -> Any:
-    """Return the value that a class or an object has under either name, or () if it has neither."""
+    """Return an attribute of `holder` that may be defined under its current `name` or its former one.
+
+    Returns () if neither is defined.
+    """
     found = definition_of(holder, name)
     return () if found is None else getattr(holder, found[1])

@@ -30,7 +30,10 @@ def refusal(code: Json, src: str, text: Json) -> str:
 
 
 def was_decided(reason: Json) -> bool:
-    """Return whether a `refusal` text has one of the `DECISIONS` codes, as opposed to unavailability."""
+    """Return whether an operation's error text shows that the system refused it on its merits.
+
+    That is so for the codes in `DECISIONS`, and not if the system was merely unavailable.
+    """
     return isinstance(reason, str) and reason.startswith(_DECIDED)
 
 

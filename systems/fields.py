@@ -140,7 +140,7 @@ def body_of(kind: str, fields: dict[str, Json]) -> dict[str, Json]:
 
 
 def plain(fields: dict[str, Json]) -> dict[str, Json]:
-    """Return fields under their names in JSON."""
+    """Return keyword arguments as JSON fields, without the underscore of reserved words such as `from_`."""
     if RESERVED.isdisjoint(fields):
         return fields
     return {_plain(name): value for name, value in fields.items()}

@@ -40,7 +40,11 @@ class LogSize:
         self.bytes = 0
 
     def replace(self, kinds: Sequence[str], texts: Sequence[str]) -> None:
-        """Count a compacted log. Several records of one type are entries carried over, and not state."""
+        """Set the byte counts from the records of a log that has just been compacted.
+
+        A record counts as state if it is the only one of its type. Several of one type are log entries that
+        were carried over.
+        """
         counts = Counter(kinds)
         self.state_bytes = sum(
             len(text) for kind, text in zip(kinds, texts, strict=True) if counts[kind] == 1
@@ -51,13 +55,16 @@ class LogSize:
         return self.state_bytes <= max(self.bytes, SMALL_STATE_BYTES)
 
     def fields(self) -> dict[str, int]:
-        """Return what a note of the log's length has to say about its bytes."""
+        """Return the byte counts to add to a `log-length` note, or {} if the node's state is small."""
         is_small = self.state_bytes <= SMALL_STATE_BYTES
         return {} if is_small else {"bytes": self.bytes, "state_bytes": self.state_bytes}
 
 
 def limit_for(threshold: int) -> int:
-    """Return the greatest length that a log may have. The constant is for the tiny thresholds of a search."""
+    """Return the most records that a log may have if it is due for compaction at `threshold` records.
+
+    That is three times the threshold, plus a constant for the tiny thresholds that a search tries.
+    """
     return 3 * threshold + 2 * LEAST_STEP
 
 

@@ -136,6 +136,9 @@ class Program(BaseNode):
 
 
 def _is_plain(body: Body) -> bool:
-    """Return whether peer links accept a body unwrapped (`runtime/wire.py`)."""
+    """Return whether a message body can be sent to a peer as it is, without being wrapped in another.
+
+    That needs a string as `type`, and integers as message ids (`runtime/wire.py`).
+    """
     numbers = (body.get("msg_id", 0), body.get("in_reply_to", 0))
     return type(body.get("type")) is str and all(type(number) is int for number in numbers)

@@ -90,11 +90,11 @@ class Conversation:
         (self._held_requests.append if self._startup else self._write)(self.line(message))
 
     def receive(self, lines: bytes) -> None:
-        """Pass on messages of other nodes or of services, once they are admitted."""
+        """Write messages from other nodes or services to the program, or buffer them while it starts."""
         (self._write if self._held_messages is None else self._held_messages.append)(lines)
 
     def admit_peers(self) -> None:
-        """Release the messages of other nodes."""
+        """Stop buffering the messages of other nodes, and write those buffered so far to the program."""
         if self._held_messages:
             self._write(b"".join(self._held_messages))
         self._held_messages = None

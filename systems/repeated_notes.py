@@ -27,7 +27,10 @@ NOTES_IN_A_BLOCK = 64
 
 
 def without_known_repeats(effects: Iterable[Effect], known: set[str]) -> list[Effect]:
-    """Return the effects of a node's start. `known` has the digests of its earlier replays, and grows."""
+    """Return the effects of a node's start, without the notes that earlier restarts have already repeated.
+
+    `known` has the digests of the notes of those restarts, and this start's digests are added to it.
+    """
     effects = list(effects)
     notes = ((place, effect) for place, effect in enumerate(effects) if type(effect) is Note)
     # A replay may also set timers and send messages, which all stay.

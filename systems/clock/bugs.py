@@ -20,7 +20,10 @@ class ClockRunsBack(HybridClock):
     """A clock that is far ahead is set back."""
 
     def choose(self, new: Reading) -> None:
-        """Step back (removes: a clock that is ahead waits for true time to catch up)."""
+        """Take a new reading of the time server, and set the clock back if it is far ahead.
+
+        The correct rule: a clock that is ahead waits for true time to catch up.
+        """
         super().choose(new)
         if self.best is not None and self.last[0] - self.read(self.best).time > STEP_THRESHOLD_NS:
             self.last = [self.best.time, 0]
@@ -34,7 +37,10 @@ class ErrorBoundIgnored(HybridClock):
     """
 
     def uncertainty(self, round_trip: int) -> int:
-        """Assume the usual round trip (removes: half of the measured round trip is uncertain)."""
+        """Compute a reading's error bound from the usual round trip instead of the measured one.
+
+        The correct rule: half of the measured round trip is uncertain.
+        """
         return super().uncertainty(USUAL_ROUND_TRIP_NS)
 
 
@@ -43,7 +49,10 @@ class LogicalPartDropped(HybridClock):
     """The timestamp that a client sends is ignored."""
 
     def following(self, time: int, seen: list[int]) -> list[int]:
-        """Ignore the client's (removes: a timestamp is greater than the one in the request)."""
+        """Return the next timestamp without looking at the one that the client has sent.
+
+        The correct rule: a timestamp is greater than the one in the request.
+        """
         return super().following(time, [0, 0])
 
 
@@ -55,5 +64,8 @@ class ReservedInMemory(HybridClock):
     """
 
     def reserve(self, time: int) -> None:
-        """Keep it in memory (removes: a restarted node continues after its reservation)."""
+        """Reserve timestamps only in memory, without writing the reservation to disk.
+
+        The correct rule: a restarted node continues after its reservation.
+        """
         self.wrote_reserved(time)

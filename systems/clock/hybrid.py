@@ -60,7 +60,11 @@ class HybridClock(Synchronised):
         return error
 
     def following(self, time: int, seen: list[int]) -> list[int]:
-        """Return the least timestamp after the last and the seen one, not before `time` (figure 5)."""
+        """Return the next timestamp, a pair of a time and a counter (figure 5 of the paper).
+
+        It is the least one that is above both this node's last timestamp and the client's (`seen`), and is
+        not before the clock's `time`.
+        """
         return max([time, 0], [self.last[0], self.last[1] + 1], [seen[0], seen[1] + 1])
 
     def reserve(self, time: int) -> None:

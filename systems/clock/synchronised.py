@@ -31,16 +31,19 @@ class Synchronised(Node):
         self.timer("ask", delay=self.settings["interval"])
 
     def on_tell(self, src: str, asked: int, time: int) -> None:
-        """Take the answer to be half a round trip old."""
+        """Handle the time server's answer, assuming that it was sent half a round trip ago."""
         round_trip = self.clock.steady - asked
         self.choose(Reading(time + round_trip // 2, self.uncertainty(round_trip), self.clock.steady))
 
     def uncertainty(self, round_trip: int) -> int:
-        """Count half the round trip: the answer may have taken all of it, or nothing."""
+        """Return the error bound of a reading of the time server: half the round trip, plus clock drift.
+
+        The answer's way back may have taken anything from none to all of the round trip.
+        """
         return round_trip // 2 + 1 + self.drift(round_trip)
 
     def drift(self, span: int) -> int:
-        """Return how far true time may be from `span`, which the node's own clock has measured."""
+        """Return the largest error that clock drift can cause in a `span` measured by this node's clock."""
         bound = self.settings["drift"]
         return int(span * bound / (1 - bound)) + 1
 

@@ -23,7 +23,10 @@ class NoAntiEntropy(Replica):
     """
 
     def missed(self, seen: Vector) -> dict[str, Cell]:
-        """Leave out what is old (removes: everything that the other one has not seen)."""
+        """Return only the recent writes among those that another replica has missed.
+
+        The correct rule: a replica is sent everything that it has not seen.
+        """
         now = self.clock.wall
         return {key: cell for key, cell in super().missed(seen).items() if now - cell[0] < RETENTION_NS}
 
@@ -33,7 +36,10 @@ class SessionTokenIgnored(Replica):
     """A replica serves a session even if it lacks writes that the session has seen."""
 
     def new_enough(self, session: Vector) -> bool:
-        """Serve at once (removes: a replica has seen all that the session has)."""
+        """Always return True, so that a replica serves a client even if it is out of date.
+
+        The correct rule: a replica must have seen all writes that the client's session has seen.
+        """
         return True
 
 
@@ -42,5 +48,8 @@ class TombstoneCollectedEarly(Replica):
     """A tombstone is dropped before every replica has seen it."""
 
     def forgettable(self, deleted: Cell) -> bool:
-        """Go by its age (removes: every replica has seen it)."""
+        """Allow a tombstone to be dropped as soon as it is old enough.
+
+        The correct rule: it is dropped only when every replica has seen it.
+        """
         return bool(self.clock.wall - deleted[0] > RETENTION_NS)

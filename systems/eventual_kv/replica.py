@@ -47,7 +47,10 @@ class Replica(Node):
         self.access(request, key, session, None)
 
     def access(self, request: Request, key: str, session: Vector, value: Json) -> None:
-        """Serve a session once this replica has seen all that the session has, and return the vector."""
+        """Serve a read or a write, or queue it until this replica has seen all that the client has seen.
+
+        `session` is the client's version vector. The answer carries this replica's vector.
+        """
         if not self.new_enough(session):
             self.waiting.append((request, key, session, value))
         elif request[2] == "read":
@@ -58,7 +61,11 @@ class Replica(Node):
             self.persist("news", cells={key: cell}, seen={self.name: stamp}, request=request)
 
     def new_enough(self, session: Vector) -> bool:
-        """All four guarantees follow from this, since what a session writes comes after what it has seen."""
+        """Return whether this replica has seen every write in a client session's version vector.
+
+        Waiting for that gives all four session guarantees, such as read-your-writes, since a session's writes
+        are then ordered after all that it has seen.
+        """
         return covers(self.seen, session)
 
     def end_step(self) -> None:
@@ -71,11 +78,14 @@ class Replica(Node):
     # Last writer wins.
 
     def next_stamp(self) -> int:
-        """Take the time, or later: a write comes after everything that its writer has seen."""
+        """Return the timestamp for a new write: the wall clock, but later than every write seen so far."""
         return max(self.clock.wall, 1 + max(self.seen.values(), default=0))
 
     def wrote_news(self, cells: dict[str, Cell], seen: Vector, request: Request | None) -> None:
-        """Merge newer cells. Skip those already seen: they may have been replaced or deleted since."""
+        """Apply logged writes, keeping the newest value of each key, and advance the version vector.
+
+        Writes that the vector already covers are skipped, since they may have been replaced or deleted.
+        """
         for key, cell in cells.items():
             if cell[0] > self.seen.get(cell[1], 0) and cell[:2] > self.cells.get(key, [0, ""])[:2]:
                 self.cells[key] = cell
@@ -95,7 +105,7 @@ class Replica(Node):
         self.send(src, "news", cells=self.missed(seen), seen=self.seen)
 
     def missed(self, seen: Vector) -> dict[str, Cell]:
-        """Return the cells that the vector `seen` does not cover."""
+        """Return the writes, by key, that a replica with the version vector `seen` doesn't have yet."""
         return {key: cell for key, cell in self.cells.items() if cell[0] > seen.get(cell[1], 0)}
 
     def on_news(self, src: str, cells: dict[str, Cell], seen: Vector) -> None:

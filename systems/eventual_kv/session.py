@@ -27,7 +27,7 @@ class SessionRequests(KeyValueRequests):
     def __call__(
         self, name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Json]
     ) -> SessionClient:
-        """Return a session with a memory of its own."""
+        """Return a new client session, which keeps its own version vector."""
         return super(SessionRequests, copy(self)).__call__(name, nodes, preferred, settings)
 
     def request(self, f: str, key: Json, value: Json) -> dict[str, Json]:
@@ -35,6 +35,6 @@ class SessionRequests(KeyValueRequests):
         return {**super().request(f, key, value), "session": self.seen}
 
     def result(self, f: str, value: Json, answer: Body) -> Complete | None:
-        """Remember what the replica had seen."""
+        """Return an operation's completion, and remember the version vector in the replica's answer."""
         self.seen = answer.get("session", self.seen)
         return super().result(f, value, answer)

@@ -30,7 +30,10 @@ class AckBeforeSync(KvNode):
     """
 
     def reply(self, request: Sequence[Json], body: Body, /, *, after: object = None) -> None:
-        """Wait for nothing (removes: answers wait for what was written before them)."""
+        """Send an answer at once, without waiting for the log to be synced.
+
+        The correct rule: an answer waits until all earlier records are durable.
+        """
         del after
         super().reply(request, body, after=None)
 
@@ -55,7 +58,10 @@ class TornTailAsData(KvNode):
     """
 
     def surviving(self, started: Started) -> Sequence[Json]:
-        """Use the torn record too (removes: a torn record is discarded)."""
+        """Return the records to replay, including a guess at the partly written last one.
+
+        The correct rule: a partly written record is discarded.
+        """
         repaired = repair(started.torn or "")
         return started.records if repaired is None else [*started.records, repaired]
 
@@ -70,7 +76,10 @@ class DiesOfGarbage(KvNode):
     """A request without a key crashes the node."""
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
-        """Look at the key first (removes: a malformed request is refused)."""
+        """Read the request's key before validating it, which raises if there is none.
+
+        The correct rule: a malformed request is refused.
+        """
         self.note("asked", key=operation["key"], after=None)
         super().serve_any(request, operation)
 

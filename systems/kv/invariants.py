@@ -17,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class Answer(NamedTuple):
-    """An answer that a node gave in the step in which it got the request, and the key's value then."""
+    """An answer that a node gave immediately, without waiting for its disk, and the key's value then."""
 
     request: tuple[str, int]
     read: dict[str, Json]

@@ -44,7 +44,10 @@ TORN_APPEND = re.compile(r'\{"type":"append","path":("(?:[^"\\]|\\.)*"),"data":"
 
 
 class Change(NamedTuple):
-    """A record to write. `synced` says that it has to count as synced, since no `fsync` would be seen."""
+    """A change of a simulated node's files, as a record to write to the node's log.
+
+    `synced` is true if it must count as synced at once, because splitbrain could not see an `fsync` of it.
+    """
 
     kind: str
     fields: dict[str, Json]
@@ -110,7 +113,10 @@ class Folder:
         )
 
     def observe(self, file: os.stat_result, *, synchronous: bool) -> None:
-        """Record that Python code opened a file. Unless it is synchronous, its syncs will be seen."""
+        """Record that Python code opened a file, so that its `fsync` calls will be visible.
+
+        A file that is opened for `synchronous` writes makes no such calls.
+        """
         self._opened.add(file.st_ino)
         self._observed.update(() if synchronous else [file.st_ino])
 
@@ -119,7 +125,10 @@ class Folder:
         return self.path is not None and self._real_since <= nanoseconds <= time_ns() + SECOND
 
     def with_simulated_times(self, file: os.stat_result, now: int) -> os.stat_result:
-        """Return a file's status. If it still has a real time, it was written during this step."""
+        """Return a file's `os.stat` result with simulated timestamps in place of the real ones.
+
+        A file that still has a real modification time was written during the current event, so it gets `now`.
+        """
         if file.st_dev != self._device or not self.is_real_time(file.st_ctime_ns):
             return file
         time = now if self.is_real_time(file.st_mtime_ns) else file.st_mtime_ns
@@ -198,11 +207,11 @@ class Folder:
         return synced
 
     def everything(self) -> dict[str, Json]:
-        """Return the changes that lead from an empty folder to what the log says."""
+        """Return the folder's whole logged contents, as the changes that rebuild it from an empty folder."""
         return {name: _change(None, data) for name, data in self._logged.items()}
 
     def apply_time(self, names: Iterable[str], at: int | None) -> None:
-        """Apply the time of a record. Those of earlier releases have none."""
+        """Set the simulated modification time of some files. `at` is None in records of older releases."""
         self._times.update({} if at is None else dict.fromkeys(names, at))
 
     def apply_append(self, path: str, data: str) -> None:

@@ -73,7 +73,7 @@ class Patches:
                 self._restore()
 
     def missing(self) -> list[str]:
-        """Return the functions of modules that are the originals, and not their stand-ins."""
+        """Return the names of the module functions that should be patched, but are the originals."""
         return [
             f"{module.__name__}.{name}"
             for module, names in self._in_modules.items()
@@ -95,7 +95,10 @@ class Patches:
             self._replaced = None
 
     def adopt(self) -> None:
-        """Replace, for good, the copies of originals in the modules that were loaded since the last call."""
+        """Patch the copies of original functions in newly imported modules, as after `from x import f`.
+
+        These patches are never undone.
+        """
         for name, module in list(sys.modules.items()):
             if self._adopted.get(name) is not module:
                 if type(module) is ModuleType and (name in self._stdlib or is_third_party(name)):

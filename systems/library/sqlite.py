@@ -43,7 +43,10 @@ class _Methods(Structure):
 
 
 class _Simulated:
-    """The VFS. A connection that outlives its node gets the real machine again."""
+    """An SQLite VFS that takes the time, randomness, sleeps and syncs from the simulated node.
+
+    A connection that outlives its node uses the real machine again.
+    """
 
     def __init__(self) -> None:
         self.library = CDLL(getattr(_sqlite3, "__file__", None))
@@ -111,7 +114,7 @@ def _simulated() -> _Simulated | None:
 
 
 def connecting(*, is_simulated: bool) -> None:
-    """Choose the VFS of the connection that is about to be made."""
+    """Make the simulated or the real VFS SQLite's default, just before a new connection is opened."""
     if (sqlite := _simulated()) is not None:
         sqlite.library.sqlite3_vfs_register(pointer(sqlite.vfs if is_simulated else sqlite.real), 1)
         sqlite.library.sqlite3_randomness(0, None)  # its one generator seeds itself anew, from that VFS

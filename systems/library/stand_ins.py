@@ -69,7 +69,11 @@ class SimulatedMachine(Protocol):
 
 
 class _StandIn:
-    """Unlike a function, and like the built-in that it replaces, it doesn't become a method in a class."""
+    """Replaces a standard function: calls `simulated` within a simulated node, and otherwise `original`.
+
+    It is an object and not a function, so that, like a built-in, it doesn't become a method when it is stored
+    in a class.
+    """
 
     def __init__(self, original: Callable[..., Any], simulated: Callable[..., Any]) -> None:
         self.__wrapped__ = original
@@ -153,7 +157,10 @@ def _touch(node: SimulatedMachine, path: Any, times: Any = None, **options: Any)
 
 
 def _uuid1(machine: SimulatedMachine, node: int | None = None, clock_seq: int | None = None) -> uuid.UUID:
-    """The original would ask libuuid, and keep its last time stamp in a global."""
+    """Return a version 1 UUID made from the simulated node's clock and random numbers.
+
+    The real `uuid.uuid1` would ask libuuid, and keep its last time stamp in a global.
+    """
     stamp = machine.read_clock().wall // 100 + GREGORIAN_TO_UNIX_100NS
     sequence = machine.random.getrandbits(14) if clock_seq is None else clock_seq & 0x3FFF
     times = stamp & 0xFFFF_FFFF, stamp >> 32 & 0xFFFF, stamp >> 48
@@ -175,7 +182,10 @@ class _Mapping(mmap.mmap):
 
 
 def _simulated() -> Iterator[tuple[Any, str, Callable[..., Any]]]:
-    """Yield each module and name to replace, and a function of the node and the original's arguments."""
+    """Yield each standard function to patch, as its module, its name and its replacement.
+
+    The replacement takes the simulated node, and then the original's arguments.
+    """
     for name in ("monotonic", "perf_counter", "process_time", "thread_time"):
         yield time, name, lambda node: node.read_clock().steady / SECOND
         yield time, f"{name}_ns", lambda node: node.read_clock().steady
@@ -223,7 +233,10 @@ PATCHES = Patches(
 
 
 def _audit(event: str, arguments: tuple[Any, ...]) -> None:
-    """Report the files that are opened past the stand-ins, such as by `io.FileIO`."""
+    """An audit hook that tells the simulated node of opened and renamed files, and of SQLite connections.
+
+    It also sees the calls that bypass the patched functions, such as `io.FileIO`.
+    """
     if event == "sqlite3.connect":
         with suspended():
             from .sqlite import connecting

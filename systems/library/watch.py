@@ -24,7 +24,10 @@ _libc: Any = ctypes.CDLL(None) if hasattr(os, "fork") else None
 
 
 class _Inotify:
-    """The event queue of all folders of a thread. One each would be slow: closing it takes milliseconds."""
+    """One inotify instance, shared by all folders that a thread watches.
+
+    An instance for each folder would be slow, since closing one takes milliseconds.
+    """
 
     def __init__(self) -> None:
         descriptor = (

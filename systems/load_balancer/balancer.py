@@ -80,12 +80,12 @@ class Balancer(Node):
         self.timer("unanswered", client, delay=self.settings["retry"])
 
     def when_unanswered(self, client: str) -> None:
-        """Ask the same server again: it knows whether it has carried the request out, and no other does."""
+        """Resend an unanswered request to the same server, since only that one knows if it has run it."""
         if client in self.sent:
             self.forward(client)
 
     def on_result(self, src: str, request: Request, value: Json) -> None:
-        """Pass an answer on."""
+        """Forward a server's result to the client that waits for it."""
         client = request[0]
         if client in self.sent and self.sent[client].request == request:
             del self.sent[client]
@@ -94,7 +94,7 @@ class Balancer(Node):
     # Policies.
 
     def candidates(self) -> list[str]:
-        """Return the healthy servers, or those of them that have the least to do."""
+        """Return the healthy servers, or with the policy `least-loaded` only the least busy of them."""
         healthy = self.healthy()
         if self.settings["policy"] != "least-loaded":
             return healthy
@@ -102,7 +102,7 @@ class Balancer(Node):
         return [server for server in healthy if load[server] == min(load[each] for each in healthy)]
 
     def choose(self, among: list[str]) -> str:
-        """Take one in turn, or a random one by weight."""
+        """Choose a server: the next one with the policy `round-robin`, and otherwise at random by weight."""
         if self.settings["policy"] == "round-robin":
             self.turn += 1
             return among[self.turn % len(among)]

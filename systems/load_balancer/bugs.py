@@ -14,7 +14,10 @@ class RetryAnything(Balancer):
     """
 
     def when_unanswered(self, client: str) -> None:
-        """Try the next server (removes: only the same server may be asked again)."""
+        """Send a request that was not answered in time to another server.
+
+        The correct rule: only the same server may be asked again.
+        """
         if client in self.sent:
             request, key, value, server = self.sent[client]
             others = [each for each in self.healthy() if each != server] or [server]
@@ -30,7 +33,10 @@ class IgnoreHeartbeats(Balancer):
     """
 
     def healthy(self) -> list[str]:
-        """Return all (removes: a silent server gets no new requests)."""
+        """Treat all servers as healthy, even those whose heartbeats have stopped.
+
+        The correct rule: a silent server gets no new requests.
+        """
         return list(self.weights)
 
 
@@ -39,6 +45,9 @@ class ForgottenWeight(Balancer):
     """A server that rejoins gets the smallest weight instead of its own."""
 
     def readmit(self, server: str) -> None:
-        """Take it for a new one (removes: a server that returns has the weight that it had)."""
+        """Take a recovered server back, but reset its weight to 1.
+
+        The correct rule: a server that returns has the weight that it had before.
+        """
         super().readmit(server)
         self.weights[server] = 1

@@ -15,7 +15,10 @@ class LeaseNotRechecked(Worker):
     """A paused worker resumes and keeps using a lock that it has lost."""
 
     def holds_lease(self) -> bool:
-        """Trust the lock (removes: the lease is looked at again after each wait)."""
+        """Always return True, so that a worker goes on using its lock after the lease has expired.
+
+        The correct rule: the lease is checked again after each wait.
+        """
         return True
 
 
@@ -24,7 +27,10 @@ class NoFencing(Resource):
     """The resource accepts a late write from a former holder."""
 
     def is_valid(self, file: str, token: int) -> bool:
-        """Accept any token (removes: a sequencer is compared with the newest one)."""
+        """Accept any fencing token, even an outdated one.
+
+        The correct rule: a token is refused if a higher one has been seen.
+        """
         return True
 
 
@@ -33,7 +39,10 @@ class LockByDeadSession(Worker):
     """A worker keeps using its old session's lock in a new session."""
 
     def end_session(self) -> None:
-        """Stay in the current stage (removes: a lock is lost with its session)."""
+        """Open a new session, but go on working as if the old session's lock were still held.
+
+        The correct rule: a lock is lost with its session.
+        """
         self.started()
 
 
@@ -41,7 +50,10 @@ class LocksOfAnyone(Locks):
     """Locks that any session can release."""
 
     def may_release(self, session: str, lock: str) -> bool:
-        """Check only that the lock is held (removes: only its holder may release it)."""
+        """Let any session release a lock that is held.
+
+        The correct rule: only the holder may release it.
+        """
         return lock in self.holders
 
 
@@ -60,7 +72,10 @@ class LeasesOfFormerMaster(Locks):
     """Leases that keep the expiry times of an earlier master's clock."""
 
     def extend_leases(self, term: int, until: int) -> None:
-        """Keep the old expiry times (removes: a new master restarts all leases)."""
+        """Do nothing, so that the expiry times from the previous master's clock stay in force.
+
+        The correct rule: a new master restarts all leases.
+        """
 
 
 # The processes of one machine have one steady clock.
@@ -79,5 +94,8 @@ class LeaseWithoutMargin(Worker):
     """A worker relies on its whole lease, though its clock may be slower than the master's."""
 
     def local_lease(self) -> int:
-        """Rely on the whole lease (removes: the margin for clock drift)."""
+        """Return the full length of the lease as the time for which a worker relies on it.
+
+        The correct rule: the worker leaves a margin for clock drift.
+        """
         return int(self.settings["lease"] * SECOND)

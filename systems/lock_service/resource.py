@@ -10,7 +10,7 @@ class Resource(Node):
         self.files: dict[str, tuple[int, dict[str, Json]]] = {}
 
     def is_valid(self, file: str, token: int) -> bool:
-        """Return whether no newer sequencer has been seen (2.4)."""
+        """Return whether a fencing token is at least the highest seen for a file (Burrows 2006, 2.4)."""
         return token >= self.files.get(file, (0, {}))[0]
 
     def on_fetch(self, src: str, file: str, token: int) -> None:

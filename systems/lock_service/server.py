@@ -13,7 +13,11 @@ class LockServer(RaftNode):
     serve_any = Node.serve_any  # refuses
 
     def on_ask(self, src: str, session: str, number: int, wish: str, lock: str) -> None:
-        """Replicate a session's request with the current time. Only the master does; all are asked."""
+        """Handle a worker's request about its session or a lock, which is sent to all lock servers.
+
+        Only the Raft leader replicates it, with the current time. Any server denies an `acquire` by a worker
+        that has no access to the lock.
+        """
         if wish == "acquire" and not self.has_access(src, lock):
             self.send(src, "denied", lock=lock, after=None)
         elif self.leadership is not None:

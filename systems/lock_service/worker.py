@@ -37,7 +37,10 @@ class Worker(Node):
         self.timer("keep_alive", delay=self.settings["lease"] / 6)
 
     def ask(self, wish: str, lock: str = "") -> None:
-        """Ask all lock servers. The number is the time of asking, from which a lease counts."""
+        """Send a request, such as "acquire" or "release", to all lock servers.
+
+        The request's number is the time of sending, from which the worker counts its lease.
+        """
         self.number = max(self.number + 1, self.clock.steady)
         servers = self.of_role("server")
         session = self.session
@@ -61,7 +64,10 @@ class Worker(Node):
                 self.go_on("fetch")
 
     def on_denied(self, src: str, lock: str) -> None:
-        """Send a file's clients to another worker: this one never gets its lock (2.3)."""
+        """Handle the refusal of access to a lock by redirecting its waiting clients to another worker.
+
+        This worker will never get that lock (Burrows 2006, 2.3).
+        """
         current = lock == next(iter(self.jobs), None)
         for request in self.jobs.pop(lock, ()):
             self.redirect(request)
@@ -79,7 +85,10 @@ class Worker(Node):
         return int(self.settings["lease"] * SECOND * (1 - bound) / (1 + bound))
 
     def holds_lease(self) -> bool:
-        """Check the lease before each action, since a wait may have taken too long (2.8)."""
+        """Return whether the session's lease is still valid by this worker's clock.
+
+        This is checked before each action, since a wait may have taken too long (Burrows 2006, 2.8).
+        """
         return self.clock.steady < self.lease
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
@@ -96,9 +105,10 @@ class Worker(Node):
         self.go_on("acquire")
 
     def go_on(self, stage: str, **fields: Json) -> None:
-        """Enter a stage for the file that has waited longest. Without a lease, only release.
+        """Send the request for a `stage` (acquire, fetch, store or release) of the longest-waiting file.
 
-        Even acquiring needs a lease: a session not known to be open may expire and reopen without its lock.
+        Without a valid lease, only a release is sent. Even acquiring needs a lease: a session that is not
+        known to be open may expire and reopen without its lock.
         """
         self.stage = stage
         self.fields = fields
@@ -135,7 +145,10 @@ class Worker(Node):
             self.go_on("release")
 
     def finish(self) -> None:
-        """Answer the operations that were stored. Later ones wait for the next turn."""
+        """Answer the clients whose operations are now stored in the file, and go on to the next file.
+
+        Operations that arrived too late stay queued until the file's lock is acquired again.
+        """
         file = next(iter(self.jobs))
         for request, operation in self.jobs.pop(file).items():
             msg_id, answer = self.answers.get(request.client, (None, {}))

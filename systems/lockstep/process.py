@@ -159,7 +159,7 @@ class Process:
             return None
 
     def event_name(self) -> str:
-        """Name the event that it has not answered, such as "the message event (vote from n2)"."""
+        """Describe the event that the program has not answered yet, as "the message event (vote from n2)"."""
         event = self.open_event or {"event": "next"}
         about = {
             "message": lambda: f" ({event['body'].get('type')} from {event['src']})",

@@ -12,7 +12,10 @@ class BothCommit(Coordinator):
     """A task and its backup task both add to the output."""
 
     def file_name(self, number: int, worker: str) -> str:
-        """Give each execution a file of its own (removes: all rename theirs to the same name)."""
+        """Put the worker's name into the output file's name, so that a task run twice counts twice.
+
+        The correct rule: all executions of a task store their output under the same name.
+        """
         return f"part-{number:05}-{worker}"
 
 
@@ -24,7 +27,10 @@ class LostMapOutput(Coordinator):
     """
 
     def lose_output(self, task: Task) -> None:
-        """Only forget where it was (removes: a map task is done again if its output is lost)."""
+        """Forget where a dead worker's map output was, but leave the task marked as completed.
+
+        The correct rule: a map task is done again if its output is lost.
+        """
         task.place = ""
 
 
@@ -37,5 +43,8 @@ class NoAtomicRename(Worker):
     """
 
     def wrote_create(self, job: str, number: int) -> None:
-        """Write to the final file at once (removes: output is renamed when it is complete)."""
+        """Write a reduce task's output directly to its final file.
+
+        The correct rule: the output goes to a temporary file, which is renamed when it is complete.
+        """
         self.temporary[job, number] = self.output[job, number] = []

@@ -69,7 +69,7 @@ class Coordinator(Node):
             )
 
     def end_step(self) -> None:
-        """Assign what is idle: reduce tasks need the output of all map tasks."""
+        """Assign each task that is ready but not running. Reduce tasks wait for all map tasks."""
         for name, job in self.jobs.items():
             for task in self.due(job):
                 if not task.running:
@@ -91,7 +91,7 @@ class Coordinator(Node):
             self.tell(worker, name, task)
 
     def tell(self, worker: str, name: str, task: Task) -> None:
-        """Send a task with what it works on: lines, or the places of the intermediate files."""
+        """Send a worker a task: a map task with its input lines, or a reduce task with where its input is."""
         job = self.jobs[name]
         what: dict[str, Json] = {"job": name, "number": task.number, "program": job.program}
         if task.kind == "map":
@@ -108,7 +108,7 @@ class Coordinator(Node):
             task.place = src
 
     def on_reduced(self, src: str, job: str, number: int, output: list[Json]) -> None:
-        """Take a part of the output. The job is done when each reduce task is completed."""
+        """Store the output of a reduce task, and answer the client once all of them are completed."""
         if job not in self.jobs:
             return
         found = self.jobs[job]
@@ -121,13 +121,16 @@ class Coordinator(Node):
             self.answer(found.request, value=records)
 
     def file_name(self, number: int, worker: str) -> str:
-        """Name the file of a reduce task's output. All executions rename theirs to the same (section 3.3)."""
+        """Return the name of a reduce task's output file (section 3.3).
+
+        It doesn't depend on the worker, so a task that is executed twice still has one output.
+        """
         return f"part-{number:05}"
 
     # Failures and stragglers.
 
     def when_ping(self) -> None:
-        """Ping every worker, and see to the tasks of those that don't answer (section 3.3)."""
+        """Ping every worker, and free the tasks of silent ones to be assigned again (section 3.3)."""
         self.send(self.of_role("worker"), "ping")
         alive = self.workers.alive(self.now)
         for name, job in self.jobs.items():

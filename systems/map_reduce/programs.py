@@ -32,7 +32,7 @@ def by_hash(key: str, parts: int) -> int:
 
 
 def by_range(key: str, parts: int) -> int:
-    """Give each part a range of first letters, so that all parts in turn are sorted (section 5.3)."""
+    """Return the reduce task for a key by its first letter, so that the joined outputs are sorted (5.3)."""
     place = (ord(key[:1] or "a") - ord("a")) * parts // 26
     return max(0, min(place, parts - 1))
 
@@ -53,7 +53,7 @@ def itself(line: str) -> Iterator[tuple[str, Json]]:
 
 
 def copies(line: str, times: list[Json]) -> Iterator[Json]:
-    """Return a line once for each occurrence."""
+    """The reduce function of a sort: yield a line once for each time that it occurred."""
     return (line for _ in times)
 
 
@@ -65,7 +65,7 @@ def row(line: str) -> Iterator[tuple[str, Json]]:
 
 
 def matches(key: str, rows: list[Json]) -> Iterator[Json]:
-    """Return each row of the one table with each of the other."""
+    """The reduce function of a join: pair each "left" row of a key with each "right" row."""
     right = [value for table, value in rows if table == "right"]
     return ([key, value, other] for table, value in rows if table == "left" for other in right)
 

@@ -78,7 +78,7 @@ class Worker(Node):
         self.reduce_what_was_read(job, number)
 
     def on_pairs(self, src: str, job: str, number: int, part: int, pairs: list[Json]) -> None:
-        """Take a part of an intermediate file."""
+        """Store the pairs that a reduce task has fetched from one map task, and reduce once all are there."""
         if (job, part) in self.reading:
             self.reading[job, part].read[number] = pairs
             self.reduce_what_was_read(job, part)

@@ -23,7 +23,10 @@ class ApplyPastGap(Server):
     """A server that missed a command applies the next one."""
 
     def next_to_do(self) -> int | None:
-        """Apply the next known slot (removes: nothing is applied past a gap)."""
+        """Return the next slot whose command is known, even if earlier slots are still missing.
+
+        The correct rule: nothing is applied past a gap in the log.
+        """
         return min((slot for slot in self.chosen if slot > self.done), default=None)
 
 
@@ -35,7 +38,10 @@ class BlankSlate(Server):
     """
 
     def take_over(self, accepted: list[tuple[int, Ballot, Json]]) -> None:
-        """Ignore what others accepted (removes: what may have been chosen is proposed again)."""
+        """Begin to lead as if the acceptors had reported no accepted commands.
+
+        The correct rule: a new leader proposes again whatever may have been chosen.
+        """
         super().take_over([])
 
 
@@ -45,7 +51,10 @@ class GapLeftOpen(Server):
     """A new leader leaves gaps in the log, so later commands are never applied."""
 
     def propose(self, command: Json) -> None:
-        """Pass over a slot without a command (removes: gaps are filled with commands that do nothing)."""
+        """Skip a slot that has no command, instead of proposing a no-op for it.
+
+        The correct rule: a new leader fills the gaps in the log with no-ops.
+        """
         if command is None:
             self.next_slot += 1
         else:
@@ -65,7 +74,10 @@ class NoDedupe(Server):
     """A request that was sent twice is applied twice."""
 
     def was_done(self, client: str, msg_id: int) -> bool:
-        """Recognise nothing (removes: each request is carried out once)."""
+        """Always return False, so that a client's retry is applied a second time.
+
+        The correct rule: each request is carried out once.
+        """
         return False
 
 
@@ -74,7 +86,10 @@ class DeafLeaderStays(Server):
     """A leader that hears nobody goes on sending heartbeats, so that no other is elected."""
 
     def hears_a_majority(self) -> bool:
-        """Assume so (removes: a leader steps down unless a majority answers)."""
+        """Always return True, so that a leader stays in office even if nobody answers it.
+
+        The correct rule: a leader steps down unless a majority answers.
+        """
         return True
 
 
@@ -90,5 +105,8 @@ class CompactionEndsTransfer(Server):
     """Each new snapshot ends the transfer of the last, so a follower never gets a whole one."""
 
     def is_running(self, upload: Upload) -> bool:
-        """Drop it (removes: a transfer stays with its snapshot)."""
+        """Always return False, so that each new snapshot cancels the transfer of the previous one.
+
+        The correct rule: a transfer goes on with the snapshot that it began with.
+        """
         return False

@@ -68,7 +68,7 @@ class Learner(Node):
         return type(threshold) is not int or slot <= self.done + threshold + MAX_SLOTS_AHEAD
 
     def end_step(self) -> None:
-        """Go on with the commands that arrived while this server was far behind."""
+        """Log and apply the chosen commands that were buffered in memory, once the gap before them closes."""
         while self.done + 1 in self.far_ahead:
             slot = self.done + 1
             self.learn(slot, self.far_ahead.pop(slot))
@@ -120,7 +120,7 @@ class Learner(Node):
             self.send(src, "missed", first=self.done + 1)
 
     def on_missed(self, src: str, first: int) -> None:
-        """Tell a server what was chosen."""
+        """Send a server that is behind a batch of the chosen commands, from the slot `first` on."""
         end = min(first + MAX_CATCH_UP_COMMANDS, self.done + 1)
         commands = [self.chosen[slot] for slot in range(first, end)]
         self.send(src, "chosen", after=None, first=first, commands=first_batch(commands))

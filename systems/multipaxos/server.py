@@ -68,7 +68,10 @@ class Server(Snapshots):
         self.timer("no_leader", delay=self.settings["patience"] * self.random.uniform(1, 2))
 
     def before_message(self, src: str, body: Body) -> None:
-        """Follow the highest ballot, since a lower one can't get anything chosen."""
+        """Adopt a higher ballot in any message, and stop leading, since a lower one can't succeed.
+
+        That, or a message from the current leader, also restarts the election timer.
+        """
         ballot = body.get("ballot", [])
         is_from_current_leader = ballot == self.highest and src == ballot[1] and src != self.name
         if ballot > self.highest:
@@ -93,7 +96,10 @@ class Server(Snapshots):
             self.timer("request_prevotes", delay=self.settings["retry"])
 
     def on_request_prevote(self, src: str, first: int) -> None:
-        """Grant a pre-vote if no leader is heard (thesis 9.6). A server that is far behind learns first."""
+        """Grant a pre-vote if this server hears no leader (thesis 9.6).
+
+        A requester that is far behind is sent the commands that it has missed instead.
+        """
         if self.is_far_behind(first):
             self.on_missed(src, first)
         elif not self.hears_a_leader():
@@ -112,7 +118,7 @@ class Server(Snapshots):
         return first <= max(self.compacted, self.done - MAX_SLOTS_AHEAD)
 
     def on_prevote(self, src: str, highest: list[Json]) -> None:
-        """Begin phase 1 with the pre-votes of a majority, above all their ballots (thesis 9.6)."""
+        """Count a pre-vote. With a majority, begin phase 1 with a ballot above all of theirs (thesis 9.6)."""
         if self.prevotes is None:
             return
         if highest > self.highest:
@@ -131,18 +137,18 @@ class Server(Snapshots):
         self.await_leader()
 
     def wrote_tried(self, ballot: list[Json]) -> None:
-        """Use no ballot twice (2.5)."""
+        """Apply the log record of a ballot that this server has used, so that it never reuses it (2.5)."""
         self.highest = ballot
 
     def on_prepare(self, src: str, ballot: list[Json], first: int) -> None:
-        """Promise nothing to a server that has fallen far behind since its pre-vote."""
+        """Answer a prepare request, unless its sender is far behind. Then send it what it has missed."""
         if self.is_far_behind(first):
             self.on_missed(src, first)
         else:
             super().on_prepare(src, ballot, first)
 
     def on_promise(self, src: str, ballot: list[Json], accepted: list[Json]) -> None:
-        """Lead with the promises of a majority."""
+        """Count a promise for the current ballot, and become the leader once a majority has promised."""
         if self.promises is None or ballot != self.highest:
             return
         self.promises[src] = accepted
@@ -178,13 +184,19 @@ class Server(Snapshots):
             self.timer("beat", delay=self.settings["heartbeat"])
 
     def hears_a_majority(self) -> bool:
-        """Lead only while a majority answers, since heartbeats keep the others from electing (thesis 6.2)."""
+        """Return whether a majority has answered this leader within the longest election timeout.
+
+        If not it must step down, since its heartbeats keep the others from electing another (thesis 6.2).
+        """
         since = self.now - 2 * self.settings["patience"]  # the longest election timeout
         followers = [peer for peer, time in self.follower_heard_at.items() if time >= since]
         return is_majority([self.name, *followers], self.servers)
 
     def on_heartbeat(self, src: str, ballot: list[Json], done: int) -> None:
-        """Answer the leader, and keep up with it. One that was outbid learns so from the answer."""
+        """Answer a leader's heartbeat, and ask for any chosen commands that this server has missed.
+
+        The answer has the highest known ballot, from which a deposed leader learns that it was replaced.
+        """
         if ballot == self.highest:
             self.leader_heard_at = self.now
         self.send(src, "following", after=None, ballot=self.highest)
@@ -225,7 +237,10 @@ class Server(Snapshots):
             self.timer("ask", slot, delay=self.settings["retry"])
 
     def on_accept(self, src: str, ballot: list[Json], slot: int, command: Json) -> None:
-        """Accept nothing while far behind. The leader asks again, and a heartbeat makes this one catch up."""
+        """Handle an accept request, but ignore it if its slot is far ahead of what this server has applied.
+
+        The leader will ask again, and its next heartbeat makes this server catch up.
+        """
         if ballot < self.promised or self.fits_in_log(slot):
             super().on_accept(src, ballot, slot, command)
 
@@ -246,7 +261,7 @@ class Server(Snapshots):
 
     @classmethod
     def has_fitting_compaction(cls) -> bool:
-        """Require snapshots too: a subclass may have a machine that only applies commands."""
+        """Return whether this class can compact its log. Its state machine needs a `snapshot` for that."""
         return super().has_fitting_compaction() and hasattr(cls.machine, "snapshot")
 
     def compact_state(self) -> list[tuple[str, dict[str, Json]]] | None:
@@ -262,9 +277,10 @@ class Server(Snapshots):
         ]
 
     def open_slots(self) -> list[dict[str, Json]]:
-        """Return the records for the slots after the snapshot.
+        """Return log records with the accepted and chosen commands that the snapshot doesn't cover.
 
-        A few slots share one record. A backlog gets one for each entry, so that it counts as log, not state.
+        A few slots share one record. If there are many, each gets its own, so that the check of the log's
+        length counts them as log entries and not as state.
         """
         accepted = [(slot, *proposal) for slot, proposal in self.accepted.items()]
         chosen = list(self.chosen.items())

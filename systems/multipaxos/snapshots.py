@@ -65,7 +65,10 @@ class Snapshots(Acceptor, Learner):
         self.downloads: dict[str, Download] = {}  # by sender
 
     def take_snapshot(self) -> dict[str, Json]:
-        """Return the state after the applied slots, and forget those. Retries need the answers too."""
+        """Return a snapshot of the state after the applied slots, and discard those slots.
+
+        It includes each client's last answer, so that retries are still recognised.
+        """
         snapshot = {"slot": self.done, "state": self.state.snapshot(), "answers": self.answers}
         self.replace_slots(snapshot)
         self.uploads = {peer: upload for peer, upload in self.uploads.items() if self.is_running(upload)}
@@ -85,7 +88,7 @@ class Snapshots(Acceptor, Learner):
         self.downloads = {peer: download for peer, download in self.downloads.items() if download.slot > last}
 
     def wrote_snapshot(self, snapshot: dict[str, Json]) -> None:
-        """Go on from a snapshot, with the chosen commands that follow it."""
+        """Restore the state from a snapshot, and then apply the chosen commands that follow it."""
         self.replace_slots(snapshot)
         self.done = snapshot["slot"]
         self.state.restore(snapshot["state"])

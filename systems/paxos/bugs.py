@@ -23,7 +23,10 @@ class CountStalePromise(Proposer):
     """A promise for an earlier ballot is counted for the current one."""
 
     def is_for(self, ballot: list[Json], current: list[Json] | None) -> bool:
-        """Count any promise (removes: a promise is for one ballot)."""
+        """Count any promise for the current ballot, even one that was given for an earlier ballot.
+
+        The correct rule: a promise counts only for its own ballot.
+        """
         return current is not None
 
 
@@ -32,7 +35,10 @@ class ReuseBallot(Proposer):
     """A proposer reuses a ballot after a restart."""
 
     def new_ballot(self, key: str) -> list[Json]:
-        """Write nothing down (removes: a ballot is on disk before it is used)."""
+        """Return the next ballot without writing it to disk, so that a restart can reuse it.
+
+        The correct rule: a ballot is on disk before it is used.
+        """
         ballot = [self.rounds.get(key, 0) + 1, self.name]
         self.wrote_tried(key, ballot)
         return ballot
@@ -43,7 +49,10 @@ class ForgetPromise(Acceptor):
     """An acceptor loses its promises and accepted values in a crash."""
 
     def surviving(self, started: Started) -> Sequence[Json]:
-        """Start empty (removes: an acceptor's state survives a crash)."""
+        """Replay no records at a restart, so that the acceptor forgets all that it has promised.
+
+        The correct rule: an acceptor's state survives a crash.
+        """
         return []
 
 
@@ -52,7 +61,10 @@ class OwnValue(Proposer):
     """A proposer proposes its own value although another was already accepted."""
 
     def value_to_propose(self, own: Json, accepted: list[list[Json]]) -> Json:
-        """Ignore what was accepted (removes: the value of the highest ballot is taken over)."""
+        """Always propose the client's value, whatever the acceptors have already accepted.
+
+        The correct rule: the accepted value with the highest ballot is proposed.
+        """
         return own
 
 
@@ -68,5 +80,8 @@ class HighestValue(Proposer):
     """A proposer adopts the highest value instead of the value of the highest ballot."""
 
     def value_to_propose(self, own: Json, accepted: list[list[Json]]) -> Json:
-        """Compare values (removes: the highest ballot counts)."""
+        """Propose the greatest of the accepted values, whatever its ballot.
+
+        The correct rule: the accepted value with the highest ballot is proposed.
+        """
         return max([value for _, value in accepted if value is not None], default=own)

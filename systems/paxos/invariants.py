@@ -54,7 +54,7 @@ class Choice(NamedTuple):
 
 
 def told(ballot: Ballot) -> str:
-    """Return a ballot for an explanation, as the messages have it."""
+    """Format a ballot for the explanation of a violation, in the JSON form that the messages use."""
     return f"ballot {encode(list(ballot))}" if ballot else "no ballot"
 
 
@@ -281,7 +281,10 @@ class SafeProposal(Ballots):
         )
 
     def rival_ballot(self, instance: Json, disk: Any) -> Ballot | None:
-        """Return a ballot that can still be chosen, although a higher one has another value."""
+        """Return a ballot whose value can still be chosen, though a higher ballot proposed another value.
+
+        That would break safety. Returns None if there is no such ballot.
+        """
         proposals = self.proposals[instance]
         for lower, value in proposals.items():
             if any(higher > lower and other != value for higher, other in proposals.items()):

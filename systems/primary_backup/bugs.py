@@ -17,7 +17,10 @@ class IgnoreSuccessor(Server):
     """
 
     def on_view(self, src: str, number: int, active: bool, primary: str, backup: str) -> None:
-        """Follow only views that keep this server primary (removes: a newer view binds all servers)."""
+        """As primary, ignore a view that names another primary, and answer the waiting clients.
+
+        The correct rule: all servers follow a newer view.
+        """
         if self.view.primary == self.name != primary:
             self.release(self.place)
         else:
@@ -34,7 +37,10 @@ class PromoteOnTimeout(Server):
             self.heartbeats.hear(src, self.now)
 
     def ask_backup(self) -> None:
-        """Serve alone after a timeout (removes: the view service alone says who is primary)."""
+        """Let a backup make itself the primary, and serve alone, once the primary is silent.
+
+        The correct rule: only the view service decides which server is the primary.
+        """
         silent = self.heartbeats.heard and self.view.primary not in self.heartbeats.alive(self.now)
         if self.view.backup == self.name and silent:
             self.view = self.view._replace(primary=self.name)
@@ -49,7 +55,10 @@ class AckBeforeBackup(Server):
     """An operation is answered before the backup has it."""
 
     def wrote_operation(self, request: Request, operation: dict[str, Json]) -> None:
-        """Hold no answer back (removes: what is answered is on two disks)."""
+        """Apply an operation and answer it without waiting for the backup.
+
+        The correct rule: an operation is answered only when it is on both servers' disks.
+        """
         super().wrote_operation(request, operation)
         self.release(self.place)
 
@@ -59,7 +68,10 @@ class ReadBackup(Server):
     """The backup answers reads by itself."""
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
-        """Read locally (removes: the primary serves, and its backup confirms each read)."""
+        """Let the backup answer reads from its own copy of the data.
+
+        The correct rule: only the primary serves, and its backup confirms each read.
+        """
         if self.view.backup == self.name and self.machine.is_read(operation):
             self.reply(request, self.machine.apply(operation))
         else:
@@ -76,5 +88,8 @@ class PromoteAnyone(ViewService):
     """A backup is promoted before it has caught up."""
 
     def able(self, alive: list[str]) -> list[str]:
-        """Allow any server (removes: a view counts once its backup has all that the primary has)."""
+        """Allow any live server to become the primary, even one that lacks data.
+
+        The correct rule: only a server that has every answered operation may become the primary.
+        """
         return alive

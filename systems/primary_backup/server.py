@@ -60,11 +60,11 @@ class Server(Node):
     # The primary.
 
     def may_answer(self) -> bool:
-        """Only the primary of an active view serves."""
+        """Return whether this server may answer clients: it is the primary, and its backup has all data."""
         return self.view.active and self.view.primary == self.name
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:
-        """Write an operation down, and have the backup do so."""
+        """As primary, log a client's operation and send it to the backup. Otherwise redirect the client."""
         if self.may_answer():
             self.persist("operation", request=request, operation=operation)
             self.ask_backup()
@@ -72,7 +72,11 @@ class Server(Node):
             self.redirect(request, self.view.primary)
 
     def wrote_operation(self, request: Request, operation: dict[str, Json]) -> None:
-        """Apply an operation. The primary holds the answer back, the backup keeps it for later."""
+        """Apply a logged operation.
+
+        The primary holds the answer back until the backup has the operation. The backup only caches the
+        answer, for a client that retries there later.
+        """
         self.place += 1
         answer = self.machine.apply(operation)
         self.answers[request[0]] = [request, answer]
@@ -83,7 +87,7 @@ class Server(Node):
             self.reply(request, answer)
 
     def ask_backup(self) -> None:
-        """Send the backup what it may lack. In a new view that is everything."""
+        """As primary, send the backup the unacknowledged operations, or in a new view the whole state."""
         if self.view.primary != self.name:
             return
         if self.view.active:
@@ -105,7 +109,7 @@ class Server(Node):
                 self.ping()
 
     def release(self, place: int) -> None:
-        """Give the answers to all operations up to a place."""
+        """Send the answers that were held back, for all operations up to the sequence number `place`."""
         for client, at in list(self.held.items()):
             if at <= place:
                 del self.held[client]
@@ -123,7 +127,7 @@ class Server(Node):
         self.on_copy(src, number, [])
 
     def wrote_state(self, number: int, place: int, values: Json, answers: list[Json]) -> None:
-        """Go on from the primary's state."""
+        """Replace this server's data and cached answers by those that the primary has sent."""
         self.copied_in = number
         self.place = place
         self.machine.restore(values)
@@ -132,7 +136,7 @@ class Server(Node):
             self.reply(request, answer)
 
     def state(self) -> dict[str, Json]:
-        """Return all that a backup has to know."""
+        """Return the state to copy to a new backup: the sequence number, the data and the cached answers."""
         answers = list(self.answers.values())
         return {"place": self.place, "values": self.machine.snapshot(), "answers": answers}
 

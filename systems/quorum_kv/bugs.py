@@ -16,7 +16,10 @@ class NoWriteBack(Replica):
     """
 
     def write_back(self, request: Request, key: str, version: list[Json], value: Json) -> None:
-        """Answer at once (removes: a majority has what a read returns)."""
+        """Answer a read at once, without first storing its value at a majority.
+
+        The correct rule: a read returns only a value that a majority has.
+        """
         self.answer(request, value=value)
 
 
@@ -25,7 +28,10 @@ class SmallQuorum(Replica):
     """A quorum is smaller than a majority."""
 
     def enough(self, asked: Round) -> bool:
-        """Take less than a majority (removes: any two quorums share a replica)."""
+        """Accept the answers of half of the replicas, rounded down, as a quorum.
+
+        The correct rule: any two quorums share a replica.
+        """
         return len(asked.answers) >= len(self.members) // 2
 
 
@@ -37,5 +43,8 @@ class WallClockWins(Replica):
     """
 
     def next_version(self, highest: list[Json], name: str) -> list[Json]:
-        """Look at the clock (removes: a write's version is above all that a majority knows)."""
+        """Use the replica's wall-clock time as the version of a write.
+
+        The correct rule: a write's version is above all versions that a majority has reported.
+        """
         return [self.clock.wall, name]

@@ -39,18 +39,21 @@ class Replica(Node):
     # Round 1: what is the newest value?
 
     def serve_read(self, request: Request, key: str) -> None:
-        """Find the newest value."""
+        """Begin a read by asking all replicas for their newest value of the key."""
         self.ask_all("query", request, None, key=key)
 
     def serve_write(self, request: Request, key: str, value: Json) -> None:
-        """Find the newest version, to make a higher one."""
+        """Begin a write by asking all replicas for the key's newest version, so as to choose a higher one."""
         self.ask_all("query", request, value, key=key)
 
     def on_query(self, src: str, name: str, key: str) -> None:
         self.send(src, "found", name=name, newest=self.stored.get(key, [[0, ""], None]))
 
     def on_found(self, src: str, name: str, newest: list[Json]) -> None:
-        """With the answers of a majority, go on to the second round."""
+        """Collect a replica's newest value. Once a majority has answered, begin to store a value.
+
+        A write stores its own value under a higher version, and a read stores the newest value that it found.
+        """
         done = self.answered(src, name, newest)
         if done:
             version, value = max(done.answers.values())
@@ -74,7 +77,7 @@ class Replica(Node):
         self.ask_all("store", request, None, key=key, version=version, value=value)
 
     def on_store(self, src: str, name: str, key: str, version: list[Json], value: Json) -> None:
-        """Keep the newer value; either way, what is stored now is at least as new."""
+        """Store a value if its version is higher than the stored one, and acknowledge it in any case."""
         if version > self.stored.get(key, [[0, ""]])[0]:
             self.persist("stored", key=key, version=version, value=value)
         self.send(src, "stored", name=name)
@@ -92,7 +95,7 @@ class Replica(Node):
     # Rounds ("communicate" in the paper).
 
     def ask_all(self, question: str, request: Request, value: Json, /, **fields: Json) -> None:
-        """Begin a round."""
+        """Send a "query" or a "store" to all replicas for a client's request, until enough have answered."""
         name = self.new_id()
         self.rounds[name] = Round(request, value, question, fields, {})
         self.when_ask(name, self.settings["retry"])
@@ -106,7 +109,7 @@ class Replica(Node):
             self.timer("ask", name, min(2 * pause, MAX_PAUSE_SECONDS), delay=pause)
 
     def answered(self, src: str, name: str, answer: Json) -> Round | None:
-        """Take an answer, and return the round if that ends it."""
+        """Record a replica's answer to a broadcast. Return its `Round` if a quorum has now answered."""
         if name in self.rounds:
             self.rounds[name].answers[src] = answer
             if self.enough(self.rounds[name]):
@@ -114,5 +117,8 @@ class Replica(Node):
         return None
 
     def enough(self, asked: Round) -> bool:
-        """Two majorities share a replica, so each round hears of every one before it."""
+        """Return whether a majority has answered a broadcast.
+
+        Any two majorities share a replica, so an operation sees every one that completed before it.
+        """
         return is_majority(asked.answers, self.members)

@@ -78,7 +78,10 @@ class Compaction(Quorums):
         return [progress for progress in behind if progress.heard >= heard_since]
 
     def is_compaction_overdue(self) -> bool:
-        """Return whether the log has over twice its usual length. A distant follower may never catch up."""
+        """Return whether the log is over twice its usual length, so that compaction can't wait any longer.
+
+        It otherwise waits for a follower to catch up, which a distant one may never do.
+        """
         return self.applied_since_snapshot() >= 2 * self.limits.snapshot_after + log_length.LEAST_STEP
 
     def trailing_entries(self) -> int:

@@ -106,7 +106,7 @@ class Election(Replication):
         self.note("pre-voted", term=term, for_=candidate, after=after)
 
     def on_prevote(self, voter: str, term: int, for_: int, granted: bool) -> None:
-        """Count the answer about the next term, once (thesis 9.6)."""
+        """Record a server's answer to this server's request for pre-votes for the next term (thesis 9.6)."""
         if self.prevotes is not None and for_ == self.term + 1:
             self.prevotes[voter] = granted
             self.count_prevotes()

@@ -57,7 +57,10 @@ class Follower(Compaction):
         self.commit(self.follower_commit(commit, match))
 
     def takes_from(self, leader: str, term: int) -> bool:
-        """Follow the sender as the current term's leader, or refuse one of an older term (5.1)."""
+        """Return whether to accept a leader's message, and if so recognise that server as the leader.
+
+        A leader of an older term is told that it is outdated (5.1).
+        """
         if self.is_stale(term):
             self.send(leader, "outdated", term=self.term, after=self.hard_state())
             return False
@@ -89,7 +92,10 @@ class Follower(Compaction):
         return after
 
     def acknowledgement_waits_for(self, match: int) -> int | None:
-        """Acknowledge entries only when they and the term are durable (5.3; figure 2)."""
+        """Return the disk record that must be synced before entries up to `match` may be acknowledged.
+
+        It covers both the entries and the term. None means that all is durable already (5.3; figure 2).
+        """
         self.hard_state()  # writes the term, if it has changed
         return self.durability.covering(match)
 
@@ -214,14 +220,17 @@ class Follower(Compaction):
             )
 
     def holds_snapshot(self, index: int, term: int) -> bool:
-        """Keep a log that holds the snapshot's last entry, with all that follows it (7, figure 13).
+        """Return whether this server already has all that a snapshot covers, and so keeps its log.
 
-        A committed prefix holds any snapshot that ends in it, so an old snapshot is ignored.
+        It does if it has committed up to `index`, or has the snapshot's last entry (section 7, figure 13).
         """
         return index <= self.commit_index or self.log.holds(index, term)
 
     def part_of(self, leader: str, index: int) -> Incoming:
-        """Return the received part of this snapshot, discarding any other's (7, figure 13)."""
+        """Return what has arrived so far of a leader's snapshot, which is nothing if it is a new one.
+
+        The chunks of any other snapshot are not used (section 7, figure 13).
+        """
         incoming = self.incoming
         if incoming is None or (incoming.leader, incoming.term, incoming.index) != (leader, self.term, index):
             return Incoming(leader, self.term, index)

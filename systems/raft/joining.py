@@ -82,7 +82,10 @@ class Joining(Election):
         self.nonce = 0  # of this start, unless the disk is the original one
 
     def begin_joining(self) -> None:
-        """Stay out of elections, even after a restart, if the disk is empty and may be a new one."""
+        """Record that this server may not take part in elections yet, if it starts with an empty disk.
+
+        The disk may have replaced a lost one. The record makes the restriction outlast a restart.
+        """
         has_records = self.term or self.log.last_index or self.has_joined or self.admission
         may_be_replacement = not has_records and not self.has_original_disk
         if self.peers and may_be_replacement:
@@ -95,7 +98,10 @@ class Joining(Election):
         self.timer("ask_peers", delay=0)
 
     def join(self) -> None:
-        """Take part in elections from now on. Whatever waits for the term also waits for this record."""
+        """Record that this server, which started with an empty disk, takes part in elections from now on.
+
+        Messages that wait for the term to be durable also wait for this record.
+        """
         self.durability.term = self.persist("joined")
 
     def wrote_joined(self) -> None:
@@ -103,7 +109,10 @@ class Joining(Election):
         self.has_joined = True
 
     def replace_log(self, records: Iterable[tuple[str, Mapping[str, Json]]]) -> int:
-        """Go on joining after a snapshot, which may be older than this server's removal."""
+        """Replace the log by a snapshot's records, and keep the mark that this server may not vote yet.
+
+        The snapshot may be older than this server's removal from the cluster, so it doesn't end that wait.
+        """
         return super().replace_log([*records, ("joining", {})] if self.admission else records)
 
     def abstains(self) -> bool:
@@ -112,7 +121,10 @@ class Joining(Election):
     # A new cluster.
 
     def when_ask_peers(self) -> None:
-        """Ask whether the cluster is new, until a leader shows that it is not."""
+        """Ask the other servers whether their logs are empty too, which would mean that the cluster is new.
+
+        This is repeated until this server has joined, or has got an entry from a leader.
+        """
         if self.admission and not self.log.last_index:
             self.send(self.peers, "is_log_empty", nonce=self.nonce, poll=self.admission.poll, after=None)
             self.timer("ask_peers", delay=self.limits.heartbeat / SECOND)
@@ -122,7 +134,10 @@ class Joining(Election):
             self.send(peer, "log_is_empty", nonce=nonce, poll=poll, own_nonce=self.nonce, after=None)
 
     def on_log_is_empty(self, peer: str, nonce: int, poll: int, own_nonce: int) -> None:
-        """Count an answer. A majority won't do, since the members may be a minority."""
+        """Record that a peer's log is empty, and end the current poll once all peers have said so.
+
+        A majority would not be enough, since the cluster's current members may be a minority of the servers.
+        """
         admission = self.admission
         if admission is None or (nonce, poll) != (admission.nonce, admission.poll):
             return
@@ -131,7 +146,11 @@ class Joining(Election):
             self.end_poll(admission)
 
     def end_poll(self, admission: Admission) -> None:
-        """Join if no server had an entry between the last two polls. Otherwise begin another."""
+        """Evaluate a poll in which all peers said that their logs are empty.
+
+        If the previous poll had the same answers, with no restart in between, the cluster is new, and this
+        server may vote. Otherwise another poll begins.
+        """
         if admission.empty_peers == admission.empty_before:
             self.join()
             return
@@ -143,7 +162,11 @@ class Joining(Election):
     # A cluster that has a leader: the emptied server's side.
 
     def takes_from(self, leader: str, term: int) -> bool:
-        """Until this server is admitted, answer a leader only with a request for that (rule 1)."""
+        """Return whether to accept a leader's message.
+
+        A server that started with an empty disk accepts none until a leader has admitted it. It answers with
+        a request for admission instead (rule 1 in this module's docstring).
+        """
         if self.admission is None or self.is_stale(term) or self.is_admitted(self.admission):
             return super().takes_from(leader, term)
         self.send(leader, "request_admission", term=term, nonce=self.admission.nonce, after=None)
@@ -153,26 +176,40 @@ class Joining(Election):
         return admission.needed_index is not None
 
     def on_admit(self, leader: str, term: int, nonce: int, commit: int) -> None:
-        """Follow leaders from now on. `before_message` has adopted this one's term, if that is newer."""
+        """Handle a leader's permission for this server, which started with an empty disk, to follow leaders.
+
+        The server may vote once its log reaches `commit`. `before_message` has already adopted a newer term.
+        """
         if self.admission is None or self.admission.nonce != nonce:
             return
         if not self.is_admitted(self.admission):
             self.admission.needed_index = commit
 
     def consent(self, leader: str, kind: str, round_number: int, match: int) -> int | None:
-        """Join before the acknowledgement, whether that is of entries, a heartbeat or a snapshot (rule 3)."""
+        """Acknowledge entries, a heartbeat or a snapshot, after first becoming a voter if that is due.
+
+        A server that started with an empty disk must be able to vote before the leader can add it to the
+        cluster (rule 3 in this module's docstring).
+        """
         if self.admission is not None and self.may_join(self.admission, match):
             self.join()
         return super().consent(leader, kind, round_number, match)
 
     def may_join(self, admission: Admission, match: int) -> bool:
-        """Join once the log matches a leader's up to what was committed at the admission (rule 2)."""
+        """Return whether a server that started with an empty disk has caught up enough to vote.
+
+        Its log must match the leader's up to the index that was committed when it was admitted (rule 2).
+        """
         return admission.needed_index is not None and match >= admission.needed_index
 
     # The leader's side.
 
     def on_request_admission(self, server: str, term: int, nonce: int) -> None:
-        """Admit a server once a later round is confirmed (rule 1). It asks again at each heartbeat."""
+        """As leader, handle the request of a server with an empty disk to be allowed to follow.
+
+        It is admitted once a majority has answered a heartbeat that was sent after its first request (rule
+        1). The server asks again at each heartbeat.
+        """
         leadership = self.leadership
         if leadership is None or term != self.term or server not in leadership.followers:
             return
@@ -183,12 +220,19 @@ class Joining(Election):
             self.admit(leadership, server, nonce)
 
     def may_admit(self, leadership: Leadership, application: Application) -> bool:
-        """Require what a read requires (thesis 6.4), so that the commit index covers the server's removal."""
+        """Return whether the leader may now let a server with an empty disk follow it.
+
+        As for a read (thesis 6.4), it must have committed an entry of its own term, and a majority must have
+        confirmed it since the request. Its commit index then covers that server's removal.
+        """
         knows_all_commits = self.commit_index >= leadership.start
         return knows_all_commits and self.confirmed_round(leadership) >= application.round
 
     def forget_progress(self, leadership: Leadership, server: str, application: Application) -> None:
-        """Begin anew with a server, since its earlier answers may be from the machine that it replaced."""
+        """Reset what the leader knows of a follower's log, because that follower now has an empty disk.
+
+        Its earlier answers may have come from the machine that it has replaced.
+        """
         leadership.followers[server] = Progress(
             next=self.log.last_index + 1,
             heard=leadership.followers[server].heard,
@@ -198,7 +242,10 @@ class Joining(Election):
         self.follow_members(leadership)
 
     def admit(self, leadership: Leadership, server: str, nonce: int) -> None:
-        """Tell a server up to where it needs the log, and don't add it before it has that much (rule 3)."""
+        """Allow a server with an empty disk to follow, and tell it the commit index that it has to reach.
+
+        If it is being added to the cluster, that waits until it has reached this index (rule 3).
+        """
         if leadership.newcomer is not None and leadership.newcomer.server == server:
             leadership.newcomer = leadership.newcomer._replace(
                 target=max(leadership.newcomer.target, self.commit_index)

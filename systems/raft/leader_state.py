@@ -78,7 +78,7 @@ class Progress:
 
     @property
     def needs_entries_after(self) -> int:
-        """The index above which it will have to be sent entries."""
+        """The log index after which this follower still needs entries, once any snapshot has arrived."""
         return self.match if self.transfer is None else self.transfer.snapshot.index
 
     def begin_transfer(self, snapshot: Snapshot) -> Transfer:
@@ -87,7 +87,10 @@ class Progress:
         return self.transfer
 
     def update_state(self, commit_index: int) -> None:
-        """Go on to the next state if `match` has risen far enough."""
+        """Update the follower's `state` after it has acknowledged more of the log.
+
+        It is REPLICATING once it has all committed entries, and CATCHING_UP once its snapshot has arrived.
+        """
         if self.match >= commit_index:
             self.state = FollowerState.REPLICATING
             self.transfer = None
@@ -116,9 +119,11 @@ class Newcomer(NamedTuple):
 
 
 class Change(NamedTuple):
-    """A request that waits for the configuration `at` an index to commit, and for `round` to be confirmed.
+    """A request to add or remove a server, which waits for its answer at the leader.
 
-    Only a request that changes nothing needs a round, as a read does. For all others it is 0.
+    It is answered once the configuration at the index `at` is committed, and a majority has answered the
+    heartbeat numbered `round`. Only a request that changes nothing needs that heartbeat, as a read does. For
+    all others `round` is 0.
     """
 
     at: int

@@ -77,7 +77,11 @@ class Membership(Replication):
             self.refuse_change(request, PRECONDITION_FAILED, f"{server} is the last server")
 
     def confirm_unchanged(self, leadership: Leadership, request: Request) -> None:
-        """Treat a request that changes nothing as a read: a newer leader may have other members (6.4)."""
+        """Handle a request to add or remove a server that would leave the configuration as it is.
+
+        Like a read, it is answered only after a majority has confirmed this leader, since a newer leader may
+        have other members (thesis 6.4).
+        """
         if leadership.change is None:
             leadership.change = Change(self.configuration.index, request, leadership.round + 1)
             self.broadcast(heartbeat=True)
@@ -126,7 +130,7 @@ class Membership(Replication):
     # Catching up.
 
     def on_appended(self, follower: str, term: int, round_: int, match: int) -> None:
-        """Also check whether the acknowledgement ends a new server's catch-up round."""
+        """Handle a follower's acknowledgement. If that server is being added, check if it has caught up."""
         super().on_appended(follower, term, round_, match)
         leadership = self.leadership
         if leadership is None or leadership.newcomer is None:
@@ -176,11 +180,14 @@ class Membership(Replication):
             self.become_follower(None)
 
     def is_settled(self, leadership: Leadership, change: Change) -> bool:
-        """Return whether the configuration is committed, and the round confirmed if the request needs one."""
+        """Return whether a request to add or remove a server can be answered.
+
+        Its configuration must be committed, and a majority must have answered any heartbeat that it needs.
+        """
         return change.at <= self.commit_index and change.round <= self.confirmed_round(leadership)
 
     def commit(self, index: int) -> None:
-        """Also note a configuration that this commits."""
+        """Raise the commit index, and report the members to the harness if that commits a configuration."""
         super().commit(index)
         if self.log.configuration_at(self.commit_index).index > self.noted_configuration_index:
             self.note_members()

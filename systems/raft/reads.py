@@ -52,7 +52,7 @@ class Reads(Replication):
     """The rules of reads."""
 
     def await_read(self, leadership: Leadership, request: Request, operation: dict[str, Json]) -> None:
-        """Queue a read, and schedule a round unless a lease is held (thesis 6.4)."""
+        """Queue a read, and schedule heartbeats to confirm the leader unless it has a lease (thesis 6.4)."""
         leadership.reads.append(
             PendingRead(request, operation, self.read_index(leadership), leadership.round + 1)
         )
@@ -60,7 +60,10 @@ class Reads(Replication):
             self.await_flush(leadership)
 
     def read_index(self, leadership: Leadership) -> int:
-        """Return the index that a read must see: all committed, and the first of this term (thesis 6.4)."""
+        """Return the log index that must be applied before a read is answered (thesis 6.4).
+
+        That is the commit index, but at least the index of the leader's first entry in its term.
+        """
         return max(self.commit_index, leadership.start)
 
     def serve_reads(self, leadership: Leadership) -> None:
@@ -97,7 +100,10 @@ class Reads(Replication):
         return self.majority_of(self.clock.steady, [progress.confirmed for progress in leadership.voters])
 
     def lease_duration(self) -> int:
-        """Shrink the minimum election timeout by the clock bound, once for each side (thesis 6.4.1)."""
+        """Return how long a leader's lease lasts, in nanoseconds (thesis 6.4.1).
+
+        It is the minimum election timeout, shortened for the drift of both the leader's and a voter's clock.
+        """
         bound = self.limits.clock_bound
         return int(self.limits.election_minimum * (1 - bound) / (1 + bound))
 

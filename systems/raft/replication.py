@@ -48,7 +48,10 @@ class Replication(Follower):
         self.broadcast(heartbeat=self.is_round_due_for_reads(leadership))
 
     def is_round_due_for_reads(self, leadership: Leadership) -> bool:
-        """Begin a round for waiting reads only when the last one is confirmed, so that reads share rounds."""
+        """Return whether to send new heartbeats now, to confirm the leadership for waiting reads.
+
+        They are sent only after a majority has answered the previous ones, so that many reads share them.
+        """
         read_needs_new_round = bool(leadership.reads) and leadership.reads[-1].round > leadership.round
         return read_needs_new_round and self.confirmed_round(leadership) == leadership.round
 
@@ -181,7 +184,10 @@ class Replication(Follower):
         return index if index > self.commit_index and self.may_commit(index) else self.commit_index
 
     def may_commit(self, index: int) -> bool:
-        """Commit by counting only entries of the current term; older ones follow (5.4.2, figure 8)."""
+        """Return whether an entry may be committed by counting replicas: only if it is of the current term.
+
+        Older entries are committed along with it (5.4.2, figure 8).
+        """
         return self.log.term_at(index) == self.term
 
     def confirmed_round(self, leadership: Leadership) -> int:

@@ -45,10 +45,11 @@ class ClientSessions(Replication):
             leadership.clients[self.propose(leadership, operation, client, msg_id)] = request
 
     def waits_in_a_backlog(self, leadership: Leadership, request: Request) -> bool:
-        """Return whether a request is in the log already, and one message has no room for a copy of it.
+        """Return whether a retried request should not be appended again, because the leader has a backlog.
 
-        Each message of entries takes a round trip. If copies could fill further ones, they would delay all
-        later answers, which makes more clients retry. The leader would fall behind for as long as they ask.
+        That is so if its first copy is still in the log, and the uncommitted entries plus another copy would
+        not fit into one message. Each further message takes a round trip and delays all later answers, which
+        makes more clients retry. The leader would fall behind for as long as they ask.
         """
         first_copy = next(
             (index for index, waiting in leadership.clients.items() if waiting == request), None

@@ -90,7 +90,10 @@ class Storage(Node):
     # Writing.
 
     def hard_state(self) -> int | None:
-        """Return the record that term and vote wait for, writing it if they changed; None if durable."""
+        """Write the term and the vote to the log if they have changed.
+
+        Return the number of the record that has to be synced for them to be durable, or None if they are.
+        """
         if self.saved != (self.term, self.vote):
             self.save_term_and_vote()
         # `Durability.hard`, inlined because this runs several times per step.
@@ -168,11 +171,14 @@ class Durability:
             self.index = self._waiting.popleft().last_index
 
     def hard(self) -> int | None:
-        """Return the record that the current term and vote wait for, None if they are durable."""
+        """Return the number of the record with the current term and vote, or None if it is synced."""
         return self.term if self.term > self.newest else None
 
     def covering(self, index: int) -> int | None:
-        """Return the record after which term, vote and the log up to `index` are durable."""
+        """Return the record that must be synced for term, vote and the log up to `index` to be durable.
+
+        Returns None if they all are durable already.
+        """
         needed = self.hard()
         if index > self.index:
             for record, last in self._waiting:

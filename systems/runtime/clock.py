@@ -23,12 +23,12 @@ def read_clock() -> Now:
 
 
 def date(now: Now) -> int:
-    """Return the true steady time of a reading that was just taken."""
+    """Return the true monotonic time for a fresh reading of the node's clock, which faults may skew."""
     return time.clock_gettime_ns(TRUE_STEADY) if _SET else now.steady
 
 
 def readings() -> dict[str, int]:
-    """Return both readings, and the true time before and after."""
+    """Return the node's steady and wall time, and the true time just before and after they were read."""
     before = date(read_clock())
     now = read_clock()
     return {"before": before, "steady": now.steady, "wall": now.wall, "after": date(read_clock())}

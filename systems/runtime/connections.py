@@ -134,7 +134,10 @@ class PeerLink:
         self._back_off()
 
     def _back_off(self) -> None:
-        """Schedule the next attempt one pause after the start of the last, which may be immediately."""
+        """Schedule the next attempt to connect, with exponential backoff.
+
+        The pause counts from the start of the last attempt, so the next one may be due at once.
+        """
         self.due = self._began + self._pause
         self._pause = min(2 * self._pause, MAX_PAUSE_NS)
 

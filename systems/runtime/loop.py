@@ -184,7 +184,10 @@ class Runtime:
             self._control.report("note", {"kind": note.kind, "fields": note.fields})
 
     def _stop_at(self, trigger: str, effect: Effect) -> None:
-        """Flush everything up to an effect, then wait for the supervisor."""
+        """Suspend the node at a fault's trigger, until its supervisor lets it go on.
+
+        The notes and messages up to the triggering effect are sent first.
+        """
         self._notes.flush()
         self._sockets.drain(DRAIN_SECONDS)
         self._control.report("triggered", {"trigger": trigger, "effect": label(effect)})

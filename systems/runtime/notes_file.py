@@ -55,7 +55,10 @@ class NotesFile:
         return set(self._repeats.read_text(encoding="ascii").split()) if self._repeats.exists() else set()
 
     def keep_known_repeats(self, digests: set[str]) -> None:
-        """Store them for the next restart. If some are lost, it only writes more notes."""
+        """Save the digests of the notes that restarts have repeated, so that the next can omit those notes.
+
+        Errors are ignored, since a lost digest only means that more notes are written.
+        """
         with suppress(OSError):
             self._repeats.write_text("\n".join(digests), encoding="ascii")
 

@@ -69,7 +69,7 @@ class ProgramNode(Library):
         return self.hosts.get(self.name, CLIENT_ADDRESS)
 
     def owner_of(self, port: Any) -> str:
-        """Return the node that a port on localhost stands for."""
+        """Return the node that a program means by this port on localhost: the port's owner, or itself."""
         for name, own in zip(self.hosts, self.ports, strict=False):
             if port == own or (not isinstance(own, int) and port in own):
                 return name
@@ -179,7 +179,7 @@ class ProgramNode(Library):
             refuse(f"storage in C, which wrote {name}")
 
     def awaited_record(self) -> int | None:
-        """Return the record of files that must be durable before a message leaves."""
+        """Return the number of the log record that must be durable before the program's messages leave."""
         return self._wait(NEWEST)
 
     def explain_load_failure(self, error: Exception) -> str:

@@ -77,7 +77,7 @@ class Modules:
         modules.update(self._hidden)
 
     def forget(self) -> None:
-        """Drop the modules, while they are swapped in."""
+        """Remove this simulated process's own modules from `sys.modules`, which must hold them now."""
         for name in self._names - {"__main__"}:
             sys.modules.pop(name, None)
         sys.modules["__main__"] = ModuleType("__main__")

@@ -86,7 +86,10 @@ def release(process: object) -> None:
 
 
 def _handle_outside(number: int) -> None:
-    """Run a signal's handler in the node's step, where the program's `except:` can't catch what it raises."""
+    """Wrap the current handler of a signal, so that it runs outside the simulated program's threads.
+
+    The program's `except:` then can't catch what the handler raises.
+    """
     handler: Any = signal.getsignal(number)
     if not callable(handler):
         return

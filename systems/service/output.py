@@ -56,7 +56,10 @@ class Output:
             self.survived(exception)
 
     def survived(self, error: BaseException) -> None:
-        """Log an exception that ended a thread or a task, or was logged; its traceback once for each line."""
+        """Log an exception that did not end the program, as when it only ended a thread or a task.
+
+        The traceback is logged only the first time for each type of exception and line of the program.
+        """
         found = type(error).__name__, program_line(error)
         is_new = found not in self._noted
         self._noted.add(found)
@@ -71,7 +74,11 @@ class Output:
             self._process.note("ignored_option", option=option)
 
     def _log(self, text: Callable[[], str]) -> None:
-        """Log a text whose making may run the program's code. That takes no time, so logs change no run."""
+        """Log the line that `text()` returns.
+
+        That call may run the program's code, such as a `__str__`. It takes no simulated time, so that logging
+        doesn't change the run.
+        """
         from .threads import suspended
 
         scheduler = self._process.scheduler

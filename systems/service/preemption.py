@@ -64,7 +64,10 @@ class Preemption:
                 switch()
 
     def _switch_at(self, site: str) -> Callable[[], object] | None:
-        """Return what takes the processor from the thread, or None if it goes on."""
+        """Decide whether to preempt the running thread at this place in the program's code.
+
+        Return a function that does so, or None if the thread goes on.
+        """
         scheduler = self._scheduler
         if scheduler.killed:
             raise Killed  # a killed process runs no `finally` block and no finalizer

@@ -135,7 +135,10 @@ class Process:
             interpreter.release(self)
 
     def _close_tasks(self) -> None:
-        """Unwind the coroutines now. A library's cache may keep them until a later run."""
+        """Close the asyncio tasks and event loops of a process that has ended.
+
+        This can't be left to garbage collection, since a library's cache may keep them until a later run.
+        """
         tasks = list(self.tasks.values())
         for task in tasks:
             task._log_destroy_pending = False

@@ -117,7 +117,10 @@ def discarding_logs(open_: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def check_not_discarded(name: Any) -> None:
-    """Refuse a program that looks at a file whose contents were dropped: then it was no mere log."""
+    """Stop the simulation if the program accesses a file whose writes the simulator has thrown away.
+
+    What a program appends to a file outside its node's folder is dropped, on the assumption that it is a log.
+    """
     if _appended and (path := _outside(name)) in _appended:
         _refuse_file(path)
 

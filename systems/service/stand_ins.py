@@ -63,7 +63,10 @@ class _NoMethod(partial[Any]):
 
 
 def _replace_class(owner: Any, name: str, simulated: Callable[..., Any], made: type) -> Patch:
-    """Replace a class that can't be changed by one that also works in `isinstance` and annotations."""
+    """Return a patch that replaces a built-in class, so that simulated threads get `simulated()` instead.
+
+    The replacement is a class too, so it still works in `isinstance` and in annotations.
+    """
     original = getattr(owner, name)
 
     class Either(type):
@@ -80,7 +83,10 @@ def _replace_class(owner: Any, name: str, simulated: Callable[..., Any], made: t
 
 
 def _replace_instances(cls: type, simulated: Callable[[], Any]) -> Patch:
-    """Change what a class makes. That also reaches code that holds the class itself."""
+    """Return a patch of a class's `__new__`, so that simulated threads get `simulated()` as its instance.
+
+    This also works for code that has kept a reference to the class itself.
+    """
     new: Any = cls.__new__
 
     def stand_in(wanted: type, *_arguments: Any, **_options: Any) -> Any:

@@ -113,7 +113,10 @@ def suspended() -> Iterator[None]:
 
 
 def call_outside(function: Callable[[], object]) -> None:
-    """Call a function in the node's step. What it raises ends the step, and the program can't catch it."""
+    """Call a function in the scheduler's greenlet, outside the simulated program's threads.
+
+    The program can't catch what the function raises, which ends the node's handling of the current event.
+    """
     thread = getcurrent()
     if isinstance(thread, Thread):
         assert thread.parent is not None
@@ -123,7 +126,7 @@ def call_outside(function: Callable[[], object]) -> None:
 
 
 def raise_outside(error: BaseException) -> NoReturn:
-    """Raise an exception in the node's step, where the program can't catch it."""
+    """Raise an exception outside the simulated program's threads, where the program can't catch it."""
 
     def fail() -> NoReturn:
         raise error
@@ -148,7 +151,7 @@ class Scheduler:
         self._origin = self._numbers = 0
 
     def next_number(self) -> int:
-        """Return a number that follows from the run, where CPython would use an address or a counter."""
+        """Return the next serial number, a repeatable substitute for a memory address or a global counter."""
         self._numbers += 1
         return self._numbers
 
@@ -156,7 +159,10 @@ class Scheduler:
         return self._origin + self.ticks * TICK_NS
 
     def read_clock(self, sleep_ns: int) -> int:
-        """Return the time after a sleep. 0 is a plain reading, and 1 only lets the other threads run."""
+        """Let the calling thread sleep for `sleep_ns` simulated nanoseconds, and return the time after that.
+
+        With 0 the clock is only read. With 1 the thread only yields to the others, as in `sleep(0)`.
+        """
         if sleep_ns > 1:
             thread = current()
             empty_polls = thread.empty_polls
@@ -171,7 +177,10 @@ class Scheduler:
         return self.now()
 
     def count_poll(self, until: Callable[[], object] | None = None) -> None:
-        """Count a poll that found nothing. A thread that spins sleeps `until` there is something."""
+        """Count a poll of the current thread that found nothing, to detect busy waiting.
+
+        After many such polls, the thread is put to sleep for a short while, or `until()` is true.
+        """
         thread = current()
         thread.empty_polls += 1
         if thread.empty_polls > SPINNING_POLLS and thread.empty_polls % POLLS_PER_NAP == 0:
@@ -193,7 +202,10 @@ class Scheduler:
         thread.parent.switch()
 
     def end_slice(self, thread: Thread) -> None:
-        """Sleep until the node's clock has caught up. A thread that keeps polling sleeps ever longer."""
+        """Suspend a thread that has used up its time slice, until the node's clock has caught up with it.
+
+        A thread that keeps polling sleeps longer each time, up to 20 ms.
+        """
         thread.busy_slices = thread.busy_slices + 1 if self.polled else 0
         self.polled = False
         self.block(thread, None, self.now() + min(2 * thread.busy_slices, 20) * MILLISECOND)
@@ -210,7 +222,7 @@ class Scheduler:
         return min([thread.deadline for thread in self.threads if thread.deadline is not None], default=None)
 
     def advance_clock(self, now: int) -> None:
-        """Let the process's clock catch up with its node's, and begin a new slice."""
+        """Move the process's own clock forward to the node's time `now`, and begin a new time slice."""
         self._origin = max(self._origin, now - self.ticks * TICK_NS)
         self.tick_limit = (now + SLICE_NS - self._origin) // TICK_NS
 
@@ -245,7 +257,10 @@ class Scheduler:
             _suspended_for_good.append(thread)
 
     def _resume(self, thread: Thread, switch: Callable[[], Any]) -> None:
-        """Run a thread until it blocks or ends. It hands over a function if that has to be called here."""
+        """Run a simulated thread until it blocks or ends.
+
+        Meanwhile, call any function that it passes back to the scheduler with `call_outside`.
+        """
         thread.parent = getcurrent()
         outer = _swap_asyncio_state(thread.asyncio_state)
         running.thread = self.active = thread

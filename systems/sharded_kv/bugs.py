@@ -14,7 +14,10 @@ class ServesWhatLeft(Shards):
     """Shards that stay readable and writable where they were given up."""
 
     def give_up(self, shard: int) -> Json:
-        """Copy what the shard holds (removes: it is no longer served here)."""
+        """Return a shard's data for its new owner, but go on serving the shard here too.
+
+        The correct rule: a group stops serving a shard that it hands over.
+        """
         return self.served[shard].snapshot()
 
 
@@ -36,7 +39,10 @@ class DedupeNotMoved(Replica):
     """
 
     def sessions_to_move(self) -> dict[str, Json]:
-        """Send none (removes: the new owner recognises what the old one carried out)."""
+        """Send none of the clients' cached answers along with a shard.
+
+        The correct rule: the new owner recognises the requests that the old one has carried out.
+        """
         return {}
 
 
@@ -44,7 +50,10 @@ class TakesEveryCopy(Shards):
     """Shards of which any copy is taken, however old."""
 
     def is_new(self, shard: int, turn: int) -> bool:
-        """Count no turns (removes: a handover is taken once)."""
+        """Accept any copy of a shard that this group doesn't serve, however old the copy is.
+
+        The correct rule: each handover of a shard is accepted only once.
+        """
         return shard not in self.served
 
 
@@ -59,7 +68,10 @@ class OnePointAGroup(ShardMap):
     """A ring on which each group stands at a single point."""
 
     def place(self) -> list[str]:
-        """Give each arc to the next group on the ring (removes: equally many virtual nodes for each)."""
+        """Assign the shards by consistent hashing with only one point on the ring for each group.
+
+        The correct rule: each group has equally many virtual nodes, and so equally many shards.
+        """
         points = sorted((shard_of(group), group) for group in self.groups)
         return [next((group for at, group in points if at >= arc), points[0][1]) for arc in range(SHARDS)]
 

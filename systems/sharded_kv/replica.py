@@ -66,14 +66,14 @@ class Replica(RaftNode):
             self.propose_own("adopt", number=number, owners=owners)
 
     def when_hand_over(self) -> None:
-        """Send what was given up to its new owner, again and again until that has it."""
+        """As leader, send each outgoing shard to its new owner. A timer repeats this until it has arrived."""
         if self.leadership is not None:
             for shard, (owner, content) in self.state_machine.leaving.items():
                 self.send(self.of_role("replica", owner), "shard", handover=self.handover(shard, content))
         self.timer("hand_over", delay=self.settings["retry"])
 
     def handover(self, shard: int, content: Json) -> dict[str, Json]:
-        """Return all that the new owner needs, with the map by which it is the owner."""
+        """Return the message that moves a shard: its data, its move count, the sessions and the shard map."""
         known = self.state_machine
         turn = known.turns[shard]
         sessions = self.sessions_to_move()
@@ -87,7 +87,10 @@ class Replica(RaftNode):
         }
 
     def sessions_to_move(self) -> dict[str, Json]:
-        """Return the newest answer to each client: it may have been lost (thesis 6.3)."""
+        """Return each client's newest answer, to send along with a shard.
+
+        The client may not have got that answer, and may retry at the new owner (thesis 6.3).
+        """
         return {client: list(newest) for client, newest in self.sessions.items()}
 
     def on_shard(self, src: str, handover: dict[str, Json]) -> None:
@@ -99,7 +102,7 @@ class Replica(RaftNode):
             self.send(src, "shard_taken", shard=shard, turn=turn)
 
     def on_shard_taken(self, src: str, shard: int, turn: int) -> None:
-        """Forget what the new owner has."""
+        """Propose to delete this group's copy of a shard, since its new owner has acknowledged it."""
         if shard in self.state_machine.leaving:
             self.propose_own("forget", shard=shard, turn=turn)
 
@@ -118,7 +121,7 @@ class Replica(RaftNode):
                 super().execute(command)
 
     def do_adopt(self, number: int, owners: list[str]) -> None:
-        """Give up what belongs elsewhere by the newest map."""
+        """Apply a committed shard map: stop serving the shards that it assigns to other groups."""
         self.state_machine.adopt(self.me.group, number, owners)
         self.note_owned()
 
@@ -138,6 +141,6 @@ class Replica(RaftNode):
         self.note("handed-over", shard=shard, turn=turn)
 
     def note_owned(self) -> None:
-        """Note which shards the group serves, with the turn of each."""
+        """Report to the harness which shards this group serves, and how often each has moved."""
         turns = [[shard, self.state_machine.turns[shard]] for shard in sorted(self.state_machine.served)]
         self.note("owns", group=self.me.group, shards=turns)

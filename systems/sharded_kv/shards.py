@@ -28,14 +28,14 @@ class Shards:
         return bool(command["type"] == "read")
 
     def apply(self, command: Body, at: int) -> dict[str, Json]:
-        """Carry out a client's operation if its key is here. If not, it may ask again, here or elsewhere."""
+        """Apply a client's operation if this group serves its key, and otherwise return a retryable error."""
         shard = self.served.get(shard_of(command.get("key")))
         if shard is None:
             return error_body(TEMPORARILY_UNAVAILABLE, "this key is elsewhere")
         return shard.apply(command, at)
 
     def adopt(self, group: str, number: int, owners: list[str]) -> None:
-        """Learn of a newer map, and give up what belongs elsewhere by the newest one."""
+        """Adopt a shard map if it is newer, and begin to hand over the shards that other groups now own."""
         if number > self.number:
             self.number = number
             self.owners = owners
@@ -45,11 +45,11 @@ class Shards:
                 self.leaving[shard] = (self.owners[shard], self.give_up(shard))
 
     def give_up(self, shard: int) -> Json:
-        """Stop serving a shard, for it will be served elsewhere, and return what it holds."""
+        """Stop serving a shard that moves to another group, and return its data."""
         return self.served.pop(shard).snapshot()
 
     def take(self, shard: int, turn: int, content: Json) -> None:
-        """Serve a shard from now on, if this handover is a new one."""
+        """Begin to serve a shard that another group has sent, unless this is a duplicate or a stale copy."""
         if self.is_new(shard, turn):
             self.turns[shard] = turn
             self.leaving.pop(shard, None)
@@ -60,7 +60,7 @@ class Shards:
         return turn > self.turns[shard]
 
     def forget(self, shard: int, turn: int) -> None:
-        """Drop what a shard held when the new owner has it."""
+        """Delete the data of a shard that was handed over, if `turn` is the number of its latest move."""
         if turn == self.turns[shard]:
             self.leaving.pop(shard, None)
 

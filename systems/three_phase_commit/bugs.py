@@ -25,7 +25,10 @@ class TimeoutTransitions(Participant):
     """
 
     def up(self, txn: str) -> list[str]:
-        """Ignore other participants (removes: the leader first moves all others to its state)."""
+        """Leave out the other participants, so that each decides alone once the coordinator is gone.
+
+        The correct rule: a leader first moves all other sites into its own state.
+        """
         return [each for each in super().up(txn) if each in (self.sites[0], self.name)]
 
 
@@ -42,7 +45,10 @@ class RejoinAfterCrash(Participant):
     """A participant that crashed takes part in decisions that it has missed."""
 
     def started(self) -> None:
-        """Take part again (removes: a restarted site only asks, since the others may have decided)."""
+        """After a restart, take part again in deciding the transactions that were still open.
+
+        The correct rule: a restarted site only asks for the outcome, since the others may have decided.
+        """
         super().started()
         self.recovering = []
 
@@ -62,4 +68,7 @@ class JoinsAfterOut(Participant):
     """A participant says that it has no part in a transaction, and votes yes when its prepare arrives."""
 
     def stay_out(self, txn: str) -> None:
-        """Promise nothing (removes: a site that has declared itself out votes no)."""
+        """Do nothing, so that this site may still vote yes after saying that it takes no part.
+
+        The correct rule: a site that has declared itself out of a transaction votes no.
+        """

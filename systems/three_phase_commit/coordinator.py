@@ -20,7 +20,7 @@ class Coordinator(Site, TwoPhaseCoordinator):
         self.lead(txn)
 
     def wrote_yes(self, txn: str, request: Request, actions: list[Json]) -> None:
-        """Become the first committable site."""
+        """Apply the log record that all participants voted yes, and enter the pre-commit state."""
         self.voted_for[txn] = request, actions
         self.committable.add(txn)
         self.timer("settle", txn, delay=self.settings["retry"])
@@ -30,7 +30,10 @@ class Coordinator(Site, TwoPhaseCoordinator):
         return [*self.voting, *self.voted_for]
 
     def outcome_of(self, txn: str) -> str | None:
-        """Presume that an unknown transaction was aborted: no site was ever made committable."""
+        """Return "commit" or "abort" for a transaction, or None while it is undecided.
+
+        An unknown transaction is presumed to be aborted, since no site can have reached pre-commit in it.
+        """
         if txn in self.undecided():
             return None
         return "commit" if txn in self.committed else "abort"

@@ -13,10 +13,11 @@ class Participant(Site, TwoPhaseParticipant):
         self.declined: set[str] = set()  # the transactions that it declared itself out of before any vote
 
     def stay_out(self, txn: str) -> None:
-        """Promise to vote no, since the prepare may still be on its way and the others no longer ask.
+        """Log a promise to vote no on a transaction that this site has not prepared.
 
-        A site that has not voted may abort by itself (Bernstein, Hadzilacos & Goodman 1987, section 7.4).
-        It can't announce an abort here, because it may own no cell of a transaction that commits.
+        The prepare request may still be on its way, while the other sites already decide without this one. A
+        site that has not voted may abort by itself (Bernstein, Hadzilacos & Goodman 1987, section 7.4). It
+        can't announce an abort here, because it may own no data of a transaction that commits.
         """
         if txn not in self.prepared and txn not in self.declined:
             self.persist("declined", txn=txn)
@@ -25,7 +26,7 @@ class Participant(Site, TwoPhaseParticipant):
         self.declined.add(txn)
 
     def on_prepare(self, src: str, txn: str, key: Json, actions: list[Json]) -> None:
-        """Vote no if that was promised, and otherwise as in two-phase commit."""
+        """Vote as in two-phase commit, but vote no on a transaction that this site has declined."""
         if txn in self.declined:
             self.refuse_to_prepare(src, txn)
         else:
@@ -40,7 +41,10 @@ class Participant(Site, TwoPhaseParticipant):
             self.timer("settle", txn, delay=self.settings["retry"])
 
     def on_move(self, src: str, txn: str, committable: bool) -> None:
-        """Adopt the leader's state, and exclude the sites before it, which it has outlived."""
+        """Enter the state, pre-commit or not, that the leader of the termination protocol asks for.
+
+        The sites that come before that leader in the fixed order count as crashed from now on.
+        """
         if txn in self.prepared and txn not in self.recovering and src not in self.out.get(txn, ()):
             self.out.setdefault(txn, set()).update(self.sites[: self.sites.index(src)])
             if committable is not (txn in self.committable):

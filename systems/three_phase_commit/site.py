@@ -25,7 +25,10 @@ class Site(Node):
         self.moved: dict[str, set[str]] = {}  # the sites that have adopted this site's state
 
     def started(self) -> None:
-        """Assume that all others are alive. Transactions undecided now are decided without this site."""
+        """Start the heartbeats, assuming at first that all other sites are alive.
+
+        This site takes no part in deciding the transactions that were undecided before its restart.
+        """
         self.sites = self.of_role("coordinator") + self.of_role("participant")
         self.others = [each for each in self.sites if each != self.name]
         self.recovering = self.undecided()
@@ -74,7 +77,10 @@ class Site(Node):
             self.timer("settle", txn, delay=self.settings["retry"])
 
     def lead(self, txn: str) -> None:
-        """Move all others into this site's state, and then decide by it."""
+        """Lead the termination protocol: bring all other sites into this site's state, and then decide.
+
+        The decision is to commit if that state is pre-commit (`committable`), and otherwise to abort.
+        """
         if self.missing(txn):
             self.send(self.missing(txn), "move", txn=txn, committable=txn in self.committable)
         else:
@@ -92,7 +98,11 @@ class Site(Node):
     # Answering.
 
     def on_ask(self, src: str, txn: str, out: bool) -> None:
-        """Report the outcome, or that this site is out. Stay silent while still deciding."""
+        """Answer a site that asks for a transaction's outcome.
+
+        If the outcome is unknown here, say so only if this site takes no part in the decision. While it is
+        still deciding, it doesn't answer.
+        """
         if out:
             self.out.setdefault(txn, set()).add(src)
         outcome = self.outcome_of(txn)
@@ -103,10 +113,16 @@ class Site(Node):
             self.send(src, "out", txn=txn)
 
     def stay_out(self, txn: str) -> None:
-        """Make sure that this site never takes part in a transaction. One that has crashed in it won't."""
+        """Make sure that this site never takes part in deciding a transaction.
+
+        By default this does nothing, since a site that has crashed during a transaction stays out anyway.
+        """
 
     def on_out(self, src: str, txn: str) -> None:
-        """Exclude a site. If none is left, all have crashed without deciding, so abort."""
+        """Record that another site takes no part in deciding a transaction.
+
+        If that holds for all sites, this one included, all have crashed without deciding, so abort.
+        """
         self.out.setdefault(txn, set()).add(src)
         if txn in self.undecided() and txn in self.recovering and self.out[txn].issuperset(self.others):
             self.resolve(txn, "abort")

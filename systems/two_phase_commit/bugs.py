@@ -20,7 +20,10 @@ class DecisionNotLogged(Coordinator):
     """
 
     def commit(self, txn: str) -> None:
-        """Send the decision before logging it (removes: the commit record is the decision)."""
+        """Tell the participants to commit before that decision is logged.
+
+        The correct rule: a transaction is committed only once its commit record is on disk.
+        """
         participants = self.owners(self.voting[txn].actions)
         self.send(participants, "decision", after=None, txn=txn, outcome="commit")
         super().commit(txn)
@@ -34,7 +37,10 @@ class PrepareInMemory(Participant):
     """
 
     def prepare(self, txn: str, values: dict[str, Json], results: list[Json]) -> None:
-        """Only remember it (removes: prepared state is on disk before the vote)."""
+        """Keep a transaction's prepared state only in memory, and vote yes anyway.
+
+        The correct rule: the prepared state is on disk before the vote.
+        """
         self.wrote_prepared(txn, values, results)
 
 
@@ -43,7 +49,10 @@ class AbortAfterYes(Participant):
     """A participant that voted yes aborts by itself when it hears nothing."""
 
     def when_vote(self, txn: str) -> None:
-        """Ask for the outcome a few times, then abort (removes: no abort after a yes vote)."""
+        """Repeat the yes vote a few times, and abort alone if no outcome has come by then.
+
+        The correct rule: a participant may not abort by itself after voting yes.
+        """
         asked = self.asked[txn] = self.asked.get(txn, 0) + 1
         if asked > VOTES_BEFORE_ABORT and txn in self.prepared:
             self.persist("outcome", txn=txn, outcome="abort")
@@ -64,7 +73,10 @@ class NoRecovery(Coordinator):
     """Transactions in doubt are never resolved, so their cells stay locked."""
 
     def answer_in_doubt(self, participant: str, txn: str) -> None:
-        """Don't answer (removes: a transaction without a commit record is reported as aborted)."""
+        """Ignore a participant that asks for the outcome of a transaction.
+
+        The correct rule: it is told the outcome, which is "abort" if there is no commit record.
+        """
 
 
 @BUGS.seed("X1", "ATOM LIN CRASH", "CWE-346 (origin validation error)", time_limit=4)
@@ -72,5 +84,8 @@ class TrustsAnyPeer(Participant):
     """A participant accepts coordinator messages from clients."""
 
     def receive_request(self, client: str, body: Body) -> None:
-        """Trust a client (removes: a client's message is always a request)."""
+        """Handle a client's message as if the coordinator had sent it.
+
+        The correct rule: a client's message is always treated as a request.
+        """
         self.step(Received(self.of_role("coordinator")[0], body), self.clock)

@@ -128,7 +128,7 @@ class Coordinator(Node):
         return [("snapshot", {"committed": self.committed})]
 
     def wrote_snapshot(self, committed: dict[str, list[str]]) -> None:
-        """Go on telling the participants."""
+        """Restore the commits that are not fully acknowledged, and resume sending them to participants."""
         self.committed = committed
         for txn in committed:
             self.timer("tell", txn, delay=0)

@@ -74,7 +74,7 @@ class Participant(Node):
         self.persist("prepared", txn=txn, values=values, results=results)
 
     def wrote_prepared(self, txn: str, values: dict[str, Json], results: list[Json]) -> None:
-        """Hold the cells, and vote until the outcome is known."""
+        """Apply a prepare record: lock the transaction's values, and vote yes until it is decided."""
         self.prepared[txn] = Prepared(values, results)
         self.note("voted", txn=txn, yes=True)
         self.timer("vote", txn, delay=0)
@@ -105,7 +105,10 @@ class Participant(Node):
     # Compaction.
 
     def compact_state(self) -> list[tuple[str, dict[str, Json]]]:
-        """Keep the cells and the transactions in doubt. Of the others, keep only the highest number."""
+        """Return a snapshot of the stored values, and of the transactions that are prepared but undecided.
+
+        Of the decided transactions, only the highest serial number is kept.
+        """
         self.forgotten_up_to = max([self.forgotten_up_to, *map(serial_number, self.outcomes)])
         self.outcomes.clear()
         state = {"cells": self.cells, "prepared": self.prepared, "forgotten_up_to": self.forgotten_up_to}
@@ -122,7 +125,7 @@ class Participant(Node):
     def wrote_snapshot(
         self, cells: dict[str, Json], prepared: dict[str, list[Json]], forgotten_up_to: list[int]
     ) -> None:
-        """Hold the cells of the transactions in doubt again."""
+        """Restore the stored values from a snapshot, and lock those of undecided transactions again."""
         self.cells = cells
         self.forgotten_up_to = forgotten_up_to
         self.note("restored", in_doubt=list(prepared))

@@ -16,7 +16,10 @@ class UnconfirmedRead(RaftNode):
     """A leader answers a read without confirming that it still leads."""
 
     def is_confirmed(self, leadership: Leadership, read: PendingRead) -> bool:
-        """Confirm at once (removes: the heartbeat round before a read, thesis 6.4)."""
+        """Always return True, so that a leader answers reads without checking that it still leads.
+
+        The correct rule: a majority answers a heartbeat before the read is served (thesis 6.4).
+        """
         return True
 
 
@@ -33,7 +36,10 @@ class LeaseWithoutMargin(RaftNode):
     """A lease leaves no margin for clock drift, so a deposed leader serves stale reads."""
 
     def lease_duration(self) -> int:
-        """Assume that clocks don't drift (removes: the margin for drift, thesis 6.4.1)."""
+        """Let the leader's lease last the whole minimum election timeout.
+
+        The correct rule: the lease is shortened by a margin for clock drift (thesis 6.4.1).
+        """
         return self.limits.election_minimum
 
 
@@ -44,5 +50,8 @@ class NoDedupe(RaftNode):
     """A client's retry is applied a second time."""
 
     def was_executed(self, client: str, msg_id: int) -> bool:
-        """Recognise nothing (removes: sessions with deduplication, thesis 6.3)."""
+        """Always return False, so that a client's retry is applied a second time.
+
+        The correct rule: client sessions filter out duplicates (thesis 6.3).
+        """
         return False

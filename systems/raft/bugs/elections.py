@@ -15,7 +15,10 @@ class ForgetVote(RaftNode):
     """Term and vote are not persisted, so a restarted server votes twice in a term."""
 
     def save_term_and_vote(self) -> None:
-        """Write nothing (removes: persistent term and vote, 5.2 and figure 2)."""
+        """Do nothing, so that the server forgets its term and its vote in a crash.
+
+        The correct rule: term and vote are persistent (5.2 and figure 2).
+        """
 
 
 # Two servers must be candidates in the first term, so no election may finish before the plan starts.
@@ -34,7 +37,10 @@ class SplitVoteWrite(RaftNode):
     """
 
     def save_term_and_vote(self) -> None:
-        """Write the term, then the vote (removes: both at once before the answer, 5.2 and figure 2)."""
+        """Write the term first, and the vote only later, in a second record.
+
+        The correct rule: both are written at once, before the answer is sent (5.2 and figure 2).
+        """
         term = self.term
         vote = self.vote
         if self.saved.term != term:
@@ -60,7 +66,10 @@ class PrevoteRefreshesLeader(RaftNode):
     """
 
     def grant_prevote(self, candidate: str, term: int) -> None:
-        """Grant it and reset the timer (removes: a pre-vote changes nothing, thesis 9.6)."""
+        """Grant a pre-vote, and also reset the election timer.
+
+        The correct rule: granting a pre-vote changes nothing (thesis 9.6).
+        """
         super().grant_prevote(candidate, term)
         self.election_deadline = self.clock.steady + self.patience
 
@@ -77,5 +86,8 @@ class SkipLogCheck(RaftNode):
     """A vote is granted without comparing the logs."""
 
     def is_up_to_date(self, last_index: int, last_term: int) -> bool:
-        """Accept any log (removes: the election restriction, 5.4.1)."""
+        """Always return True, so that even a candidate with an outdated log gets the vote.
+
+        The correct rule: a candidate's log is at least as up-to-date as the voter's (5.4.1).
+        """
         return True

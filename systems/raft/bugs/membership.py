@@ -28,7 +28,10 @@ class EarlyConfigChange(RaftNode):
     """
 
     def may_change_configuration(self, leadership: Leadership) -> bool:
-        """Change it at once (removes: a current-term entry is committed first, Ongaro 2015)."""
+        """Always return True, so that a new leader may change the membership at once.
+
+        The correct rule: it first commits an entry of its own term (Ongaro 2015).
+        """
         return True
 
 
@@ -37,7 +40,10 @@ class UnconfirmedMembers(RaftNode):
     """A deposed leader confirms a change of members because its own configuration needs none."""
 
     def confirm_unchanged(self, leadership: Leadership, request: Request) -> None:
-        """Answer at once (removes: the heartbeat round before an answer from local state, thesis 6.4)."""
+        """Confirm at once a membership request that needs no change in this leader's configuration.
+
+        The correct rule: a majority answers a heartbeat before any answer from local state (thesis 6.4).
+        """
         self.confirm_change(request)
 
 
@@ -48,7 +54,10 @@ class EmptiedFollowsAnyone(RaftNode):
     """A server with a new disk follows a deposed leader, for which it still stands for the old machine."""
 
     def is_admitted(self, admission: Admission) -> bool:
-        """Admit itself (removes: only a leader that a majority has just confirmed admits a server)."""
+        """Let a server with an empty disk follow any leader, without waiting to be admitted.
+
+        The correct rule: it follows only after a leader that a majority has just confirmed has admitted it.
+        """
         admission.needed_index = 1
         return True
 
@@ -66,5 +75,8 @@ class AddedBeforeJoining(RaftNode):
     """A server that has caught up by a snapshot is added before it may vote, so no leader can be elected."""
 
     def may_join(self, admission: Admission, match: int) -> bool:
-        """Wait for an entry after the snapshot (removes: it joins before any sufficient acknowledgement)."""
+        """Let a server with a new disk begin to vote only once it has an entry after its snapshot.
+
+        The correct rule: it becomes a voter before any acknowledgement on which the leader may add it.
+        """
         return super().may_join(admission, match) and match > self.log.base_index

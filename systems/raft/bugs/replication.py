@@ -19,7 +19,10 @@ class AckBeforeSync(RaftNode):
     """
 
     def acknowledgement_waits_for(self, match: int) -> int | None:
-        """Wait for nothing (removes: figure 2's "updated on stable storage before responding")."""
+        """Return None, so that a follower acknowledges entries without waiting for its disk.
+
+        The correct rule: the log is "updated on stable storage before responding" (figure 2).
+        """
         super().acknowledgement_waits_for(match)
         return None
 
@@ -35,7 +38,10 @@ class CommitOldTerm(RaftNode):
     """An entry of an earlier term is committed by counting replicas."""
 
     def may_commit(self, index: int) -> bool:
-        """Count any entry (removes: the current-term rule, 5.4.2)."""
+        """Always return True, so that any entry is committed once a majority has it.
+
+        The correct rule: only entries of the current term are committed by counting replicas (5.4.2).
+        """
         return True
 
 
@@ -51,7 +57,10 @@ class NoLeaderNoop(RaftNode):
     """A leader appends no no-op at the start of its term."""
 
     def begin_term(self) -> None:
-        """Append nothing (removes: the no-op at the start of a term, 8)."""
+        """Do nothing when this server becomes the leader.
+
+        The correct rule: a leader appends a no-op at the start of its term (section 8).
+        """
 
 
 @BUGS.seed("R7", "SMS LC LIN LM", "Ongaro & Ousterhout 2014, section 5.1", nodes=3)
@@ -62,7 +71,10 @@ class AcceptStaleTerm(RaftNode):
     """
 
     def is_stale(self, term: int) -> bool:
-        """Treat every request as current (removes: the refusal of older terms, 5.1)."""
+        """Always return False, so that a follower accepts the requests of a deposed leader.
+
+        The correct rule: a request from an older term is refused (5.1).
+        """
         return False
 
 
@@ -80,7 +92,10 @@ class TruncateAlways(RaftNode):
     """
 
     def already_held(self, previous: int, entries: list[list[Json]]) -> int:
-        """Recognise no entry (removes: deletion on a conflict only, 5.3 and figure 2)."""
+        """Always return 0, so that a follower replaces even the entries that it already has.
+
+        The correct rule: entries are deleted only on a conflict (5.3 and figure 2).
+        """
         return 0
 
 
@@ -95,7 +110,10 @@ class KeepStaleTail(RaftNode):
     """A conflicting entry is replaced, but the entries after it are kept."""
 
     def append_new(self, first: int, new: list[list[Json]]) -> int | None:
-        """Put the old tail back (removes: deletion of all that follow a conflict, 5.3 and figure 2)."""
+        """Overwrite conflicting entries with the new ones, but keep the old entries after them.
+
+        The correct rule: a conflict deletes the entry and all that follow it (5.3 and figure 2).
+        """
         tail = self.log.entries(first + len(new), self.log.last_index)
         return super().append_new(first, [*new, *tail])
 
@@ -110,5 +128,8 @@ class CommitPastNew(RaftNode):
     """
 
     def follower_commit(self, leader_commit: int, last_new: int) -> int:
-        """Go as far as the log does (removes: the last new entry as the bound, 5.3 and figure 2)."""
+        """Adopt the leader's commit index up to the end of the follower's own log.
+
+        The correct rule: it is adopted only up to the last new entry of the message (5.3 and figure 2).
+        """
         return min(leader_commit, self.log.last_index)

@@ -28,7 +28,10 @@ class CompactedIsConflict(RaftNode):
     """
 
     def merge(self, previous: int, entries: list[list[Json]]) -> tuple[int | None, int]:
-        """Delete the rest of the log (removes: compacted entries can't conflict, 5.4 and 7)."""
+        """Treat entries that overlap the follower's snapshot as a conflict, and delete the log after it.
+
+        The correct rule: compacted entries can't conflict (5.4 and 7).
+        """
         base = self.log.base_index
         if not entries or previous >= base:
             return super().merge(previous, entries)
@@ -47,7 +50,10 @@ class SnapshotDropsSuffix(RaftNode):
     """A duplicate snapshot discards the log entries that follow it."""
 
     def holds_snapshot(self, index: int, term: int) -> bool:
-        """Install every snapshot (removes: a log that extends it is retained, 7 and figure 13)."""
+        """Always return False, so that a follower replaces its log by every snapshot that it gets.
+
+        The correct rule: a log that extends the snapshot is retained (section 7 and figure 13).
+        """
         return False
 
 
@@ -61,7 +67,10 @@ class SnapshotLogGap(RaftNode):
     """The log is discarded before the snapshot that replaces it is written."""
 
     def save_snapshot(self, snapshot: Snapshot) -> int:
-        """Write one after the other (removes: the snapshot takes the log's place in one write, 7)."""
+        """Delete the log, write the snapshot, and write the remaining entries, in three separate records.
+
+        The correct rule: the snapshot replaces the log in one atomic write (section 7).
+        """
         first = snapshot.index + 1
         rest = self.log.entries(first)
         self.persist("truncate", first=1)
@@ -82,7 +91,10 @@ class DedupeNotInSnapshot(RaftNode):
     """The table that deduplicates retries is missing from the snapshot."""
 
     def snapshot_sessions(self) -> Mapping[str, tuple[int, Body]]:
-        """Leave the sessions out (removes: they are part of the replicated state, thesis 6.3)."""
+        """Leave the client sessions out of the snapshot, so that retries are no longer recognised.
+
+        The correct rule: the sessions are part of the replicated state (thesis 6.3).
+        """
         return {}
 
 
@@ -91,5 +103,8 @@ class CompactionWaitsForever(RaftNode):
     """A leader takes no snapshot until a follower has caught up, which a distant one never does."""
 
     def is_compaction_overdue(self) -> bool:
-        """Go on waiting (removes: the limit on the length of the log)."""
+        """Always return False, so that compaction waits for a lagging follower without limit.
+
+        The correct rule: a log that has grown too long is compacted anyway.
+        """
         return False
