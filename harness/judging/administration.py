@@ -89,9 +89,10 @@ def check_administration(run: Run, faults: Sequence[FaultRecord]) -> list[CheckR
 
 
 def _versions(run: Run, administered: AdministeredSet, node: str) -> list[Version]:
-    """Return the committed versions of a set that a node's group has noted, ordered by their numbers.
+    """Return the committed versions of a set, such as the cluster's members, in the order of their numbers.
 
-    Each group of nodes numbers its own versions.
+    They are read from the notes of all nodes in the same group as `node`, since each group numbers its own
+    versions.
     """
     groups = {member.name: (member.role, member.group) for member in run.members}
     notes = [note for note in run.known(administered.note) if groups.get(note.node) == groups.get(node)]
@@ -113,9 +114,10 @@ def _refute(
     administered: AdministeredSet,
     versions: list[Version],
 ) -> Violation | None:
-    """Return a violation if a node confirmed a change to a set, such as the members, that was not made.
+    """Return a violation if a node confirmed a change, such as adding a member, that was never made.
 
-    That is so if no version of the set that may have been in force during the request shows the change.
+    `versions` are the committed versions of the changed set, such as the list of members. The change was not
+    made if it is missing from every version that may have been current between the request and its answer.
     """
     element = request.get(administered.argument)
     adds = request["type"] == administered.add

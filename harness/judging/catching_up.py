@@ -61,7 +61,7 @@ class Standstill(NamedTuple):
 
 
 class Stall(NamedTuple):
-    """A time in which a node did not advance although a peer was further along.
+    """A period in which a node's position, such as its log index, stood still while a peer was ahead.
 
     The stall counts from `start` on. `ahead` is the note in which the peer reported its higher position.
     """
@@ -146,9 +146,10 @@ def _disturbed_spans(run: Run) -> Iterator[tuple[int, int]]:
 
 
 def position_in(note: NodeNote, fields: Mapping[str, str]) -> int:
-    """Return how far a node has got by one of its notes, such as its last slot, or 0 if that is not shown.
+    """Return the position that a node reports in a note, such as its last log index, or 0 if there is none.
 
-    `fields` names the field with that position for each kind of note. A name may be a dotted path.
+    `fields` maps each kind of note to the name of the field that holds the position. A name may be a dotted
+    path.
     """
     value: object = note.fields
     for name in fields[note.kind].split("."):
@@ -202,7 +203,11 @@ def _standstills(
 def _as_stall(
     run: Run, standstill: Standstill, fields: Mapping[str, str], liveness_timeout: int
 ) -> Stall | None:
-    """Return a `Stall` if a peer was ahead for `liveness_timeout` while a node did not advance."""
+    """Return a `Stall` if a node was behind a peer during `standstill`, a span without progress.
+
+    The peer must have the same role and group, and must have been ahead for at least `liveness_timeout`.
+    Otherwise the cluster may just have been idle, and the result is None.
+    """
     groups = {member.name: (member.role, member.group) for member in run.members}
     for peer, notes in run.notes.items():
         if peer == standstill.node or groups.get(peer) != groups.get(standstill.node):
@@ -225,7 +230,10 @@ def _rules_out_busy_machine(run: Run, stall: Stall, fields: Mapping[str, str]) -
     standstill = stall.standstill
 
     def is_steady(notes: Iterator[NodeNote]) -> bool:
-        """Return whether each of `STEADY_PARTS` equal parts of the stall has one of these notes."""
+        """Return whether `notes` are spread over the whole time in which the lagging node made no progress.
+
+        That time is cut into `STEADY_PARTS` equal parts, and each part must have a note.
+        """
         parts = {(note.time - stall.start) * STEADY_PARTS // (standstill.end - stall.start) for note in notes}
         return parts.issuperset(range(STEADY_PARTS))
 

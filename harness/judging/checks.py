@@ -69,11 +69,12 @@ class RecordedRun:
 
     @property
     def lenient_reach(self) -> Sequence[Reach]:
-        """The timeline of silent nodes and impaired links, in which a slow network counts as silence.
+        """The timeline of faulty nodes and links, in which all nodes are down while the network is slow.
 
-        All members count as silent while the network or the disks are slow or lossy. If that lasts until 5 s,
-        all members are silent from 0 s, and a new entry at 5 s restores the true state. Every change keeps
-        its entry, since a property may ask what began within some span.
+        A node that is down or paused is called silent. All members count as silent while the network or the
+        disks are slow or lossy. If that lasts until 5 s, all members are silent from 0 s, and a new entry at
+        5 s restores the true state. Every change keeps its entry, since a property may ask what began within
+        some span.
         """
         if self.quick:
             return self.reach
@@ -109,7 +110,7 @@ def check_clients(
 
 
 def check_nodes(resolved: Resolved, recorded: RecordedRun) -> list[CheckResult]:
-    """Check the properties that also read what the nodes have noted, or what the faults did."""
+    """Run the checks that need more than the clients' history: the nodes' notes, or the records of faults."""
     run = as_run(recorded)
     results = [_check_property(prop, run, certain=recorded.certain) for prop in resolved.promises]
     if has_assertions(run.notes) and all(result.checker != Assertions.name for result in results):
@@ -153,7 +154,10 @@ def as_run(recorded: RecordedRun) -> Run:
 def check_consistency(
     promised: str, resolved: Resolved, history: History, timeout: float, max_memory_mb: int | None = None
 ) -> CheckResult:
-    """Check one consistency level, with the workload's model, initial values and assumption."""
+    """Check a history against the consistency level `promised`, such as linearizability.
+
+    The model, the initial values and any assumption (`Workload.assume`) are those of the run's workload.
+    """
     workload, model = resolved.workload, resolved.model
     assert model is not None  # a run without a model claims no consistency level
     options: dict[str, Any] = {} if workload.initial is None else {"initial": workload.initial}

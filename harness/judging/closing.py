@@ -1,16 +1,19 @@
-"""Judges whether a system served in the closing phase of a scenario, after the steps of its test.
+"""Judges whether a system serves requests at the end of a scenario, after the test's own steps.
 
-In the closing all faults have ended, and splitbrain sends its own operations (`runner/scenario_driver.py`).
-During the test's steps the system need not serve, since a test may ask only nodes that have to refuse. In the
-closing it must, by the rules of any other run, and what makes a run unknown makes a scenario unknown too.
+In this closing phase all faults have ended, and splitbrain sends its own operations
+(`runner/scenario_driver.py`). During the test's steps the system need not serve, since a test may ask only
+nodes that have to refuse. In the closing phase it must, by the rules of any other run, and what makes a run
+unknown makes a scenario unknown too.
 
-Those rules compare with what was served before the faults, of which a scenario may show little. So two
-things are decided from the closing itself:
+Those rules compare with what was served before the faults, of which a scenario may show little. So two things
+are decided from the closing phase itself.
 
-- A kind of operation that no node serves is objected to even if the test has never sent one.
-- Nodes that refuse while others serve are taken for standbys, if only one node serves, or if one of those
-  that refuse has never served and was hit by no fault. So if faults break all nodes but one, that shows only
-  in a scenario in which several nodes have served before them.
+First, a kind of operation that no node serves keeps the scenario from passing, even if the test has never
+sent one.
+
+Second, nodes that refuse while others serve are taken for standbys if only one node serves, or if one of the
+refusing nodes has never served and was hit by no fault. So if faults break all nodes but one, that shows only
+in a scenario in which several nodes have served before the faults.
 """
 
 from __future__ import annotations
@@ -74,10 +77,10 @@ def check_closing(facts: Facts) -> list[CheckResult]:
 
 
 def adapters_mistake(facts: Facts) -> str:
-    """Return the error with which the adapter's own code fails each operation of some kind, or "".
+    """Return the error message if a bug in the adapter fails all operations of one kind, and otherwise "".
 
-    A server that is still recovering may give an answer that the adapter can't read, so after faults the
-    error must last for the system's `recovery`.
+    Only the operations after a scenario's steps are considered. A server that is still recovering may give an
+    answer that the adapter can't read, so after faults the error must last for the system's `recovery`.
     """
     duration = facts.recovery if facts.had_faults else 0
     for tries in _by_kind(facts.attempts.all.invoked_during(facts.ending.final or 0, FOREVER)):
@@ -128,10 +131,10 @@ def _shows_a_standby(facts: Facts, attempt: Attempt) -> bool:
 
 
 def _judge_outages(facts: Facts) -> Iterator[Objection]:
-    """Yield a violation or a doubt for the outages that were still going on at the end of a scenario.
+    """Yield a violation or a doubt (a reason for UNKNOWN) if a scenario ends during an outage.
 
-    An outage counts only if it lasted for the system's `recovery`. The driver keeps asking for longer than
-    that.
+    An outage counts only if it lasted for the system's `recovery`. The scenario's clients keep asking for
+    longer than that.
     """
     for view in facts.with_and_without_aborts:
         lasting = [
@@ -167,9 +170,10 @@ def _hit(facts: Facts) -> set[str]:
 
 
 def _judge_silence(facts: Facts, began: int) -> Iterator[Objection]:
-    """Yield a violation or a doubt for what was never served after a scenario's steps, from `began` on.
+    """Yield a violation or a doubt (a reason for UNKNOWN) for requests that never succeed after a scenario.
 
-    That may be everything, one kind of operation, or the read of a key that the scenario has used.
+    The scenario's steps ended at the time `began`. Three cases are reported: no operation at all succeeded
+    since then, no operation of some kind did, or a key that the scenario has used could not be read.
     """
     attempts = facts.attempts.all.invoked_during(began, FOREVER)
     earlier = [

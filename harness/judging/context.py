@@ -92,7 +92,10 @@ def _describe_notes(
 
 
 def first_seen(violation: Mapping[str, Any], context: Mapping[str, Any]) -> float | None:
-    """Return the second of the run by which all of a violation's evidence was there, if that is known."""
+    """Return the time of the latest operation or note in a violation's evidence, in seconds of the run.
+
+    If there is none, return the time that the evidence itself states, or else None.
+    """
     evidence = violation.get("evidence", {})
     positions = {
         op["position"] for name in ("operations", "cited_operations") for op in evidence.get(name, ())
@@ -125,7 +128,8 @@ def _describe_operations(
 ) -> Iterator[dict[str, Any]]:
     """Yield the node and the times of each operation that a violation's evidence names.
 
-    A `cited` operation is described in full, because the evidence has only its position.
+    `in_witness` and `cited` are positions in the history. The evidence has only the position of a `cited`
+    operation, so the other fields of such an operation are added too.
     """
     indices = {position: bisect_left(history.invoke, position) for position in sorted(in_witness | cited)}
     operations = [
@@ -152,9 +156,10 @@ def _describe_operations(
 def entries_at(
     history: History, positions: Collection[int], only: Collection[str] = ()
 ) -> dict[int, Mapping[str, Any]]:
-    """Read the history's entries at some positions from its file again, or `only` some of their fields.
+    """Read the entries at `positions` from a history's file, and return them by position.
 
-    That is needed because a `History` doesn't keep the node that an entry names.
+    If `only` names some fields, the others are left out. The file has to be read again because a `History`
+    doesn't keep the node that an entry names.
     """
     entries: dict[int, Mapping[str, Any]] = {}
     if not positions or history.lines is None or history.format != "jsonl":

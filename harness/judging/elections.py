@@ -38,7 +38,10 @@ ADVICE = (
 
 
 class Term(NamedTuple):
-    """A term, and in `claims` the first note of each node that said it led in it, in the order of time."""
+    """An election term, and the nodes that said that they were its leader.
+
+    `claims` has the first such note of each node, in the order of time.
+    """
 
     number: Any
     claims: Sequence[NodeNote]

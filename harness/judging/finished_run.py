@@ -1,4 +1,4 @@
-"""`FinishedRun`: all that the judge gets, whether it was read from files or is still in memory."""
+"""Defines `FinishedRun`, the input from which a verdict is computed, whether from files or from memory."""
 
 from __future__ import annotations
 

@@ -21,7 +21,7 @@ def inherited_from(system: type[System], claim: str) -> type | None:
 
 
 def with_way_out(result: CheckResult, system: type[System], claim: str) -> CheckResult:
-    """Add to each violation of a check how to drop the violated claim, if the system only inherited it."""
+    """Append to each violation's summary how to switch off `claim`, if the system only inherited it."""
     if not result.violations or not (base := inherited_from(system, claim)):
         return result
     advice = (

@@ -1,4 +1,4 @@
-"""Turns what the simulator saw of the nodes' invariants (`systems/invariant.py`) into a check's result.
+"""Turns the simulator's records of the nodes' invariants (`systems/invariant.py`) into a `CheckResult`.
 
 A broken invariant is a violation although no client may have noticed. Any other violation of the run is
 reported first, and decides its finding (`findings/fingerprint.py`).

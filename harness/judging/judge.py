@@ -125,7 +125,7 @@ def _judge(directory: RunDirectory, timeout: float, max_memory_mb: int | None, s
 def _complete_verdict(
     run: StoredRun, record: RunRecord, judgement: Judgement, draft: Draft, cut_short: str
 ) -> Verdict:
-    """Add context, measurements and remarks to a draft whose checks are final."""
+    """Build a run's verdict from the results of its checks, adding context, measurements and remarks."""
     spec = run.spec
     resolved = run.resolved
     outcome = run.outcome
@@ -217,7 +217,7 @@ def verdict_if_current(directory: RunDirectory) -> Verdict | None:
 
 
 def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) -> Verdict:
-    """Store what `shrink` has found out about a kind of violation, and bring the verdict up to date.
+    """Store with a run what `shrink` has learned about one `kind` of violation, and update the verdict.
 
     `found` may name the faults that the violation needs, and the files whose loss causes it. Judging is
     expensive, so a current verdict is only amended, unless it already has older results for that kind.
@@ -240,7 +240,10 @@ def keep_shrunk(directory: RunDirectory, kind: str, found: Mapping[str, Any]) ->
 
 
 def _with_harmful_files(verdict: Verdict, directory: RunDirectory) -> Verdict:
-    """Rewrite a verdict's remark on what power cuts lost, once `shrink` has found the files that matter."""
+    """Update a verdict's remark on the data that power cuts lost, so that it names only the harmful files.
+
+    The harmful files are those whose loss causes the violation, as `shrink` has found.
+    """
     outcome = read_record(directory, as_it_was=True).outcome
     context = verdict.context or {}
     strike = last_strike(outcome.faults, verdict.violations, _history(directory, None)) if outcome else None
@@ -307,7 +310,10 @@ def _context(
 
 
 def _add_context(judgement: Judgement, run: StoredRun) -> list[CheckResult]:
-    """Return the results of the checks, with what only the run knows: its logs, nodes and faults."""
+    """Return the results of the checks, with log excerpts and signatures added to their violations.
+
+    A signature tells different bugs with the same symptom apart (`signatures.py`).
+    """
     facts = judgement.facts
     outcome = run.outcome
     history = run.history
@@ -402,7 +408,10 @@ def _with_logs(result: CheckResult, directory: RunDirectory, outcome: Outcome) -
 
 
 def _stored_verdict(directory: RunDirectory, record: RunRecord, error: UsageError) -> Verdict:
-    """Return a run's stored verdict if a missing library keeps it from being judged again, or else raise."""
+    """Return the stored verdict of a run that can't be judged again because a library is missing.
+
+    Raise `error` if it has another cause, if the run's files are damaged, or if no verdict is stored.
+    """
     stored = directory.path / "verdict.json"
     if not needs_a_library(error) or damage(directory, record) or not stored.exists():
         raise error

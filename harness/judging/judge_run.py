@@ -32,7 +32,7 @@ if TYPE_CHECKING:
 
 
 def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = None) -> Judgement:
-    """Run the checkers within `timeout` seconds, gather the facts, and apply the rules."""
+    """Judge a finished run: check its history within `timeout` seconds, then look for crashes and outages."""
     # The check of the history comes first, so that the facts can have the memory that it gives back.
     checked = check_clients(run.resolved, run.history, timeout=timeout, max_memory_mb=max_memory_mb)
     facts = facts_of(run)
@@ -60,7 +60,7 @@ def judge_run(run: FinishedRun, *, timeout: float, max_memory_mb: int | None = N
 
 
 def for_checkers(run: FinishedRun, facts: Facts) -> RecordedRun:
-    """Return a run as the checkers and the properties see it."""
+    """Convert a finished run into the `RecordedRun` that the checkers and properties take as their input."""
     outcome = run.outcome
     return RecordedRun(
         history=run.history,

@@ -123,7 +123,10 @@ def _watch(pipe: Connection) -> None:
 
 
 def watcher(directory: Path, origin: int, clocks: Sequence[HostClock]) -> Callable[[], str | None]:
-    """Return a function that reads the newly appended lines and returns the first violation."""
+    """Return a function that checks what a running test has added to its history since the last call.
+
+    The function returns the summary of the first violation, or None.
+    """
     spec = read_record(RunDirectory(directory)).spec
     resolved = resolve(spec)
     began = origin / SECOND
@@ -210,7 +213,10 @@ class LiveChecker:
                 self._stream.add(line)
 
     def look_at_new_operations(self) -> str | None:
-        """Return the summary of a violation of linearizability, if any. Unlike `look`, this is cheap."""
+        """Check the operations so far for linearizability, and return a violation's summary or None.
+
+        This check is incremental, so it is cheap. `look` also runs the checks that need the whole history.
+        """
         violation = self._stream.look(timeout=self._timeout) if self._stream is not None else None
         return None if violation is None else violation.summary
 

@@ -115,7 +115,10 @@ def measure(
 
 
 def _final_reads_begin(history: History) -> float:
-    """Return when the first final read began. The wait before it is no outage, so timings end there."""
+    """Return when the reads at the end of a run began, or infinity if it has none.
+
+    Latency and outages are measured only up to this time, since the wait before these reads is no outage.
+    """
     final = {number for number, f in enumerate(history.functions) if f in FINAL_READS}
     if not final:
         return math.inf
@@ -124,7 +127,10 @@ def _final_reads_begin(history: History) -> float:
 
 
 def _ok_times(history: History, before: float) -> tuple[Sequence[int], Sequence[int]]:
-    """Return the start and end times of the ok operations that began before a time, and have both."""
+    """Return the start times and the end times of the ok operations that began before the time `before`.
+
+    Operations that lack either time are left out.
+    """
     starts = column(())
     ends = column(())
     for status, start, end in zip(history.status, history.time, history.end_time, strict=True):

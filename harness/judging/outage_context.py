@@ -36,7 +36,11 @@ SANITY_CHECKS_OF_SERVICE = ("served-during-faults", "served-after-faults", "serv
 
 
 def outage_context(judgement: Judgement, *, interrupted: bool) -> dict[str, Any]:
-    """Return the fields `outage` and `busy` of a verdict's context (`context.py`), where they apply."""
+    """Return the entries of a verdict's `context` that help a search to repeat a run with an unproved outage.
+
+    `outage` says under which faults the outage happened, and `busy` how the test machine was overloaded. Each
+    is left out if it doesn't apply.
+    """
     facts = judgement.facts
     ending = facts.ending
     context: dict[str, Any] = {}
@@ -89,7 +93,7 @@ def _were_refused_at_once(facts: Facts) -> bool:
 
 
 def _is_back(facts: Facts, attempt: Attempt) -> bool:
-    """Return whether an attempt's node had served again since the last fault that hit it."""
+    """Return whether an operation went to a node that had served again since the last fault hit it."""
     return back_at(facts, attempt.node, Span(attempt.invoked, attempt.ended)) < attempt.invoked
 
 

@@ -1,4 +1,4 @@
-"""Drops the sanity checks that a scenario on real processes can't meet, so its test and `check` agree.
+"""Relaxes the sanity checks for a scenario on real processes, so that pytest and `splitbrain check` agree.
 
 A scenario tests one thing. It sends a handful of operations, so it can't meet the checks that ask for a load,
 and need not give every property of the protocol something to decide. What shows that the system works is the
@@ -28,10 +28,10 @@ OF_IDLE_STEPS = ("faults-took-effect", "triggers-fired")
 
 
 def as_real_scenario(judgement: Judgement, resolved: Resolved) -> Judgement:
-    """Return a judgement without the complaints that a scenario has tested too little.
+    """Remove from a scenario's results the failures that only say that it has tested too little.
 
-    A fault without an effect and a property without evidence become remarks. The sanity checks that need a
-    load are dropped.
+    A scenario sends only a few operations. So the sanity checks that need many are dropped. A fault that had
+    no effect, and a property that had nothing to check, become remarks.
     """
     # Without a model, the properties are all that could have failed.
     optional = [prop.name for prop in resolved.promises] if resolved.model else []

@@ -1,4 +1,4 @@
-"""What a second run has shown about the outage of this one.
+"""Stores and applies the result of a second run that was made to tell an outage from mere slowness.
 
 One run can't always tell an outage from slowness. So a search repeats a simulated run with clients that wait
 longer, or runs a cluster without faults beside a real one. The result is stored with the first run, so that
@@ -57,7 +57,10 @@ def second_run_of(directory: RunDirectory) -> SecondRun:
 
 
 def without_slow_answers(checks: Sequence[CheckResult], only_slow: Collection[str]) -> list[CheckResult]:
-    """Let the checks pass that failed only because clients gave up too soon."""
+    """Mark as passed the checks that failed only because the clients' timeouts were too short.
+
+    `only_slow` names those checks.
+    """
     names = {*only_slow, *map(SAME_OUTAGE.get, only_slow)}
     return [
         replace(check, valid=True, reason=ONLY_SLOW, violations=(), certificate=None)
@@ -68,10 +71,10 @@ def without_slow_answers(checks: Sequence[CheckResult], only_slow: Collection[st
 
 
 def with_doubts_of_repeat(checks: Sequence[CheckResult], second_run: SecondRun) -> list[CheckResult]:
-    """Make the check `recovery` undecided if the run's repeat with longer timeouts did not pass.
+    """Set the check `recovery` to UNKNOWN if a repeat of the run with longer timeouts did not pass.
 
-    The rules report only a run's first outage, so one that was mere slowness may hide a real one. The repeat
-    shows the real one, but in a history that is not stored, so this run can't prove it.
+    Only a run's first outage is reported, so one that was mere slowness may hide a real one. The repeat shows
+    the real one, but its history is not stored, so it can't serve as proof of a violation in this run.
     """
     has_violation = any(check.checker == RECOVERY and check.valid is False for check in checks)
     reason = _why_repeat_did_not_pass(second_run)

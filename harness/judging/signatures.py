@@ -61,11 +61,12 @@ def read_shrunk(directory: RunDirectory) -> dict[str, Any]:
 
 
 def hidden_shape(violations: Sequence[Mapping[str, Any]], known: Collection[str]) -> str | None:
-    """Return the signature's `shape` of a new bug that a run shows behind a known one, or None.
+    """Find among a run's violations a new bug that a known one hides, and return its shape or None.
 
-    A shape is a few words that identify a bug from run to run. A run is filed under its first violation, so a
-    frequent bug would hide all others. If that violation's shape is among the `known` ones, look for a
-    violation of the same kind that blames another operation. Of several, the shortest shape is returned.
+    A shape is a few words that identify a bug from run to run, such as "read nothing". A run is filed under
+    its first violation, so a frequent bug would hide all others. If the shape of that violation is in
+    `known`, this looks for a violation of the same kind that blames another kind of operation. If there are
+    several, the shortest shape is returned.
     """
     first = nearest(violations)
     of_same_kind = [
@@ -109,7 +110,10 @@ def signed(
 def _sign(
     violation: Violation, history: History, faults: Sequence[FaultRecord], injected: Mapping[str, int]
 ) -> Violation:
-    """Add a signature to a violation. `injected` has the time at which each fault began."""
+    """Add a signature to a violation's evidence: a few facts by which different bugs are told apart.
+
+    `injected` has the time at which each fault began.
+    """
     evidence = violation.evidence
     signature: dict[str, Any] = {"shape": _shape(evidence)}
     seen = _time_seen(evidence, history)
@@ -160,7 +164,10 @@ def _rank_in_time(violation: Violation) -> tuple[bool, float]:
 
 
 def _sign_crash(violation: Violation, signature: Mapping[str, Any]) -> Violation:
-    """Add a signature to a crash, by the cause that its status and log show, and name that in its summary."""
+    """Return the violation for a crash with its cause added, as read from the exit status and the log.
+
+    The cause goes into the summary, and into the signature by which different bugs are told apart.
+    """
     node, status = violation.evidence["node"], violation.evidence["status"]
     cause = cause_of(status, violation.evidence.get("log", ""))
     summary = violation.summary
@@ -194,7 +201,10 @@ def _shape(evidence: Mapping[str, Any]) -> str:
 
 
 def _operations(evidence: Mapping[str, Any]) -> list[Mapping[str, Any]]:
-    """Return the operations of a violation, without those that are cited only to explain its title."""
+    """Return the operations in a violation's evidence.
+
+    If the evidence has a `title`, its `cited_operations` only illustrate that title, and are left out.
+    """
     cited = () if "title" in evidence else evidence.get("cited_operations", ())
     return [*evidence.get("operations", ()), *cited]
 

@@ -91,9 +91,10 @@ def _combine(*timelines: Sequence[Reach]) -> list[Reach]:
 
 
 def _lost_with_their_node(facts: Facts, run: RecordedRun) -> set[int]:
-    """Return the indexes of the operations that timed out after their client's node had gone down.
+    """Return the indexes of the operations that timed out because their node went down while they were open.
 
-    A client may not repeat such a request elsewhere, so it says nothing about the other nodes.
+    A client is not allowed to resend such a request to another node, so its failure says nothing about
+    whether the other nodes serve.
     """
     positions = {
         attempt.position

@@ -30,7 +30,10 @@ MAX_ERROR_CHARACTERS = 160
 
 
 def many_errors(history: History) -> list[str]:
-    """Return a remark on many errors: the commonest, and the rarest, which more often point to a bug."""
+    """Return a remark if many operations ended with an error, quoting the commonest and the rarest.
+
+    Rare errors are quoted because they more often point to a bug.
+    """
     if len(history.errors) < MANY_ERRORS:
         return []
     failed = [op for op in _with_errors(history) if not was_served(op.status, op.error)]

@@ -155,7 +155,7 @@ def _rank_for_outage(fault: FaultRecord, times: _ViolationTimes) -> tuple[bool, 
 def _rank_for_other_violation(
     fault: FaultRecord, times: _ViolationTimes, last_fault_began: int
 ) -> tuple[float, bool, bool, float]:
-    """Return a sort key that is least for the likeliest cause of a violation that is no outage."""
+    """Return a sort key for faults that puts the likeliest cause of a violation first. Not for outages."""
     began = fault.began or 0
     delay = _delay_after_an_operation(fault, times)
     ended_well = fault.error is None
@@ -167,9 +167,9 @@ def _rank_for_other_violation(
 
 
 def _delay_after_an_operation(fault: FaultRecord, times: _ViolationTimes) -> float:
-    """Return how soon a fault followed an operation of the evidence.
+    """Return the time from the latest preceding operation in a violation's evidence to the start of `fault`.
 
-    That is infinite if it began before all of them, or after the violation showed.
+    The result is infinite if the fault began before all those operations, or after the violation showed.
     """
     began = fault.began or 0
     was_on_at_the_start = times.cites_only_start and began < times.invocations[0] < (fault.ended or inf)
@@ -242,7 +242,7 @@ def _is_at_the_disk(record: FaultRecord, points: Sequence[DiskPoint]) -> bool:
 def faults_before(
     records: Sequence[FaultRecord], evidence: Mapping[str, Any], history: History
 ) -> list[FaultRecord]:
-    """Return the faults that began before a violation was there, in the order of time."""
+    """Return the faults that began early enough to have caused a violation, in the order of time."""
     cutoff = _cutoff_for_causes(evidence)
     began = injection_times(records, history)
     earlier = []
@@ -259,10 +259,10 @@ def faults_before(
 
 
 def _cutoff_for_causes(evidence: Mapping[str, Any]) -> float:
-    """Return the time after which a fault can't have caused a violation. It is infinite if it is not known.
+    """Return the time after which a fault can't have caused a violation, or infinity if that is not known.
 
-    This rules faults out, so it takes the time at which the violation's operations had ended. `suspects` only
-    orders faults, and goes by when those operations were invoked.
+    It is the time at which the violation's operations had ended, because faults are ruled out by it.
+    `suspects` only sorts faults, and so can use the earlier times at which the operations were invoked.
     """
     if "notes" in evidence:
         return inf  # a property may cite only the start of the story
@@ -276,10 +276,10 @@ def _cutoff_for_causes(evidence: Mapping[str, Any]) -> float:
 def last_strike(
     records: Sequence[FaultRecord], violations: Sequence[Violation], history: History
 ) -> dict[str, Any] | None:
-    """Describe the state in which kills and power cuts had left the disks when the first violation showed.
+    """Describe the kills and power cuts before a run's first violation, or return None if there were none.
 
-    `id` is the last of these faults, `folders` has the data folders as that fault left them, and `lost` has
-    sentences on what all of them lost.
+    In the result, `id` is the id of the last such fault, and `folders` has the saved data folders as that
+    fault left them. `lost` has sentences on the data that all of these faults lost.
     """
     if not violations:
         return None
@@ -327,7 +327,7 @@ def _describe_strike(record: FaultRecord, time: int) -> str:
 
 
 def remarks_on_exits(allowed_exits: Sequence[NodeGaveUp]) -> list[str]:
-    """Return a remark for each node that stopped on a full, failing or damaged disk, as it may."""
+    """Return a remark for each node that exited on a full, failing or damaged disk, which is allowed."""
     counts = Counter((stop.node, stop.disk) for stop in allowed_exits)
     remarks = []
     last_exits = {(stop.node, stop.disk): stop for stop in allowed_exits}

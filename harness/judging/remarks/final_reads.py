@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 
 def unless_one_node_was_read(facts: Facts, result: CheckResult) -> CheckResult:
-    """Reword a set's "lost" elements as "missing on a node" if only one of several nodes gave a final read.
+    """Report a set's lost elements only as "missing on a node" if just one of several nodes could be read.
 
-    The other nodes may still have them. But where only the leader serves, its answer is that of the system,
-    so what it lacks is lost.
+    The other nodes did not answer the final read, and may still have the elements. The result is not changed
+    if only the leader serves clients, since its answer is then that of the whole system.
     """
     answering = {
         attempt.node for attempt in facts.attempts.by_function["final-read"] if attempt.status == "ok"

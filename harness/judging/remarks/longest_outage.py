@@ -91,10 +91,10 @@ def _find_reason(facts: Facts, outage: Outage) -> str:
 
 
 def _why_unclaimed(system: type[System], members: Sequence[Member], reach: Reach, when: str) -> str:
-    """Return a clause on why a system does not claim to serve with these nodes and links disturbed.
+    """Return a clause on why a system need not serve while the nodes and links in `reach` are faulty.
 
-    `Serving.sets` gives the groups of connected nodes that are enough to serve. So each test below drops one
-    condition, and if such a group appears, that condition is the reason.
+    `Serving.sets` returns the groups of connected nodes that are enough to serve. Each test below ignores one
+    obstacle, such as the cut links to clients. If a group then appears, that obstacle is the reason.
     """
     between_nodes = reach._replace(impaired={link for link in reach.impaired if CLIENTS not in link})
     if not claims_service_during_faults(system, members):

@@ -32,7 +32,7 @@ EXT4_KEEPS = {
 
 
 class LostFile(NamedTuple):
-    """A file that lost bytes or its name.
+    """A file that a power cut has damaged, by losing unsynced bytes or by undoing a change such as a rename.
 
     `loss` is the faulty disk's report: the `file`, the `age` of the lost change in seconds, and either the
     `bytes` lost and those `left`, or the change to its folder that was `undone`, such as a rename. `ext4`
@@ -85,7 +85,7 @@ class LostFile(NamedTuple):
 
 
 def lost_files(records: Iterable[FaultRecord]) -> Iterator[LostFile]:
-    """Yield every loss of a run's power cuts."""
+    """Yield a `LostFile` for each unsynced change to a file that the power cuts among `records` have lost."""
     for record in records:
         for action in record.evidence:
             if action.get("action") == "PowerCut":
@@ -94,10 +94,10 @@ def lost_files(records: Iterable[FaultRecord]) -> Iterator[LostFile]:
 
 
 def by_pattern(losses: Iterable[LostFile], evidence: Mapping[str, Any]) -> dict[str, list[LostFile]]:
-    """Group losses by their files' pattern, in the order in which they are worth looking at.
+    """Group the files that power cuts damaged by a pattern of their path, the most suspicious first.
 
-    Files that a violation's errors or logs mention come first, then those of which nothing is left, then rare
-    ones. That is no claim about the cause.
+    Files that a violation's errors or logs mention come first, then files of which nothing is left, then
+    those that were seldom damaged. This order is only a guess at the cause.
     """
     complaints = "\n".join(str(text) for name, text in evidence.items() if name.startswith(("errors", "log")))
     groups: dict[str, list[LostFile]] = {}

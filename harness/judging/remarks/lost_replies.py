@@ -81,12 +81,12 @@ def strikes_of(records: Sequence[FaultRecord]) -> list[Strike]:
 def suspect_strikes(
     records: Sequence[FaultRecord], witnesses: Sequence[Mapping[str, Any]], history: History
 ) -> list[Strike]:
-    """Return the lost messages that may have caused the first of some violations, the likeliest first.
+    """Return the lost messages that may have caused a run's first violation, the likeliest first.
 
-    `witnesses` has the evidence of each violation. A lost reply does its harm through the operation that
-    waited for it, so a loss is suspect if an operation of the evidence was open. Replies go before requests,
-    and a kind of loss that several violations have in common before others. Then comes the nearest to the end
-    of the evidence.
+    `witnesses` has the evidence of each violation. A lost reply does harm through the operation that waited
+    for it, so a loss is suspect if it happened while an operation of the evidence was in progress. Lost
+    replies rank before lost requests. Next, a type of message ranks higher the more violations it is suspect
+    in. Last, losses are ranked by how near in time they are to the violation.
     """
     strikes = strikes_of(records)
     if not strikes or not witnesses:
@@ -112,7 +112,11 @@ def suspect_strikes(
 def _span_of_possible_causes(
     witness: Mapping[str, Any], operation_spans: Sequence[tuple[int, int]], violation_time: int | None
 ) -> tuple[float, float]:
-    """Return the time span in which to look for lost messages, if no cited operation was open at any."""
+    """Return the time span in which a lost message may have caused a violation.
+
+    This is the fallback for when no message was lost during any of the operations in the violation's
+    evidence.
+    """
     if violation_time is not None and "cited_operations" not in witness:
         return 0, float(violation_time)
     # A property may cite only the start of the story, such as the submission of a job that gets lost. So
@@ -161,9 +165,10 @@ def remarks_on_lost_replies(
 
 
 def aimed_strikes(plan: Plan, suspects: Sequence[Strike]) -> list[PlannedFault]:
-    """Return faults with which the shrinker repeats each kind of suspect lost message by itself.
+    """Return faults with which the shrinker tests whether one type of lost message causes a violation.
 
-    Each fault loses the replies on one link to requests of one size.
+    `suspects` are the lost messages that may be to blame. Each returned fault loses only messages like one of
+    them: those on the same link, in reply to requests of the same size.
     """
     entries = {entry.id: entry for entry in plan.faults if entry.at is not None}  # those at a fixed time
     targets = _choose_targets([strike for strike in suspects if strike.fault in entries])

@@ -42,7 +42,11 @@ MIN_SHARE_OF_RATE = 0.5
 def coverage_of_faults(
     facts: Facts, unsent: Sequence[str], *, has_final_operations: bool = False
 ) -> dict[str, Any]:
-    """Return the roles that each kind of fault has `hit`, and what was `not_tested`."""
+    """Return which faults a run has tested, for the `coverage` of its verdict.
+
+    `hit` maps each kind of fault to the roles of the nodes that it hit. `not_tested` lists the faults, roles
+    and kinds of unusual values that the run has left out.
+    """
     roles = {member.name: member.role for member in members_at_work(facts)}
     roles_hit: dict[str, set[str]] = defaultdict(set)
     for fault in effective_faults(facts):
@@ -88,7 +92,10 @@ def _unused_faults(facts: Facts, used: set[str], *, has_final_operations: bool) 
 
 
 def unsent_values(spec: RunSpec) -> list[str]:
-    """Return the kinds of unusual values that a run did not send, as its system's `takes` lacks them."""
+    """Return the kinds of unusual values that a run did not send, because its system does not accept them.
+
+    A system lists the kinds that it accepts in its attribute `takes`.
+    """
     return [kind for kind in KINDS if kind not in spec.mix.takes] if spec.mix else []
 
 

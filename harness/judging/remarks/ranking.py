@@ -28,10 +28,10 @@ if TYPE_CHECKING:
 
 
 def ranked_remarks(run: StoredRun, draft: Draft, judgement: Judgement, optional: OptionalSteps) -> list[str]:
-    """Return all remarks, those that matter most first.
+    """Return all remarks that are shown below a run's verdict, the most important first.
 
-    They keep the order of `sources`, except that each `Aside`, a minor remark, goes to the end. The sources
-    are functions, so that `optional` can catch the error of one, and the verdict still stands.
+    Minor remarks (of the class `Aside`) go to the end. Each source of remarks is called through `optional`,
+    which catches its errors, so that a bug in a remark doesn't cost the verdict.
     """
     outcome = run.outcome
     history = run.history

@@ -50,8 +50,8 @@ class Availability:
     def during_faults(self) -> SanityCheck:
         """Check that the system served in time during each fault under which it claims to serve.
 
-        A system that claims too little can't fail this check, so the result also counts the faults with such
-        a claim.
+        A system that claims to serve under no fault can't fail this check. So the result also says under how
+        many of the run's faults the system claimed to serve.
         """
         facts = self._facts
         ends = {fault.id: fault.ended for fault in facts.faults if None not in (fault.began, fault.ended)}
@@ -159,7 +159,11 @@ class Availability:
         )
 
     def _attempts_without_standbys(self, span: Span) -> Iterator[Attempt]:
-        """Yield the attempts of a span, but not those of nodes that served none while others did."""
+        """Yield the operations that were invoked in `span`, except those that were sent to standbys.
+
+        A node counts as a standby for a kind of operation if it served none of that kind, while another node
+        did.
+        """
         for tracks in self._facts.tracks.values():
             by_node = [track.invoked_during(*span) for track in tracks.values()]
             serving = [attempts for attempts in by_node if any(attempt.served for attempt in attempts)]
@@ -168,7 +172,10 @@ class Availability:
 
 
 def remarks_on_late_recoveries(facts: Facts, gates: Sequence[SanityCheck]) -> Iterator[str]:
-    """Yield a remark on the late recoveries that a run with many faults puts down to chance."""
+    """Yield a remark that names the faults from which the system recovered late without failing the run.
+
+    A run with very many faults allows a few late recoveries, since a correct system has them by chance.
+    """
     checks = (sanity_check for sanity_check in gates if sanity_check.gate in (DURING, AFTER))
     if late := [fault for sanity_check in checks for fault in sanity_check.observed.get(LATE, ())]:
         yield (

@@ -1,4 +1,4 @@
-"""Chooses the attempts whose shares of failures `rates.py` compares.
+"""Selects the operations from which `rates.py` computes rates of failure.
 
 An attempt is one operation of a client, sent through one node. A track holds the attempts of one node and
 kind of operation, in order. A window is a span of time in which the system must serve. Three kinds of failure
@@ -86,7 +86,11 @@ def _was_ever_hit(facts: Facts, node: str) -> bool:
 
 @once_for_facts
 def baseline_of(facts: Facts) -> list[Attempt]:
-    """Return the attempts before the faults, without the failures of a cluster that was still starting."""
+    """Return the operations before the first fault, which show how often operations normally fail.
+
+    A node's failures before its first success are left out, since the cluster was still starting. So are the
+    failures of standbys.
+    """
     span = facts.before_faults
     counted: list[Attempt] = []
     for kind, tracks in facts.tracks.items():
@@ -148,9 +152,10 @@ def _span_between_successes(track: Track, failures: Sequence[Attempt]) -> Span:
 def _count_serving_peers(
     tracks: Mapping[str, Track], node: str, outage: Span, by_node: dict[str, list[Attempt]]
 ) -> int:
-    """Count the other nodes that served during a node's outage.
+    """Count the nodes other than `node` that served a request during `outage`.
 
-    A peer's success counts only within the span of its attempts in `by_node`.
+    A peer's success counts only if it lies between the first and the last of that peer's operations in
+    `by_node`.
     """
     count = 0
     for peer, attempts in by_node.items():
@@ -165,7 +170,7 @@ def _count_serving_peers(
 
 
 def without_broken_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
-    """Return the attempts without those on keys that always fail while other keys work.
+    """Leave out the operations on keys that always fail at a node which serves other keys.
 
     `keys.py` judges such keys, by the reads and writes at the end of the run.
     """

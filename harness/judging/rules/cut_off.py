@@ -1,7 +1,7 @@
-"""Tells of the outages of a run that was interrupted, so that a search can take them up.
+"""Reports the outages of an interrupted run, so that a search can repeat the run to examine them.
 
-Nobody waited for their end, so none is proved. The usual rules are applied, and whatever they find becomes a
-doubt, which makes a run unknown (`conclusion/suspicions.py`).
+The run did not wait for these outages to end, so none is proved. The usual rules are applied, and whatever
+they find makes the run UNKNOWN instead of INVALID (`conclusion/suspicions.py`).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ if TYPE_CHECKING:
 
 
 def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
-    """Yield a doubt for each outage of a run that was interrupted."""
+    """Yield a `Doubt`, which makes the verdict UNKNOWN, for each outage of a run that was interrupted."""
     if not must_serve(facts):
         return
     yield from _find_unfinished_outages(facts)
@@ -45,7 +45,10 @@ def judge_cut_off(facts: Facts) -> Iterator[Doubt]:
 
 
 def _find_unfinished_outages(facts: Facts) -> Iterator[Doubt]:
-    """Yield the outages that were going on at the end, and had outlasted a recovery while no fault was on."""
+    """Yield a `Doubt` (a reason for UNKNOWN) for each long outage during which a run was interrupted.
+
+    An outage is long if more than the system's `recovery` of it passed while no fault was on.
+    """
     # Loss, delay and slow disks (`WEATHER`) don't count as faults here. A system need not serve under them,
     # but nobody will see whether this one would have come back.
     harsh_faults = [fault for fault in facts.faults if fault.fault not in WEATHER]

@@ -31,16 +31,20 @@ BY_DEFAULT = (
 
 
 def with_default_named(facts: Facts, summary: str, healthy: Collection[str]) -> str:
-    """Add to an outage's summary that a majority was assumed to be enough to serve, if that matters.
+    """Append to an outage's summary that, by default, a system must serve while a majority is up.
 
-    It matters if the system doesn't define `serves`, and only some of its nodes were `healthy`.
+    The sentence is added only if the outage rests on that default: the system doesn't define its own rule in
+    `serves`, and only some of its nodes were `healthy`.
     """
     rests_on_default = not defines_serves(facts.system) and len(healthy) < len(facts.members)
     return f"{summary} {BY_DEFAULT}" if rests_on_default else summary
 
 
 def stalls_with_default_named(facts: Facts, check: CheckResult) -> CheckResult:
-    """Add to each violation of liveness that a majority was assumed to be enough to serve, if it matters."""
+    """Append to each liveness violation that, by default, a system must serve while a majority is up.
+
+    The sentence is added only where the violation rests on that default (see `with_default_named`).
+    """
 
     def name_default(stall: Violation) -> Violation:
         summary = with_default_named(facts, stall.summary, stall.evidence["span"]["nodes"])

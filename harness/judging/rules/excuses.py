@@ -47,7 +47,10 @@ if TYPE_CHECKING:
 
 
 class Condition(Enum):
-    """What a fault has done to a node, as it ends the sentence "The node stopped ..."."""
+    """A state of a node's disk or membership that a fault has caused, and in which the node may stop.
+
+    Each value completes the sentence "The node stopped ...".
+    """
 
     FULL = "on its full disk"
     FAILING = "on its failing disk"
@@ -75,7 +78,10 @@ class Harm(NamedTuple):
 
 @once_for_facts
 def harms(facts: Facts) -> Sequence[Harm]:
-    """Return what the faults did to disks and to the cluster's membership, going by their actions."""
+    """List each case in which a fault filled, broke, damaged or wiped a node's disk, or removed a member.
+
+    They are read from the recorded actions of the faults. A node may be allowed to stop after any of them.
+    """
     all_harms = []
     for fault in facts.faults:
         start = facts.injection_of(fault)
@@ -113,11 +119,12 @@ def _condition_after(action: Mapping[str, Any]) -> Condition | None:  # noqa: PL
 
 
 def harm_behind_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Harm | None:
-    """Return the fault of its disk or membership for which a process may have stopped on purpose, if any.
+    """Return the disk fault or removal from the cluster that may explain why a process exited, or None.
 
-    The process must have met that fault, and must have ended no later than `SETTLE` after its node served
-    again. Say a disk is full from 10 s to 15 s, and the node serves again at 16 s. An exit at 12 s is
-    allowed. An exit at 30 s is not. Only a removal that is `IN_DOUBT` covers any later exit.
+    The fault must have affected this process, and the process must have exited no later than `SETTLE` (2 s)
+    after its node served again. Say a disk is full from 10 s to 15 s, and the node serves again at 16 s. That
+    explains an exit at 12 s, but not one at 30 s. Only an unanswered request to remove the node (`IN_DOUBT`)
+    explains an exit at any later time.
     """
     for harm in harms(facts):
         if harm.node != node.name or incarnation.end < harm.start:
@@ -164,8 +171,8 @@ def _time_of_serving_again(facts: Facts, node: NodeRecord, since: int) -> int:
 def hidden_damage(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Excuse | None:
     """Return an excuse for the exit of a server whose files a fault had damaged, or None.
 
-    It holds for the process that was running when that fault ended, which may have read the damage only
-    later.
+    The excuse applies only to the process that was running when the fault ended. That process may have served
+    for a while before it read the damaged part.
     """
     for harm in harms(facts):
         is_on_damage = node.is_server and harm.node == node.name and harm.condition is Condition.DAMAGED
@@ -225,7 +232,10 @@ def _has_not_come_up(node: NodeRecord) -> bool:
 
 
 def _keep_refusing_at_once(facts: Facts, refusals: Sequence[Attempt], outage: Span) -> bool:
-    """Return whether each failing node refused promptly throughout an outage, and no restart explains it."""
+    """Return whether each failing node rejected requests quickly, without timing out, throughout an outage.
+
+    The result is False if all these nodes may still have been recovering from a restart.
+    """
     failing_nodes = {attempt.node for attempt in refusals}
     for node in failing_nodes:
         failures = [attempt for attempt in refusals if attempt.node == node]
@@ -250,9 +260,9 @@ def _others_keep_serving(facts: Facts, refusals: Sequence[Attempt], outage: Span
 
 
 def _are_steady(answers: Sequence[Attempt], among: Sequence[Attempt], outage: Span) -> bool:
-    """Return whether `answers` are more than half of the attempts `among`, and are spread over an outage.
+    """Return whether `answers` are most of the operations in `among`, and are spread over an outage.
 
-    Each of `PARTS_OF_AN_OUTAGE` equal parts of the outage must have one.
+    The outage is cut into `PARTS_OF_AN_OUTAGE` equal parts, and each part must have one of `answers`.
     """
     length = outage.end - outage.start + 1
     parts = {(answer.invoked - outage.start) * PARTS_OF_AN_OUTAGE // length for answer in answers}
@@ -277,10 +287,11 @@ def _may_be_recovering(facts: Facts, nodes: Collection[str], time: int) -> bool:
 def excuse_for_silence(
     facts: Facts, last_worked: int, nodes: Collection[str] = (), refusals: Sequence[Attempt] = ()
 ) -> Excuse | None:
-    """Return why a node or an operation that last worked at the time `last_worked` need not work now.
+    """Return a reason why an outage may not be the system's fault, such as an overloaded machine, or None.
 
-    `nodes` are those that fail while others serve. Each may stop on a bad disk, so it may as well refuse.
-    `refusals` are the attempts that show the silence, if clients saw it.
+    `last_worked` is the time of the last success. `nodes` are the nodes that fail while others serve, and is
+    empty if the whole system fails. A node may stop on a bad disk, so it may also refuse requests on one.
+    `refusals` are the failed operations, if clients saw the outage.
     """
     if (excuse := starvation(facts)) and _may_be_slowness(facts, refusals):
         return excuse
@@ -298,7 +309,10 @@ def unasked_leader(facts: Facts) -> Excuse | None:
 
 
 def excuse_for_crash_loop(facts: Facts, node: str, started: int) -> Excuse | None:
-    """Return why a node may keep exiting. An overloaded machine is no reason while the others serve."""
+    """Return a reason why a node's repeated exits may not be the system's fault, or None.
+
+    An overloaded test machine doesn't count as a reason while the other nodes on it are serving.
+    """
     attempts = [
         attempt for attempt in facts.attempts.all.within(facts.horizon, facts.now) if attempt.node != node
     ]
@@ -343,7 +357,7 @@ def excuse_of_faults(facts: Facts, last_worked: int, nodes: Collection[str]) -> 
 
 
 def _unfinished_faults(facts: Facts) -> Iterator[str]:
-    """Yield the error of each fault that may still be on."""
+    """Yield an error message for each fault that failed or was not seen to end, and so may still be on."""
     for fault in facts.faults:
         # Maintenance fails on a system that is down, and leaves nothing behind.
         is_maintenance = any(action["action"] == "Maintain" for action in fault.evidence)

@@ -108,7 +108,7 @@ def _judge_children(facts: Facts, rulings: Rulings) -> None:
 def _judge_children_of(node: NodeRecord, rulings: Rulings) -> None:
     """Add to `rulings` a violation for the first crash among a node's child processes.
 
-    The node's later processes are then not looked at.
+    Once a crash is found, the children of the node's later incarnations are not examined.
     """
     # Some programs try at each start, in a child, which instructions the processor has.
     probes = {
@@ -144,7 +144,11 @@ def crashes(facts: Facts) -> list[NodeExited]:
 
 
 def _rule_on_exit(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str | None:  # noqa: PLR0911  a case for each exception
-    """Judge one exit: return a violation or a doubt, or the text of a remark, or None if it is fine."""
+    """Decide what one exit of a node's process means for the verdict.
+
+    Return a `Violation`, a `Doubt` (which makes the run UNKNOWN), the text of a remark if the exit is allowed
+    but worth mentioning, or None if there is nothing to say.
+    """
     has_stopped_when_asked = incarnation.asked == STOP and incarnation.obeyed
     if incarnation.asked == KILL or has_stopped_when_asked:
         return None
@@ -183,9 +187,11 @@ def crash(node: str, status: str, log: str, time: int | None, how: str = "") -> 
 
 
 def _rule_on_deliberate_stop(harm: Harm, node: NodeRecord, incarnation: IncarnationRecord) -> Objection | str:
-    """Judge a process that stopped on purpose after a fault of its disk or its membership.
+    """Judge a process that exited on purpose after a disk fault, or after its removal from the cluster.
 
-    That is allowed only if the fault has certainly happened, unlike a request for removal that got no answer.
+    Normally that is allowed, and the text of a remark is returned. But if the request for removal got no
+    answer, the node may still be a member. Then a clean exit makes the run UNKNOWN, and an unclean one is a
+    crash.
     """
     if harm.condition is not Condition.IN_DOUBT:
         return f"stopped {harm.condition.value}"
@@ -215,7 +221,12 @@ def _rule_on_requested_stop(node: NodeRecord, incarnation: IncarnationRecord) ->
 def _rule_on_finished_container(
     facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
 ) -> Objection | str | None:
-    """Rule on a container that ended with status 0. Its compose file need not say whether it is a job."""
+    """Decide whether a container that exited with status 0 has crashed, or was a one-off job that finished.
+
+    A compose file need not say which containers are one-off jobs. So the exit is a crash if the container has
+    served. Otherwise it gets a remark if it came before the first fault, and makes the run UNKNOWN if it came
+    later.
+    """
     if node.is_one_off_job:
         return None
     has_served = node.shows_readiness and node.lives[0].up is not None
@@ -251,7 +262,7 @@ def _rule_on_overdue_start(facts: Facts, node: NodeRecord, incarnation: Incarnat
 
 
 def never_worked(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
-    """Return whether a process ended while the run was still waiting for its node to get to work."""
+    """Return whether a process exited during the run's warm-up, before its node had been seen to work."""
     is_warm = facts.ending.warm is not None and facts.ending.warm < incarnation.end
     return not is_warm and not node.shows_readiness and node.name not in facts.jobs
 

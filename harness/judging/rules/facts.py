@@ -55,7 +55,10 @@ class Span(NamedTuple):
 
 
 class Timing(NamedTuple):
-    """How far a run's clock can be trusted. The rules know nothing else about the backend."""
+    """Says whether a run's times are exact, as in simulation, and how its liveness timeout is computed.
+
+    This is all that the rules for judging a run know about the backend.
+    """
 
     is_exact: bool
     """Whether nothing but the run itself can have delayed a node, a message or a client."""
@@ -69,7 +72,7 @@ MEASURED = Timing(is_exact=False, liveness_timeout=real_liveness_timeout)
 
 @dataclass(frozen=True, kw_only=True)
 class Facts:
-    """What has happened in a run up to `now`, and what its system claims. The rules judge only this."""
+    """The input for judging a run: its operations, faults and processes so far, and the system's claims."""
 
     system: type[System]
     members: Sequence[Member]
@@ -128,12 +131,15 @@ class Facts:
 
     @property
     def has_load_command(self) -> bool:
-        """Whether the workload repeats the user's `--load` command, which has passed before the run began."""
+        """Whether the workload is the user's `--load` command, which is run again and again.
+
+        The command has already succeeded once before the run began.
+        """
         return self.system.workloads == (LOAD,)
 
     @property
     def is_running_system(self) -> bool:
-        """Whether the system was already running, so that its nodes are only endpoints."""
+        """Whether the test uses a system that splitbrain did not start, and knows only by its endpoints."""
         return any(node.is_running_system for node in self.nodes.values())
 
     @property
@@ -143,7 +149,10 @@ class Facts:
 
     @property
     def time_to_recover(self) -> int:
-        """The time that the system has to recover in this run: `recovery`, plus what `--skip-idle` grants."""
+        """The time in nanoseconds that the system has to recover from a fault in this run.
+
+        That is its claimed `recovery`, plus the extra time that the user grants with `--skip-idle`.
+        """
         return self.recovery + self.skip_idle
 
     @property
@@ -198,7 +207,11 @@ class Facts:
         return {node: self.injection_of(fault) or 0 for fault in self.faults for node in fault.dead}
 
     def gone(self, before: int = FOREVER) -> set[str]:
-        """Return the nodes that have exited and stayed down, and those that were dead before some time."""
+        """Return the nodes that are down for good.
+
+        These are the nodes that exited and stayed down, and those that a fault killed permanently before the
+        time `before`.
+        """
         exited = {name for name, node in self.nodes.items() if node.is_down}
         return exited.union(node for node, died in self.dead.items() if died < before)
 
@@ -215,7 +228,10 @@ class Facts:
 
     @property
     def is_healing(self) -> bool:
-        """Whether an unplanned fault is on that will end by itself. A crash point may strike at any time."""
+        """Whether a fault outside the plan, such as a simulated crash, is on and will end by itself.
+
+        A simulated node can be crashed at a crash point at any time, even after the planned faults.
+        """
         return any(fault.cleared is not None and fault.cleared > self.now for fault in self.unplanned)
 
     @property
@@ -234,8 +250,8 @@ class Facts:
     def horizon(self) -> int:
         """The time from which an outage counts towards the liveness timeout.
 
-        That is the end of the last fault, plus the extra time to recover that `--skip-idle` grants. No idle
-        time is skipped after that, so waits are real.
+        That is the end of the last fault, plus the extra time to recover that the user grants with
+        `--skip-idle`. That option moves the clocks forward while all nodes sleep, but only up to this time.
         """
         return self.quiet[-1].start + self.skip_idle
 
@@ -252,16 +268,17 @@ class Facts:
 
     @property
     def with_and_without_aborts(self) -> list[Facts]:
-        """These facts, and then a copy in which aborted writes count as refused, if there were any.
+        """A list of `self` and, if any write was aborted, a copy in which such aborts count as failures.
 
-        Rules are applied to both, because a node has to answer, and also to commit.
+        Normally an abort counts as an answer. Availability is checked on both, so that a node which aborts
+        every write doesn't pass.
         """
         if self.attempts.needing_commits is None:
             return [self]
         return [self, replace(self, attempts=self.attempts.needing_commits)]
 
     def first_work(self, node: str, since: int = 0) -> int | None:
-        """Return when a node first ended a job or served a client, from some time on."""
+        """Return when a node first finished a job or served a client, from the time `since` on, or None."""
         if ends := self.jobs.get(node):
             index = bisect_left(ends, since)
             return ends[index] if index < len(ends) else None

@@ -1,4 +1,4 @@
-"""Accounts for the kinds of operation that a sanity check did not see, although it holds.
+"""Reports the kinds of operation that a passing run has not tested under some fault.
 
 A sanity check is a condition without which a pass would mean nothing.
 
@@ -47,7 +47,10 @@ def without_any(counts: Mapping[str, int]) -> set[str]:
 
 
 def sanity_check_with(name: str, counts: Mapping[str, Any], missing: Mapping[str, Any]) -> SanityCheck:
-    """Return a sanity check with these `counts`, which fails if `missing` has any entry."""
+    """Build the result of a sanity check that fails if `missing` is not empty.
+
+    `counts` and `missing` are reported as what the check has observed.
+    """
     if missing:
         return SanityCheck(name, held=False, observed={**counts, "missing": dict(missing)})
     return SanityCheck(name, held=True, observed=dict(counts))
@@ -62,7 +65,10 @@ def with_gaps(sanity_check: SanityCheck, absent: Mapping[str, set[str]]) -> Sani
 
 
 class _Gap(NamedTuple):
-    """The `kinds` of operation that a sanity `check` did not see in a span."""
+    """Some `kinds` of operation that were not tried or never succeeded during a fault, or in the whole run.
+
+    `check` is the name of the sanity check that noticed this.
+    """
 
     check: str
     span: str
@@ -71,7 +77,7 @@ class _Gap(NamedTuple):
 
     @property
     def is_minor(self) -> bool:
-        """Whether this gap only says that some kinds of operation were not tried during a single fault."""
+        """Whether this only says that some kinds of operation were not tried during one single fault."""
         return self.check == "attempted-during-faults" and not self.span.startswith("any ")
 
 
@@ -109,9 +115,9 @@ def _read_gaps(sanity_checks: Sequence[SanityCheck]) -> Iterator[_Gap]:
 
 
 def _drop_implied_gaps(gaps: Sequence[_Gap], faults: Sequence[FaultRecord]) -> list[_Gap]:
-    """Drop the gap of a single fault if all faults of its kind together have the same one.
+    """Drop the reports on untested operations for single faults, where one for the whole kind says the same.
 
-    If no kill at all met a delete, that is said once, and not again for each kill.
+    If no delete was tried during any kill, that is said once, and not again for each kill.
     """
     kind_of_fault = {fault.id: fault.fault for fault in faults}
     missing_kinds = {(gap.check, gap.span): gap.kinds for gap in gaps}

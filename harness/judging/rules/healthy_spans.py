@@ -66,10 +66,11 @@ class Serving:
         return self._claims[names]
 
     def sets(self, reach: Reach, *, certain: bool = True) -> list[frozenset[str]]:
-        """Return the largest sets of healthy members with which the system claims to serve.
+        """Return the largest sets of running, connected nodes that are enough for the system to serve.
 
-        With `certain`, two running members both count as unhealthy if the link between them is slow or lossy.
-        A violation may only rest on such sets.
+        `reach` says which nodes are down and which links are impaired. With `certain`, both ends of a slow or
+        lossy link between running nodes are left out. An outage can be a violation only if such a set exists
+        even then.
         """
         state = (frozenset(reach.silent), frozenset(reach.impaired), frozenset(reach.strained), certain)
         if state not in self._sets:
@@ -83,7 +84,7 @@ class Serving:
         strained: frozenset[Link],
         certain: bool,  # noqa: FBT001  a part of the state, as `sets` knows it
     ) -> list[frozenset[str]]:
-        """Return the largest sets of healthy members."""
+        """Return the largest sets of members that run, reach each other, and can be reached by clients."""
         alive = [member.name for member in self._members if member.name not in silent]
         unreachable = {
             name for name in self._clients_need if not impaired.isdisjoint(_both_directions(CLIENTS, name))
@@ -125,7 +126,10 @@ def _cliques(healthy: Sequence[str], impaired: Collection[Link]) -> list[frozens
 def _classes_by_neighbours(
     healthy: Sequence[str], alive: Sequence[str], impaired: Collection[Link]
 ) -> list[frozenset[str]]:
-    """Return the largest sets of members that reach each other and, beyond that, the same outsiders."""
+    """Group the `healthy` nodes so that the nodes of a group reach each other, and all reach the same others.
+
+    A node with a link that works in only one direction is in no group.
+    """
     classes: dict[frozenset[str], set[str]] = {}
     for name in healthy:
         cuts = {
@@ -149,10 +153,10 @@ def healthy_spans(
     least: int,
     membership: Sequence[tuple[int, int]] = (),
 ) -> list[HealthySpan]:
-    """Return the spans of at least `least` nanoseconds in which members that serve were healthy throughout.
+    """Return the time spans in which the system had to serve, because enough nodes stayed up and connected.
 
-    `membership` are the spans in which some nodes were removed from the cluster. The quorum during those
-    can't be determined from outside.
+    Spans shorter than `least` nanoseconds are left out. So are the spans in `membership`, in which some nodes
+    were removed from the cluster, since the quorum during those can't be determined from outside.
     """
     if ended < least:
         return []

@@ -35,7 +35,10 @@ if TYPE_CHECKING:
 
 @once_for_facts
 def misses(facts: Facts) -> dict[str, str]:
-    """Return, by id, the faults that hit only servers which were not yet working, each with a sentence."""
+    """Find the faults that tested nothing, because none of the servers that they hit had begun to work.
+
+    The result maps the id of each such fault to a sentence that says so.
+    """
     if facts.strikes_messages:  # each fault waited for a message of its node, so that node was at work
         return {}
     reasons = {}
@@ -104,13 +107,13 @@ def only_killed(faults: Iterable[FaultRecord]) -> str:
 
 
 def members_at_work(facts: Facts) -> list[Member]:
-    """Return the members, without one-off jobs that have finished, and without the node of `--load`."""
+    """Return the cluster's members, except finished one-off jobs and the node that runs `--load`."""
     not_at_work = {name for name, node in facts.nodes.items() if node.has_finished}
     not_at_work.update(facts.tracks.get(LOAD, ()) if facts.has_load_command else ())
     return [member for member in facts.members if member.name not in not_at_work]
 
 
 def effective_faults(facts: Facts) -> list[FaultRecord]:
-    """Return the faults that were seen to take effect, on something that was working."""
+    """Return the faults that were seen to take effect, unless they hit only servers not yet at work."""
     missed = misses(facts)
     return [fault for fault in facts.faults if fault.took_effect and fault.id not in missed]

@@ -70,7 +70,10 @@ def judge_facts(
     *,
     interrupted: bool = False,
 ) -> Judgement:
-    """Judge a run. `checked` is what the checkers made of its history and its `notes`."""
+    """Judge a run's crashes, outages and sanity checks, and combine the results with those of the checkers.
+
+    `checked` has the checkers' results for the run's history and for the nodes' `notes`.
+    """
     facts = parts.running_rules.with_what_clients_saw(facts) if facts.is_running_system else facts
     checks = [_unless_excused(facts, check) for check in checked]
     if facts.is_running_system:
@@ -105,7 +108,10 @@ def judge_facts(
 def _collect_remarks(
     facts: Facts, checks: list[CheckResult], all_sanity_checks: list[SanityCheck], *, interrupted: bool
 ) -> list[str]:
-    """Return the rules' remarks on a run. Those on what was not tested are left out if it has failed."""
+    """Return the remarks on a run's faults, availability and coverage, which are shown below its verdict.
+
+    Remarks on what was not tested are left out if the run has a violation.
+    """
     remarks = remarks_on_faults(all_sanity_checks)
     if facts.is_running_system:
         remarks += parts.running_rules.remarks_on_limits(facts, checks, all_sanity_checks)
@@ -129,7 +135,10 @@ def _collect_remarks(
 def _with_crashes(
     facts: Facts, checks: Sequence[CheckResult], exits: Sequence[Objection], *, interrupted: bool
 ) -> list[CheckResult]:
-    """Add the check `crash` to the checks. That of liveness goes last, since a crash explains a stall."""
+    """Return `checks` with one more result, which says whether any node crashed.
+
+    The result for liveness is moved behind it, since a crash explains why a system stopped serving.
+    """
     objections = list(exits)
     if not interrupted and not any(isinstance(objection, Violation) for objection in exits):
         objections += judge_staying_up(facts, stay_up_time(facts))
@@ -187,9 +196,10 @@ def _result_of(name: str, method: str, objections: Iterable[Objection], otherwis
 
 
 def _unless_excused(facts: Facts, check: CheckResult) -> CheckResult:
-    """Turn the violation of a late job or health check into a doubt, if there is an excuse for lateness.
+    """Change a failed check of a late job or health check to UNKNOWN, if the delay has an excuse.
 
-    The excuses are those of a node that doesn't serve, such as an overloaded machine.
+    The excuses are the same as for an outage, such as an overloaded test machine. Other checks are returned
+    unchanged.
     """
     if check.checker not in RESTING_ON_SILENCE or not check.violations:
         return check

@@ -72,7 +72,10 @@ def _judge_keys(facts: Facts) -> Iterator[Objection]:
 
 
 def ends_with_a_refused_key(facts: Facts) -> bool:
-    """Return whether the last attempts on some key failed after the faults, however few they were."""
+    """Return whether a node was still failing on some key at the end of a run, while it served other keys.
+
+    Only operations after the last fault count, and a single failure is enough.
+    """
     attempts = facts.attempts.all.within(*facts.after_faults) if facts.after_faults else ()
     return any(_judge_last_attempts(facts, _last_attempts_on_keys(attempts)))
 
@@ -90,9 +93,10 @@ def _last_attempts_on_keys(attempts: Sequence[Attempt]) -> list[Attempt]:
 
 
 def _judge_last_attempts(facts: Facts, final: Sequence[Attempt]) -> Iterator[Objection]:
-    """Yield a violation or a doubt for each key and kind of operation that a node refused at the end.
+    """Yield a violation or a doubt (a reason for UNKNOWN) for each key that a node refuses at the end.
 
-    `final` has the last attempts of the run.
+    `final` has the last operations of the run. Each kind of operation, such as read or write, is judged by
+    itself.
     """
     final = [attempt for attempt in final if attempt.served or attempt.node not in facts.dead]
     if all(attempt.served for attempt in final):
@@ -150,7 +154,10 @@ def _refusals_of_only_this_key(facts: Facts, attempts: Sequence[Attempt]) -> dic
 
 
 def _refusals_while_serving(facts: Facts, attempts: Sequence[Attempt]) -> list[Attempt]:
-    """Return a node's failed attempts on one key, if it served other keys meanwhile and never this one."""
+    """Return the failures of one node on one key, if the node served other keys meanwhile and never this one.
+
+    `attempts` are the node's operations on that key. Otherwise the result is empty.
+    """
     first = attempts[0]
     on_other_key = facts.attempts.by_kind[first.kind][first.node].first_served(first.invoked)
     if on_other_key is None or any(attempt.served for attempt in attempts):
@@ -166,10 +173,11 @@ def _refusals_while_serving(facts: Facts, attempts: Sequence[Attempt]) -> list[A
 def _judge_key(
     facts: Facts, refusing: Mapping[str, Sequence[Attempt]], history: Sequence[Attempt], *, is_served: bool
 ) -> Iterator[Objection]:
-    """Yield a violation or a doubt for a key that nodes refuse, unless the key may simply not exist.
+    """Yield a violation or a doubt (a reason for UNKNOWN) for a key that nodes keep failing to read or write.
 
-    `refusing` has the failed attempts of each node that refused the key, and `history` all attempts on the
-    key in the whole run. `is_served` says whether another node served it at the end.
+    Nothing is yielded if the errors may only mean that the key doesn't exist. `refusing` has the failed
+    operations of each node that refused the key, and `history` has all operations on the key in the whole
+    run. `is_served` says whether another node served the key at the end.
     """
     # The node that refused for longest gives the strongest evidence.
     refusals = max(refusing.values(), key=lambda tries: tries[-1].ended - tries[0].invoked)
@@ -220,7 +228,7 @@ def _may_not_exist(
 def _excuse_for_key(
     facts: Facts, refusals: Sequence[Attempt], history: Sequence[Attempt], *, is_served: bool
 ) -> Excuse | None:
-    """Return why one node's lasting refusals of a key are only a doubt, if there is a reason."""
+    """Return a reason why one node's lasting failures on a key may not be the system's fault, or None."""
     first = refusals[0]
     success_times = [
         attempt.ended
@@ -350,7 +358,10 @@ def _nodes_that_must_answer(facts: Facts, finals: Sequence[Attempt], healed: int
 
 
 def _has_served_to_the_end(facts: Facts, node: str, since: int) -> bool:
-    """Return whether a node served one of the last of the workload's usual operations that it was given."""
+    """Return whether a node was still serving at the end of the workload, before the final reads.
+
+    That is so if it served any of the last `MIN_REFUSALS` regular operations that it was sent after `since`.
+    """
     attempts = facts.attempts.by_node[node].invoked_during(since, FOREVER)
     usual = [attempt for attempt in attempts if attempt.f in facts.functions]
     return any(attempt.served for attempt in usual[-MIN_REFUSALS:])

@@ -1,4 +1,4 @@
-"""What a rule finds: a violation, or a doubt that stands in the way of a pass."""
+"""The results of the rules that judge a run: a violation makes it INVALID, and a `Doubt` makes it UNKNOWN."""
 
 from __future__ import annotations
 
@@ -12,7 +12,10 @@ if TYPE_CHECKING:
 
 
 class Doubt(NamedTuple):
-    """A reason for UNKNOWN. It `is_open` while more time may still remove it, or make a violation of it."""
+    """A reason why a run can't pass although no violation is proved, so that its verdict is UNKNOWN.
+
+    `is_open` is true if running for longer could still remove the doubt, or prove a violation.
+    """
 
     cause: Cause
     sentence: str
@@ -30,7 +33,7 @@ Objection: TypeAlias = Violation | Doubt
 
 
 def unless(excuse: Excuse | None, violation: Violation) -> Objection:
-    """Return a violation, or only a doubt if there is an excuse for it."""
+    """Return `violation`, or if there is an `excuse`, a `Doubt` that only makes the run UNKNOWN."""
     if excuse is None:
         return violation
     return Doubt(excuse.cause, f"{violation.summary} This is not counted as a violation: {excuse.why}.")

@@ -75,12 +75,13 @@ def outages_of_system(
     longer_than: int,
     with_waits: bool = False,
 ) -> Iterator[Outage]:
-    """Yield the outages of all nodes together in an interval that were `longer_than` a bound, in order.
+    """Yield the periods within `interval` in which no node served, and which lasted more than `longer_than`.
 
-    `attempts` are the operations of one `kind`, or of all, that were under way in the interval. An abort is
-    an answer, as long as some attempt of the interval commits. A slow answer is an answer too, except in a
-    recovery: a client that is kept waiting then shows that the system is not back yet. `with_waits` counts
-    such a wait everywhere.
+    `attempts` are the operations that were in progress during the interval: those of one `kind`, or all if
+    that is None. An abort counts as served, provided that some operation of the interval commits. A slow
+    answer counts as served too, except right after a fault began or ended. There a client that is kept
+    waiting shows that the system has not recovered yet. With `with_waits`, such a wait counts as an outage at
+    any time.
     """
     # What was sent just before the interval ended has had no time, and may be lost to the next fault.
     last_chance = interval.end - IN_FLIGHT

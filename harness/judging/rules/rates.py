@@ -77,9 +77,10 @@ PARTS_OF_A_PROOF = 4
 
 @dataclass(frozen=True)
 class Rise:
-    """Some operations that may fail more often than before the faults, with the shares to compare with.
+    """A group of operations whose rate of failures may be higher than before the faults, with both rates.
 
-    The `attempts` are those of one kind or of all, through one node or through all, in the span `window`.
+    The `attempts` are the operations in the time span `window`: of one kind or of all kinds, and sent to one
+    node or to any.
     """
 
     attempts: Sequence[Attempt]
@@ -128,17 +129,18 @@ class Rise:
 
     @property
     def is_clear(self) -> bool:
-        """Whether the rise of failures lasts and is no chance, so that the run can't pass."""
+        """Whether the higher rate of failures is lasting and significant, so that the run can't pass."""
         if self.share.failed < MIN_REFUSALS or not self.lasts(PARTS_OF_A_DOUBT):
             return False
         # A baseline may be too small to show anything, but then it doesn't show a habit of failing either.
         return self.chance < CLEAR_RISE or (self.is_unheard_of and self.share.rate >= UNEXPLAINED_SHARE)
 
     def is_proved(self, liveness_timeout: int) -> bool:
-        """Return whether the rise of failures is long and certain enough to be a violation.
+        """Return whether the higher rate of failures is lasting and significant enough to be a violation.
 
-        It may still have an excuse. A node may always have failed more often than its peers, so the rise must
-        also stand out against the same operations before the faults.
+        The caller still has to look for an excuse. A node may always have failed more often than its peers,
+        so the rate must also be significantly higher than that of the same node and kind of operation before
+        the faults.
         """
         return (
             self.window.end - self.window.start >= liveness_timeout
@@ -198,12 +200,12 @@ def _explain_failures(facts: Facts, span: SpanToServe) -> Iterator[str]:
 
 
 def rise_since_last_fault(facts: Facts) -> Objection | None:
-    """Return a violation or a doubt if operations are now failing more often than before the faults.
+    """Return a violation or a `Doubt` if operations are now failing more often than before the faults.
 
-    The runner asks this after a fault, and keeps waiting while the answer is an open doubt: one that more
-    time can settle. That is also the answer if such a rise may only be beginning. Unlike `judge_rates`, this
-    also looks at the time in which the system may still be recovering. If nothing fails there, the run can go
-    on without waiting for that time to pass.
+    The runner calls this after a fault, and keeps waiting while the result is a `Doubt` with `is_open`, which
+    means that more time can settle it. That is also the result if the rate may only be beginning to rise.
+    Unlike `judge_rates`, this also looks at the time in which the system may still be recovering. If nothing
+    fails there, the run can go on without waiting for that time to pass.
     """
     span = span_to_serve_now(facts)
     if span is None:
@@ -224,9 +226,10 @@ def rise_since_last_fault(facts: Facts) -> Objection | None:
 
 
 def _has_just_come_back(facts: Facts, span: SpanToServe) -> bool:
-    """Return whether a node has only just begun to serve again, so that its successes may be luck.
+    """Return whether some node has only just begun to serve again, so that its few successes may be luck.
 
-    Before that it must have refused several requests, or one after its time to recover.
+    A node counts only if, before its first success, it failed several requests, or failed one after its time
+    to recover was up.
     """
     for node in span.nodes & facts.attempts.by_node.keys():
         track = facts.attempts.by_node[node]
@@ -288,7 +291,11 @@ def _judge_span(facts: Facts, span: SpanToServe) -> Objection | None:
 
 
 def _find_clear_rises(facts: Facts, span: SpanToServe) -> Iterator[Rise]:
-    """Yield the clear rises of failures in a span and in its later parts, unless they are only bad luck."""
+    """Yield each group of operations that failed significantly more often in `span` than before the faults.
+
+    The span's last half, last quarter and so on are tested too. A group is skipped if it is merely the worst
+    of the many spans of a long run (`_is_bad_luck`).
+    """
     for window in _windows(span):
         if not has_failures(facts, window, span.nodes):
             continue
@@ -299,7 +306,11 @@ def _find_clear_rises(facts: Facts, span: SpanToServe) -> Iterator[Rise]:
 
 
 def _liveness_timeout_of(facts: Facts, rise: Rise) -> int:
-    """Return how long a rise of failures may last. Single failing nodes may get their time to start."""
+    """Return how long operations may fail at a higher rate than before the faults until that is a violation.
+
+    This is the liveness timeout. If only some nodes fail, it is at least the time that they may take to
+    start.
+    """
     return max(map(facts.liveness_timeout_of, rise.nodes_to_blame), default=facts.liveness_timeout)
 
 
@@ -330,11 +341,12 @@ def _collect_evidence(span: SpanToServe, rise: Rise) -> dict[str, Any]:
 
 
 def _is_bad_luck(facts: Facts, rise: Rise) -> bool:
-    """Return whether a rise of failures is only the worst of the many spans of a long run.
+    """Return whether a high rate of failures in one time span is to be expected by chance in a long run.
 
-    A run's other spans show the system's habits far better than the second or two before the faults do. So a
-    rise is bad luck if its group shows none over all spans together, and chance explains how the window
-    differs from the rest. The level of that test is divided by the number of spans (Bonferroni).
+    A run's other spans show the usual rate far better than the second or two before the faults do. So the
+    result is True if the same nodes and kinds of operation show no increase over all spans together, and this
+    span doesn't differ significantly from the others. The significance level is divided by the number of
+    spans (Bonferroni).
     """
     if facts.ending.final is None:
         return False
@@ -425,7 +437,10 @@ def _find_rises(
 
 
 def _narrow_to_node(all_nodes: Rise, node: str, baseline: Sequence[Attempt]) -> Rise:
-    """Restrict a `Rise` of all nodes to one node's operations. `baseline` has those before the faults."""
+    """Restrict `all_nodes`, a comparison of failure rates, to the operations that were sent to `node`.
+
+    `baseline` has the operations before the faults.
+    """
     own_baseline = Share.among(attempt for attempt in baseline if attempt.node == node)
     peers = Share.among(attempt for attempt in all_nodes.attempts if attempt.node != node)
     # If its peers do well, they add to the evidence of what is usual.
@@ -469,7 +484,7 @@ def _describe_rise(facts: Facts, span: SpanToServe, rise: Rise) -> str:
 
 
 def _find_excuse(facts: Facts, rise: Rise) -> Excuse | None:
-    """Return why a proved rise of failures may not be the system's fault, or None if it is."""
+    """Return a reason why a lasting increase in failed operations may not be the system's fault, or None."""
     failures = rise.failures
     if excuse := excuse_for_errors(failures) or excuse_for_silence(facts, 0, rise.nodes_to_blame, failures):
         return excuse
@@ -486,7 +501,11 @@ def _find_excuse(facts: Facts, rise: Rise) -> Excuse | None:
 
 
 def _are_only_slow(attempts: Sequence[Attempt]) -> bool:
-    """Return whether the failures were slow, and at least one answer in twenty took half as long or more."""
+    """Return whether the failures among `attempts` look like timeouts of a system that is merely slow.
+
+    That is so if the median failure took at least `MIN_WINDOW`, and at least 5% of the answered operations
+    took half as long as that median or longer.
+    """
     answer_times = [attempt.ended - attempt.invoked for attempt in attempts if attempt.served]
     failure_time = median(attempt.ended - attempt.invoked for attempt in attempts if not attempt.served)
     if not answer_times or failure_time < MIN_WINDOW:

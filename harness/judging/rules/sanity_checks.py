@@ -198,7 +198,10 @@ def _why_clocks_moved_too_little(facts: Facts) -> dict[str, str]:
 
 
 def _tested_kinds(facts: Facts, faults: Sequence[FaultRecord], *, without: Collection[str]) -> set[str]:
-    """Return the names of the faults that took effect. Those whose ids are in `without` don't count."""
+    """Return the kinds of fault, such as "kill", that occur in `faults` with an id that is not in `without`.
+
+    The caller lists in `without` the faults that had no effect, so the result is the kinds that were tested.
+    """
     kinds = {fault.fault for fault in faults if fault.id not in without}
     if facts.is_running_system:  # there, one occurrence with an effect is not always enough
         kinds -= parts.running_rules.untested_commands(facts)
@@ -206,7 +209,7 @@ def _tested_kinds(facts: Facts, faults: Sequence[FaultRecord], *, without: Colle
 
 
 def _faults_expected_to_act(facts: Facts) -> list[FaultRecord]:
-    """Return the faults of which a run has to show an effect."""
+    """Return the faults that must be seen to have an effect, for the sanity check `faults-took-effect`."""
     # Triggers that never fired have their own check. One that fired must lead to a fault.
     due = [fault for fault in facts.faults if not _waited_in_vain(fault)]
     claimed = [fault for fault in due if not _could_not_reach(facts, fault)]
@@ -301,7 +304,11 @@ def _check_faults_ended(records: Sequence[FaultRecord]) -> SanityCheck:
 
 
 def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str]) -> SanityCheck:
-    """Check that each trigger fired. `aimed_series` are the plan's entries that name a crash point."""
+    """Check that each fault which waits for a trigger, such as a certain event of a node, got that trigger.
+
+    `aimed_series` has the ids of the plan's repeated faults that aim at one crash point. Each of them must
+    have reached its point.
+    """
     with_trigger = [record for record in records if _has_trigger(record)]
     unfired = {
         record.id: record.error or "its trigger never fired"
@@ -317,7 +324,7 @@ def _check_triggers(records: Sequence[FaultRecord], aimed_series: Collection[str
 
 
 def _struck_only_blindly(series: str, records: Sequence[FaultRecord]) -> bool:
-    """Return whether a repeated fault has crashed its node, but never at the crash point that it aims at.
+    """Return whether the repeated fault `series` crashed its node, but never at the intended crash point.
 
     Such a series, if it aims at a crash point in recovery, crashes the node in pairs
     (`faults/crash_points.py`):
@@ -337,7 +344,10 @@ def _sanity_check_of_total(name: str, label: str, total: int, missing: Mapping[s
 
 
 class _Window(NamedTuple):
-    """The span in which faults of one `kind` were on. `name` is the id of the fault or of its series."""
+    """The time span in which a fault was on, or in which all repetitions of a repeated fault were.
+
+    `name` is the id of the fault, and `kind` is its type, such as "kill".
+    """
 
     name: str
     kind: str
@@ -374,12 +384,15 @@ def _check_attempts(windows: Sequence[_Window], tracks: Mapping[str, Track]) -> 
 
 
 def _count_open_attempts(tracks: Mapping[str, Track], windows: Sequence[_Window]) -> dict[str, int]:
-    """Count, for each kind of operation, the attempts that were under way in each window, and add them up."""
+    """Count for each kind of operation how many were in progress during the faults' time spans `windows`.
+
+    An operation is counted once for each span that it overlaps.
+    """
     return {f: sum(track.open_during(*window.span) for window in windows) for f, track in tracks.items()}
 
 
 def _are_long(windows: Sequence[_Window]) -> bool:
-    """Return whether some windows together last long enough to meet every kind of operation."""
+    """Return whether faults lasted so long in total that every kind of operation should have been tried."""
     return sum(window.span.end - window.span.start for window in windows) >= LONG_FAULT
 
 

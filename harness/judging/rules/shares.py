@@ -1,4 +1,4 @@
-"""Shares of failed attempts, and whether chance explains the difference between two."""
+"""Rates of failed operations, and a test of whether one rate is significantly higher than another."""
 
 from __future__ import annotations
 

@@ -116,15 +116,18 @@ def _last_short_incarnations(
 def _has_had_its_time(facts: Facts, latest: IncarnationRecord, liveness_timeout: int) -> bool:
     """Return whether a server in a crash loop has used up the time that it has to recover.
 
-    That is a liveness timeout, plus the extra time of `--skip-idle`, in which a stale lock may expire, say.
-    During the warm-up of a run the result is always True.
+    That time is the liveness timeout, plus the extra time that the user grants with `--skip-idle`, for
+    example so that a stale lock can expire. During the warm-up of a run the result is always True.
     """
     is_warming_up = facts.ending.warm is None
     return is_warming_up or latest.end - facts.horizon >= liveness_timeout
 
 
 def _was_recycled(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
-    """Return whether a process worked and then made way for the next, as after a maximum number of jobs."""
+    """Return whether a process exited by design after doing its work, as after a maximum number of jobs.
+
+    Such exits are not a crash loop.
+    """
     worked = facts.first_work(node.name, incarnation.started)
     has_worked = worked is not None and worked <= incarnation.end
     has_exited_cleanly = incarnation.obeyed
@@ -141,10 +144,11 @@ def _was_recycled(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord
 
 
 def _got_as_far_as_at_first(facts: Facts, node: NodeRecord, incarnation: IncarnationRecord) -> bool:
-    """Return whether a node's process got at least half as far as its first one had before the faults.
+    """Return whether a restarted process lived at least half as long as the node's first process had.
 
-    That is measured by age, or by the number of requests. A limit on either may then have ended the process,
-    which the first process had not yet reached.
+    It is also enough if it got half as many requests. The first process is measured only up to the first
+    fault. If the result is True, the later process may have exited by design, at a limit on its age or its
+    requests that the first one had not yet reached.
     """
     first = Span(node.lives[0].started, min(node.lives[0].end, facts.before_faults.end))
     if incarnation.end - incarnation.started >= MIN_SHARE_OF_FIRST_INCARNATION * (first.end - first.start):

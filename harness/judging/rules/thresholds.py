@@ -119,10 +119,10 @@ WAIT_FACTOR = 3
 
 
 def simulated_liveness_timeout(recovery: float) -> int:
-    """Return how long a simulated system that claims to recover in so many seconds may fail to serve."""
+    """Return how long a simulated system that claims to recover in `recovery` seconds may fail to serve."""
     return round(LIVENESS_TIMEOUT_FACTOR * recovery * SECOND)
 
 
 def real_liveness_timeout(recovery: float) -> int:
-    """Return how long real processes that claim to recover in so many seconds may fail to serve."""
+    """Return how long real processes that claim to recover in `recovery` seconds may fail to serve."""
     return max(simulated_liveness_timeout(recovery), round(recovery * SECOND) + MIN_EXTRA_WAIT)

@@ -1,4 +1,4 @@
-"""The timeline of a run: when the system claims to serve, and how certainly.
+"""Divides a run into intervals, and says for each whether the system had to serve in it.
 
 A fault changes the cluster when its injection starts, when it is fully on (`began`), when its undoing starts
 (`ended`) and when that is complete (`cleared`). An interval is the time between two changes, so the same
@@ -56,7 +56,11 @@ class Interval(NamedTuple):
 
 
 class SpanToServe(NamedTuple):
-    """From `start` to `end`, these `nodes` had to serve. The `faults` were on since the time `changed`."""
+    """A time span, from `start` to `end`, in which `nodes` had to serve requests.
+
+    `faults` are the ids of the faults that were on. `changed` is when a fault last began or ended, which is
+    earlier than `start` by the time that the system has to recover.
+    """
 
     changed: int
     start: int
@@ -136,7 +140,7 @@ def _intervals(
 
 
 class _Claims:
-    """Says what a system claims while some faults are `active`."""
+    """Decides whether a system has to serve while a given set of faults is on, and through which nodes."""
 
     def __init__(self, facts: Facts) -> None:
         self._facts = facts
@@ -181,7 +185,7 @@ def _times_of_changes(records: Sequence[FaultRecord]) -> set[int]:
 def _nodes_that_keep_their_role(
     facts: Facts, touched: Collection[str], others: Collection[str], start: int, end: int
 ) -> set[str]:
-    """Return the nodes that a fault such as maintenance has `touched`, but that still act as leaders.
+    """Return the nodes in `touched` that still act as leaders under a fault such as maintenance.
 
     Such a node has served a kind of operation that none of the `others` served from `start` to `end`. The
     followers go on refusing, so only the attempts through the leader can show whether the system serves.
@@ -196,9 +200,10 @@ def _nodes_that_keep_their_role(
 
 
 def _with_full_extent(facts: Facts, fault: FaultRecord) -> FaultRecord:
-    """Return a fault at its worst: on since its injection, and silencing its nodes if its effect is unknown.
+    """Return a copy of a fault's record that assumes the most disturbance which the fault may have caused.
 
-    The injection is when the fault first touched the cluster, which may be well before it was fully on.
+    The copy begins when the injection started, which may be well before the fault was fully on. If the record
+    doesn't say which nodes or links were disturbed, all of the fault's target nodes count as down.
     """
     silent = fault.silent if fault.silent or fault.impaired else fault.nodes
     return replace(fault, began=facts.injection_of(fault), silent=silent)
@@ -228,9 +233,10 @@ def claimed_reach(facts: Facts) -> list[Reach]:
 
 
 def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultRecord]:
-    """Yield the spans in which a node was silent although no fault says so, as if one had held it down.
+    """Yield a made-up `FaultRecord` for each span in which a node was down although no fault held it.
 
-    `with_restarts` adds those in which a node had exited, and its own policy had yet to bring it back.
+    The node had exited and stayed down, or was held at a trigger until a fault struck. `with_restarts` adds
+    the spans in which a node had exited, and its restart policy had not yet brought it back.
     """
     yield from _waits_at_triggers(facts)
     for node in facts.nodes.values():
@@ -245,10 +251,10 @@ def absences(facts: Facts, *, with_restarts: bool = False) -> Iterator[FaultReco
 
 
 def _waits_at_triggers(facts: Facts) -> Iterator[FaultRecord]:
-    """Yield the spans in which a node stood at a trigger until its fault was on.
+    """Yield a made-up `FaultRecord` for each span in which a node was held until a fault could strike.
 
-    A trigger holds a node at some event, so that the fault strikes exactly there. That takes seconds if the
-    fault needs an answer, which the cluster may be unable to give without the node.
+    A fault with a trigger holds a node at some event, so that it strikes exactly there. That takes seconds if
+    injecting the fault needs an answer from the cluster, which may be unable to give one without the node.
     """
     for fault in facts.faults:
         fired = facts.injection_of(fault)
@@ -267,7 +273,7 @@ def disturbed_by(records: Sequence[FaultRecord], time: int) -> Reach:
 
 
 def disturbances(records: Sequence[FaultRecord]) -> list[Reach]:
-    """Return the reachability over the whole run, as derived from the faults' actions."""
+    """Derive from the faults a timeline of which nodes were down or paused, and which links impaired."""
     times = {0}
     for record in records:
         times.update(time for time in (record.began, record.cleared) if time is not None)
@@ -284,13 +290,19 @@ def _times_of_death(records: Sequence[FaultRecord]) -> dict[str, int]:
 
 
 def _silence_dead_nodes(reach: Reach, dead: Mapping[str, int]) -> Reach:
-    """Add to the silent nodes those that were killed for good by then, even if their fault has ended."""
+    """Return `reach` with the nodes that were killed for good by its time marked as down.
+
+    `dead` has the time of each such kill. These nodes stay down even after their fault has ended.
+    """
     died = [node for node, time in dead.items() if time <= reach.time]
     return reach._replace(silent={*reach.silent, *died}) if died else reach
 
 
 def _active_faults(records: Sequence[FaultRecord], times: Sequence[int]) -> Iterator[list[FaultRecord]]:
-    """Yield the faults that are on at each of some rising times, in the order of `records`."""
+    """Yield for each of `times`, which must be ascending, the list of the faults that are on at that time.
+
+    Each list keeps the order of `records`.
+    """
     starts = ((fault.began, index) for index, fault in enumerate(records) if fault.began is not None)
     coming = deque(sorted(starts))
     begun: list[int] = []
