@@ -55,7 +55,10 @@ class Absence(Struct):
 
 
 def read_absences(campaign: Path) -> list[Absence]:
-    """Return the absences of a campaign, the oldest first. Raises UsageError if their file is damaged."""
+    """Return the periods in which a campaign's SSH hosts were unavailable, the oldest first.
+
+    Raises UsageError if the file that lists them is damaged.
+    """
     file = campaign / FILE
     if not file.is_file():
         return []
@@ -77,7 +80,9 @@ class Absences:
         self._losses: Counter[int] = Counter()
 
     def spoiled(self, run: RunResult, hosts: Collection[str]) -> bool:
-        """Return whether a run has to be made again because a host was away. If so, pause first.
+        """Return whether a run must be repeated because one of its SSH hosts was unavailable.
+
+        If so, this first pauses, to give the host time to come back.
 
         Raises:
             HostLostError: the time to wait is over.
@@ -93,7 +98,7 @@ class Absences:
         return True
 
     def wait(self, hosts: Collection[str], away: Mapping[str, str]) -> None:
-        """Pause before the `away` hosts are tried again, for longer each time.
+        """Sleep before the unavailable hosts in `away` are tried again. The pause grows with each call.
 
         Raises HostLostError once a host has been awaited for the whole time allowed.
         """

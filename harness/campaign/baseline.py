@@ -132,7 +132,7 @@ def _judge(
 
 
 def name_of(test: Test) -> str:
-    """Return the command of a test's runs, which is its key in a baseline.
+    """Return the command line of a test's runs, under which its baseline measurements are stored.
 
     The command covers everything that a measurement depends on, except the machine.
     """
@@ -141,7 +141,10 @@ def name_of(test: Test) -> str:
 
 
 def _key(command: str, campaign: Campaign) -> str:
-    """Return a command without the project's own path, which may differ in each checkout of a job."""
+    """Return a test's command without the path of the project, for use as a key in the baseline file.
+
+    That path may differ from one checkout of a CI job to the next.
+    """
     folder = Path(campaign.record.source).resolve().parent
     return command.replace(f"{checkout_of(folder) or folder}/", "")
 

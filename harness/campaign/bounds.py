@@ -80,9 +80,11 @@ def misses(bound: Bound, measured: Sequence[float | None]) -> list[bool]:
 
 
 def evidence_of_misses(missed: Sequence[bool]) -> float:
-    """Return the evidence that more than one run in ten misses a limit.
+    """Return how strong the statistical evidence is that more than one run in ten misses a limit.
 
-    The evidence is the highest multiple that a stake reaches when it is bet on such misses, run after run.
+    `missed` says for each run whether it missed the limit. This is a sequential test by betting: a stake of 1
+    is bet on a miss in each run, and the result is the highest value that the stake reaches. If the limit is
+    really kept, a result of 100 has a probability of at most 1%.
     """
     shares = [
         ALLOWED_MISS_SHARE + (1 - ALLOWED_MISS_SHARE) * (step + 0.5) / GRID_POINTS
@@ -102,11 +104,12 @@ def evidence_of_misses(missed: Sequence[bool]) -> float:
 def evidence_of_change(
     bound: Bound, baseline: Sequence[float], measured: Sequence[float | None], random: Random
 ) -> float:
-    """Return the evidence that the measured runs are worse than the baseline allows.
+    """Return how strong the statistical evidence is that `measured` is worse than the baseline allows.
 
-    The evidence is the highest multiple that a stake reaches when it is bet on worse runs, run after run.
-
-    `random` breaks ties, without which equal measurements would count as evidence.
+    This is a sequential test by betting: a stake of 1 is bet on each run being worse than the earlier ones,
+    and the result is the highest value that the stake reaches. If nothing got worse, a result of 100 has a
+    probability of at most 1%. `random` breaks ties, since equal measurements would otherwise count as
+    evidence.
     """
     worse = 1.0 if bound.at_least else -1.0
     earlier = sorted(worse * earlier_value * bound.limit for earlier_value in baseline)

@@ -147,9 +147,10 @@ class DaskCluster:
                 )
 
     def real(self, slices: Iterable[Slice], report: Report) -> Iterator[Slice]:
-        """Run batches of real runs (`slices`), one on each host, and yield each once it ends or is lost.
+        """Run batches of real runs (`slices`), one batch on each host, and yield each when it is over.
 
-        Raises ClusterLostError if the cluster is lost and does not come back.
+        A batch is also over if its worker was lost. `report` is called with the result of each run. Raises
+        ClusterLostError if the cluster is lost and does not come back.
         """
         rest = iter(slices)
         while True:
@@ -170,7 +171,7 @@ class DaskCluster:
                     yield task.piece
 
     def _with_our_code(self, run: RunResult, worker: str) -> RunResult:
-        """Return a worker's real run, after checking that it ran the same source files as this machine.
+        """Check that a worker's real run used the same source files as this machine, and return its result.
 
         Raises UsageError if the files differ.
         """
@@ -292,7 +293,10 @@ def _host_of(worker: str) -> str:
 
 
 class _Task:
-    """Runs that one worker was given. No method waits without a limit, whatever happens to the cluster."""
+    """A Dask task that makes some runs on one worker.
+
+    No method blocks without a time limit, whatever happens to the cluster.
+    """
 
     def __init__(
         self, client: Client | None, worker: str, work: Callable[..., list[Done]], *arguments: object

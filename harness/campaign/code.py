@@ -68,10 +68,9 @@ class ProgramsOfRuns:
 def from_worker(run: RunResult, test: Test) -> tuple[RunResult, str]:
     """Compare the programs of a run from another machine with those on this machine.
 
-    Returns the run without the programs that the worker compiled itself, and the name of a source file that
-    differs there, or "".
-
-    A worker may have a binary of its own, but a source file must be the same as on this machine.
+    Return a pair: the run's result without the programs that the worker compiled itself, and the name of a
+    source file that differs between the machines, or "". A worker may have its own binaries, but its source
+    files must be the same as those here.
     """
     ours = programs_now(run.executed, _system_of(test))
     sources = [program for program in ours if program.digest and SOURCE.fullmatch(program.path)]

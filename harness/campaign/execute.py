@@ -216,7 +216,10 @@ def conduct(
 
 
 def _begin(campaign: Campaign) -> None:
-    """Start a new campaign: take over the previous one's unreported failures, and diff the sources."""
+    """Set up a new campaign, and record how the source code has changed since the previous one.
+
+    Failures that the previous campaign found but never reported are carried over to this one.
+    """
     record, folder = campaign.record, campaign.folder
     before = folder.with_name(record.before) if record.before else None
     if before is not None:
@@ -292,7 +295,10 @@ def _carry_out(
 
 
 def _kept_on_earlier_nights(store: Path) -> Counter[str]:
-    """Count the stored runs of each finding, capped so that this campaign can still keep a few more."""
+    """Return how many failed runs the store already has for each finding, by the finding's ID.
+
+    The counts are capped just below the limit of stored runs, so that this campaign can still keep a few.
+    """
     with closing(Index(store)) as index:
         index.refresh(time_ns())
         counts = index.count(Query(verdict="invalid"), "finding")

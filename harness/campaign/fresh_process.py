@@ -64,7 +64,10 @@ class Done(NamedTuple):
 
 
 class FreshProcess:
-    """A new process that makes runs of the given code. It ends when it is closed or its parent ends."""
+    """A subprocess of a Dask worker that loads the code under test and makes a campaign's runs.
+
+    It exits when this object is closed, or when the worker exits.
+    """
 
     def __init__(self, code: CodeIdentity) -> None:
         self._pipe, there = multiprocessing.Pipe()
@@ -110,7 +113,10 @@ class FreshProcess:
             self._process.wait()
 
     def _ask(self, runs: Runs, work: int | Slice, waiting: Callable[[], object]) -> Iterator[Done]:
-        """Send a request, and yield its runs. `waiting` is called after each `POLL_SECONDS` of silence."""
+        """Ask the subprocess to make a simulated run or a batch of real runs, and yield each as it ends.
+
+        `waiting` is called whenever `POLL_SECONDS` pass without an answer.
+        """
         try:
             self._pipe.send((runs, work))
             while True:

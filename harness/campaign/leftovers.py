@@ -33,7 +33,7 @@ WORK = "work"
 
 
 def place_of(campaign: Path, run: RunResult) -> str:
-    """Return where in the store a campaign keeps a run."""
+    """Return the path, relative to the store, under which a campaign keeps a run's directory."""
     again = f"-again-{datetime.fromisoformat(run.started):%H-%M-%S}" if run.is_follow_up else ""
     return f"{run.system}/{campaign.name}-{run.number}{again}-seed-{run.seed}"
 

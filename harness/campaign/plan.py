@@ -189,19 +189,19 @@ class Test(Struct, frozen=True, kw_only=True):
 
     @property
     def is_searched(self) -> bool:
-        """Whether the test's real runs may vary as those of `explore` do.
+        """Whether the test's real runs are varied at random, as those of `splitbrain explore` are.
 
-        They may not if the test has performance bounds, which compare runs with each other, or a fault plan,
-        or if it is a canary or tests a running system.
+        They are not if the test has performance bounds, which compare runs with each other. Nor are they if
+        it has a fault plan, is a canary, or tests a system that was already running.
         """
         return not (self.bounds or self.plan or self.canary or self.is_of_running_system)
 
     @property
     def has_usual_runs(self) -> bool:
-        """Whether the test needs real runs just as `splitbrain run` makes them, not only generated ones.
+        """Whether the test needs runs with exactly its own options, as `splitbrain run` would make them.
 
-        That is so if it sets a time limit or a fault interval, uses a seeded bug's own fault plan, or may not
-        vary its runs.
+        Other tests have only the randomly varied runs of a search. The result is True if the test sets a time
+        limit or a fault interval, uses a seeded bug's own fault plan, or may not vary its runs.
         """
         has_plan_of_bug = bool(self.bugs) and self.faults is None
         is_timed = not {"time_limit", "fault_interval"}.isdisjoint(dict(self.numbers))
@@ -214,7 +214,7 @@ class Test(Struct, frozen=True, kw_only=True):
 
     @property
     def limits(self) -> Limits:
-        """The limits on generated cases."""
+        """The test's options that restrict what a search may generate, such as its nodes and faults."""
         return Limits(
             self.nodes, self.workload, self.faults, self.promises, self.settings, self.workload_options
         )

@@ -130,9 +130,9 @@ class _Reader:
     def _check(self, test: Test, entry: Entry, number: int, *path: str | int) -> None:
         """Validate a test just after the key at `path` of its `[[tests]]` entry was applied to it.
 
-        Raises UsageError with the position of that key in the campaign file. Some keys, which all tests of an
-        entry share, can be checked only once there is a system. If the test would be valid without one of
-        them, the error points at that key instead.
+        Raises UsageError with the position of that key in the campaign file. Keys that all tests of an entry
+        share, such as `nodes`, can be checked only once the system is known. If the test would be valid
+        without one of those keys, the error points at that key instead.
         """
         try:
             test.check()
@@ -156,7 +156,7 @@ class _Reader:
         return True
 
     def _check_whole(self, plan: CampaignPlan) -> None:
-        """Make those checks of a campaign file for which no system has to be loaded."""
+        """Validate the parts of a campaign file that don't depend on a system, such as its time budget."""
         if plan.hours is None and plan.runs is None and any(entry.runs is None for entry in plan.tests):
             raise self.mistake("the campaign has no limit: set `hours` or `runs` at its top.", ("tests",))
         count = sum(
@@ -211,7 +211,10 @@ class _Reader:
         return test
 
     def _combinations(self, entry: Entry, number: int) -> Iterator[Test]:
-        """Yield an entry's tests. Keys are added one by one, so an error points at the key that fails."""
+        """Yield a test for each combination of the values in a `[[tests]]` entry.
+
+        The keys are applied and validated one at a time, so that an error points at the key that causes it.
+        """
         found = [self._common(entry, number)]
         for name in COMBINED:
             given = getattr(entry, name)
@@ -303,12 +306,15 @@ class _Reader:
         )
 
     def _program(self, name: str | None) -> str | None:
-        """Return the absolute path of a program beside the plan. Any other name may be that of an image."""
+        """Return the absolute path of `name` if it exists relative to the campaign file.
+
+        Otherwise return `name` unchanged, since it may be the name of a container image.
+        """
         path = (self._path.parent / (name or "")).absolute()
         return str(path) if name and os.path.exists(path) else name  # noqa: PTH110  it never raises
 
     def _hosts(self, text: str) -> tuple[NamedHost, ...]:
-        """Return the host that a text names as `--host` does, or those in a file, as `--hosts` does."""
+        """Return the SSH hosts for one value of `hosts`, which names a host or a file that lists hosts."""
         name = "".join(text.split()[:1])
         file = self._path.parent / text
         is_file = os.path.isfile(file) or ("/" in name and "://" not in name)  # noqa: PTH113  it never raises
@@ -326,7 +332,7 @@ class _Reader:
         return self._beside(word)
 
     def _beside(self, name: str) -> str:
-        """Return a name, with any file path in it made absolute relative to the plan."""
+        """Resolve any file path in `name`, such as "./mine.py:Store", against the campaign file's folder."""
         place, colon, attribute = name.rpartition(":")
         if not colon and "/" in name:  # an executable
             return os.path.abspath(self._path.parent / name)  # noqa: PTH100  a link keeps its name
@@ -354,7 +360,9 @@ def _with(test: Test, name: str, value: Any) -> Test:
 
 
 def _with_setting(test: Test, name: str, given: Any) -> Iterator[Test]:
-    """Yield a test with each value of a setting. A list is several values, unless the setting takes a list.
+    """Yield a copy of `test` for each value that the campaign file gives for the setting `name`.
+
+    A list stands for several values, unless the setting itself takes a list.
 
     Raises:
         UsageError: the system has no such setting, or can't work with a value.
@@ -375,7 +383,9 @@ def _with_setting(test: Test, name: str, given: Any) -> Iterator[Test]:
 
 
 def _with_workload_option(test: Test, name: str, given: Any) -> Iterator[Test]:
-    """Yield a test with each value of an option. A list is several values, except for `takes`.
+    """Yield a copy of `test` for each value that the campaign file gives for the workload option `name`.
+
+    A list stands for several values, except for the option `takes`, whose value is itself a list.
 
     Raises:
         UsageError: the workload has no such option, or can't work with a value.

@@ -45,7 +45,11 @@ if TYPE_CHECKING:
 
 
 class Slice(NamedTuple):
-    """A batch of real runs of one test: at most `cases` runs from `number` on, begun within `seconds`."""
+    """A batch of real runs of one campaign test.
+
+    It has at most `cases` runs, all of which begin within `seconds`. `number` is the number of its first run
+    in the campaign.
+    """
 
     number: int
     cases: int
@@ -56,7 +60,7 @@ class Slice(NamedTuple):
 
 
 def space_of(test: Test) -> RealSpace:
-    """Return what the real runs of a test may vary."""
+    """Return the range of options, such as faults and workloads, from which a test's real runs are drawn."""
     options = test.options(seed=None)
     if not test.is_searched:
         return usual_space(options)
@@ -64,10 +68,11 @@ def space_of(test: Test) -> RealSpace:
 
 
 class Searches:
-    """The search of each real test on one machine.
+    """Makes a campaign's real runs on one machine, and keeps each test's search between batches of runs.
 
-    As many clusters run at once as the load allows, unless `is_serial` or the test says otherwise.
-    `load_main` returns the function behind the command line, with which runs are forks of this process.
+    As many clusters run at once as the machine's load allows, unless `is_serial` or the test limits that.
+    `load_main` returns the entry function of the command line. If it is given, runs can be started by forking
+    this process.
     """
 
     def __init__(self, *, is_serial: bool = False, load_main: Callable[[], Main] | None = None) -> None:

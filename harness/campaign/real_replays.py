@@ -1,4 +1,4 @@
-"""How often a night replays a real finding, and how the verdicts of those replays are counted."""
+"""Decides how often a campaign replays a finding on real processes, and counts the results."""
 
 from __future__ import annotations
 
@@ -36,10 +36,11 @@ class Tried:
 def replays_of_a_night(
     finding: Finding, rate: ReplayRate, replay: Callable[[float | None], Mapping[str, Any]], tried: Tried
 ) -> list[Mapping[str, Any]]:
-    """Replay an open finding on real processes as often as is useful tonight, and return the verdicts.
+    """Replay an open finding on real processes as often as is useful, and return the verdicts.
 
     `replay(None)` makes one run. `replay(seconds)` repeats the run until it fails, or has passed about ten
-    times. Replays beyond the first `REAL_TRIES` use up the time that is left in `tried`.
+    times. `rate` says how often earlier replays showed the finding. Replays beyond the first `REAL_TRIES` use
+    up the time that is left in `tried`.
     """
     verdicts: list[Mapping[str, Any]] = []
 
@@ -58,7 +59,10 @@ def replays_of_a_night(
 
 
 def _wants_more_failures(finding: Finding, rate: ReplayRate, verdicts: Sequence[Mapping[str, Any]]) -> bool:
-    """Return whether tonight's replays showed the finding, but more are needed to estimate how often."""
+    """Return whether to replay a finding again, to estimate better how often a replay reproduces it.
+
+    `verdicts` are those of this campaign's replays so far, of which at least one must have reproduced it.
+    """
     failures = failures_among(verdicts)
     shows_only_this = bool(failures) and all(shows(finding, verdict) for verdict in failures)
     is_unsure = rate.shown + len(failures) < FAILURES_FOR_A_RATE
@@ -67,7 +71,7 @@ def _wants_more_failures(finding: Finding, rate: ReplayRate, verdicts: Sequence[
 
 
 def _wants_more_passes(rate: ReplayRate, verdicts: Sequence[Mapping[str, Any]]) -> bool:
-    """Return whether tonight's replays have passed, and a few more could show that the bug is gone."""
+    """Return whether all replays of a finding have passed, and a few more could show that the bug is gone."""
     passed = count_passes(verdicts)
     lacking = rate.after(shown=0, passed=passed).passes_lacking()
     if failures_among(verdicts) or not passed or lacking is None or lacking > MAX_PASSES_A_NIGHT:
@@ -82,7 +86,7 @@ def failures_among(verdicts: Sequence[Mapping[str, Any]]) -> list[Mapping[str, A
 def count_passes(verdicts: Sequence[Mapping[str, Any]]) -> int:
     """Count the replays that passed.
 
-    A verdict with a `regression` field stands for many runs, of which only the last may have failed.
+    A verdict with the field `regression` summarises a series of replays, which stops at its first failure.
     """
     return sum(
         verdict["regression"]["runs"] - (verdict["valid"] is False)
@@ -93,9 +97,9 @@ def count_passes(verdicts: Sequence[Mapping[str, Any]]) -> int:
 
 
 def is_series_of_passes(verdict: Mapping[str, Any]) -> bool:
-    """Return whether a verdict is of a complete series of replays in which none failed.
+    """Return whether a verdict summarises a complete series of replays in which none failed.
 
-    The series includes faults at any disk calls that the code has gained since the original run.
+    Such a series also injects faults at any disk calls that were added to the code since the original run.
     """
     return verdict.get("regression", {}).get("result") in ("gone", "unchanged")
 

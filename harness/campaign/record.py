@@ -29,7 +29,7 @@ class Commits(Struct, frozen=True, kw_only=True):
 
 
 class CampaignRecord(Struct, frozen=True, kw_only=True):
-    """The choices that were fixed when a campaign began."""
+    """The contents of `campaign.json`: a campaign's plan, first seed, code versions, start and end."""
 
     version: Literal[1] = 1
     plan: str
@@ -69,23 +69,27 @@ def write_record(folder: Path, record: CampaignRecord) -> None:
 
 
 def has_ended(folder: Path, record: CampaignRecord) -> bool:
-    """Return whether a campaign is over. Earlier releases recorded the end before they wrote the reports."""
+    """Return whether a campaign has finished and written its summary.
+
+    The recorded end alone doesn't show that, since earlier releases recorded it before they wrote the
+    reports.
+    """
     return record.ended is not None and (folder / SUMMARY).is_file()
 
 
 def path_from_store(file: Path, store: Path) -> str:
-    """Return what `CampaignRecord.file` holds for a campaign file."""
+    """Return the path of a campaign file relative to the store."""
     return os.path.relpath(file.resolve(), store.resolve())
 
 
 def last_campaign_of(file: Path, text: str, store: Path) -> Path | None:
-    """Return the folder of the newest campaign of a file with this text.
+    """Return the folder of the newest campaign that was run from the campaign file `file`, or None.
 
-    Two files may have one name, so a campaign belongs to the file at its recorded path. If nothing is there
-    any more, the file was moved or renamed, and is known by its name or its text.
+    Two files may have the same name, so campaigns are matched by the path that they have recorded. If no file
+    is at that path any more, it was moved or renamed. The campaign then matches if the file's name or its
+    content `text` is the same.
 
-    Raises:
-        UsageError: the record of a campaign of that name is damaged.
+    Raises UsageError if the record of a campaign with the file's name is damaged.
     """
     for folder in sorted(
         (record_file.parent for record_file in (store / CAMPAIGNS).glob(f"*/{RECORD}")), reverse=True

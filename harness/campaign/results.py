@@ -99,7 +99,7 @@ def _write_summary(campaign: Campaign, summary: Mapping[str, Any], junit: Path |
 def _explain(
     campaign: Campaign, findings: Iterable[Mapping[str, Any]], shrink: Shrink, tell: Callable[[str], object]
 ) -> None:
-    """Shrink the replay of each open finding that failed, and write the report of one of its runs."""
+    """Shrink the findings that showed in a campaign, and write a report on one run of each."""
     store = campaign.store
     seconds = campaign.plan.shrink
     plans = 0

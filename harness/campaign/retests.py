@@ -77,7 +77,7 @@ TARGET_SETTINGS = ("server.at", "server.commands")
 
 
 class Retest(NamedTuple):
-    """A finding to replay. In a campaign, the replay takes the code of the `tests` that have its system."""
+    """A finding to replay, and the campaign's `tests` of the same system, whose code the replay uses."""
 
     finding: Finding
     tests: Sequence[Test] = ()
@@ -184,7 +184,7 @@ def _simulated(store: Path, due: Retest, night: Night) -> Night:
 
 
 def _replay_of(path: Path) -> Replay:
-    """Read a replay file, or make one without a scenario for a run of an earlier release that has none."""
+    """Read a replay file. If `path` is the directory of an old run without one, build it from the record."""
     if not path.is_dir():
         return read_replay(path)
     record = read_record(RunDirectory(path))
@@ -193,7 +193,10 @@ def _replay_of(path: Path) -> Replay:
 
 
 def _nearest(case: RunSpec, tests: Sequence[Test]) -> str:
-    """Return which of the tests' systems a stored case belongs to. Subclasses may share a system's name."""
+    """Return the reference of the system among `tests` that best matches the system of a stored `case`.
+
+    There may be several candidates, because a subclass can have the same name as its base system.
+    """
     attribute = case.system.rpartition(":")[2]
     return max(
         (test.system for test in tests), key=lambda name: (name == case.system, name.endswith(attribute))
@@ -280,9 +283,9 @@ def _kept(made: RunDirectory) -> RunDirectory:
 def outcome_of_replays(
     store: Path, verdicts: Sequence[Mapping[str, Any]], finding: Finding, night: Night, rate: ReplayRate
 ) -> Night:
-    """Return what tonight's replays of a real run say about one of its findings.
+    """Fill in `night` with what the replays of a real run showed: that `finding` recurs, is gone or neither.
 
-    `rate` is how often earlier replays showed the finding.
+    `verdicts` are those of the new replays. `rate` says how often earlier replays showed the finding.
     """
     failures = failures_among(verdicts)
     passed = count_passes(verdicts)
@@ -337,9 +340,10 @@ def _failed(
     showed: Sequence[str],
     run: RunDirectory,
 ) -> Night:
-    """Return the record of a replay that failed.
+    """Fill in `night`, a campaign's record of one finding, for a replay that had a violation.
 
-    If it failed with another kind of violation, which may hide the finding's own, it is "not replayed".
+    If the violation is of another kind than the finding, it may hide the finding. The result is then recorded
+    as "not replayed".
     """
     night = replace(night, showed=tuple(showed), where=f"{run.path.parent.name}/{run.path.name}")
     if finding.kind not in kinds and finding.id not in showed:

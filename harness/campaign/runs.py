@@ -1,4 +1,4 @@
-"""The runs of a campaign by their numbers, and the worker task that simulates one on any machine."""
+"""Maps the number of a campaign's run to its test and seed, and carries out simulated runs."""
 
 from __future__ import annotations
 
@@ -29,7 +29,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Runs:
-    """All runs that a campaign could have, as plain data: run `n` is of test `n % len(tests)`."""
+    """Describes all possible runs of a campaign, as plain data that can be sent to a worker.
+
+    Runs are numbered, and run `n` belongs to the test at index `n % len(tests)`.
+    """
 
     tests: tuple[Test, ...]
     first: int
@@ -62,7 +65,10 @@ class Runs:
         return (seed - self.first) * len(self.tests) + test
 
     def scratch(self, number: int) -> Path:
-        """Make the store of a run in progress. Its name tells `leftovers.py` which run that was."""
+        """Create and return a temporary store for the run with this number.
+
+        The folder's name begins with the number, so that `leftovers.py` can identify the run after a crash.
+        """
         self.work.mkdir(parents=True, exist_ok=True)
         return Path(tempfile.mkdtemp(prefix=f"{number}-", dir=self.work))
 
@@ -81,7 +87,10 @@ class Runs:
         return replace(run, seconds=round(perf_counter() - begun, 4))
 
     def begun(self, number: int, reason: str = "") -> RunResult:
-        """Return the initial result of a run, before it is carried out. `reason` says why it can't be."""
+        """Return a `RunResult` with the options and the seed of the run `number`, but no verdict yet.
+
+        `reason` is an error message, for a run that could not be carried out.
+        """
         test = self.tests[number % len(self.tests)]
         return RunResult(
             number=number,

@@ -49,7 +49,10 @@ MAX_FAILED_STARTS = 5
 
 
 class Share:
-    """The resources that one test has used so far. Each of its runs takes `cores` cores."""
+    """The scheduler's state for one test of a campaign: the runs, time and seeds that it has used.
+
+    Each run of the test occupies `cores` cores.
+    """
 
     def __init__(self, test: Test, cores: float) -> None:
         self.test = test
@@ -173,12 +176,12 @@ class Schedule:
             share.under_way -= 1
 
     def numbers(self) -> Iterator[int]:
-        """Yield the numbers of simulated runs, for as long as a simulated test is next in turn."""
+        """Yield the numbers of the next simulated runs, until a real test is due or the budget is used up."""
         while (share := self._neediest()) is not None and share.test.shares_machine:
             yield share.take() * len(self.shares) + self.shares.index(share)
 
     def slices(self) -> Iterator[Slice]:
-        """Yield batches of real runs, for as long as a real test is next in turn.
+        """Yield the next batches of real runs, until a simulated test is due or nothing is left to do.
 
         The caller must pass each batch to `slice_over` when it has ended.
         """

@@ -212,8 +212,7 @@ def _conclude(
 def _settling(run: RunResult, folder: Path) -> str:
     """Return the command that repeats a run, to tell whether its suspected outage is a real one.
 
-    For a system that was already running, the run has no longer fault plan to try, so the command is a plain
-    replay.
+    A run against an already running system has no plan with longer faults to try, so it gets a plain replay.
     """
     return settling_command(run, folder) if run.settle else shlex.join(["splitbrain", "replay", str(folder)])
 

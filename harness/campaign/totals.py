@@ -98,7 +98,10 @@ class TestCounts:
 
     @property
     def too_few(self) -> str:
-        """A message if the test had too few simulated runs and showed no seeded bug, otherwise ""."""
+        """A message if a simulated test had too few runs to mean much, and otherwise "".
+
+        A test that has found its seeded bug gets no message.
+        """
         test = self.test
         served = test.bugs and self.outcomes["invalid"]
         return "" if not test.shares_machine or served else too_few(self.outcomes.total())
@@ -193,9 +196,9 @@ class Totals:
         return [counts.search for counts in self.tests if not counts.test.canary]
 
     def doubts_about_night(self) -> Iterator[Doubt]:
-        """Yield a reason for UNKNOWN if several tests had one unproved, unexplained outage each.
+        """Yield a reason for UNKNOWN if several tests each had one unexplained outage that did not recur.
 
-        A test with two such outages reports that itself.
+        Nothing is yielded if any test had two such outages, since that test reports them itself.
         """
         by_test = [search.unexplained_outages for search in self._searches]
         if all(len(outages) < 2 for outages in by_test):

@@ -103,7 +103,7 @@ class CampaignFinding:
 def what_was_found(
     campaign: Campaign, failing: Iterable[RunResult], ran: Mapping[Subject, int], today: dt.date
 ) -> tuple[list[CampaignFinding], int]:
-    """Return the findings of the failing runs and of the replays, first those that need attention.
+    """Return the findings that a campaign's `failing` runs and replays belong to, the most urgent first.
 
     Also return the number of runs that match no finding because their files were removed. `ran` counts the
     runs by system and seeded bugs, and `today` decides which findings are still expected.
@@ -163,9 +163,10 @@ def _night(
     runs: int,
     total_runs: int,
 ) -> Night:
-    """Sum up what a campaign saw of a finding.
+    """Return the record of whether and how a finding showed in this campaign.
 
-    The finding may have shown in its own replay, in the replay of another finding, and in `runs` new runs.
+    It may have shown in its own replay, in the replay of another finding (`other_replay`), and in `runs` of
+    the campaign's `total_runs` new runs.
     """
     revisions = campaign.record.revisions
     tested = (name for name in revisions if registry.find("systems", name).value.name == finding.system)
@@ -220,7 +221,10 @@ def _found(
 
 
 def _expected(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known], today: dt.date) -> Finding:
-    """Apply the plan's `[[known]]` entries to a finding. They don't hold for one that has returned."""
+    """Mark a finding as known if `[[known]]` entries of the campaign file cover it, or overdue if expired.
+
+    The entries don't apply to a finding that was fixed or gone and has come back.
+    """
     entries = _known_entries(finding, runs, known)
     if not entries or finding.state not in ("new", "overdue"):
         return finding
@@ -231,7 +235,10 @@ def _expected(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known
 
 
 def _known_entries(finding: Finding, runs: Sequence[RunResult], known: Sequence[Known]) -> list[Known]:
-    """Return the plan's entries for a finding, or none if it shows an unexpected kind of violation."""
+    """Return the `[[known]]` entries of the campaign file that cover a finding, by its ID or by its kind.
+
+    Entries by kind apply only if every kind of violation in the finding's `runs` has one.
+    """
     names = {finding.id, *finding.also, *finding.former_ids, *broader_ids(finding.id)}
     seen_as = {current_id(finding_id) for run in runs for finding_id in run.findings}
     if any(finding.id.startswith((name + WITH, name + WITHOUT)) for name in seen_as):

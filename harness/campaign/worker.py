@@ -67,14 +67,14 @@ def run_slice(runs: Runs, code: CodeIdentity, piece: Slice, ticket: str) -> list
 
 
 def finished_runs(ticket: str, fetched: int) -> list[Done]:
-    """Return the runs that the batch with this ticket has finished, except for the first `fetched`."""
+    """Return the finished runs of the batch with the ID `ticket`, except the first `fetched` of them."""
     outbox = _OUTBOXES.get(ticket, _Outbox())
     outbox.asked_at = monotonic()
     return outbox.runs[fetched:]
 
 
 def stop_slice(ticket: str) -> None:
-    """Tell the batch of real runs with this ticket to tear its clusters down and end."""
+    """Tell the batch of real runs with the ID `ticket` to tear its clusters down and end."""
     _OUTBOXES.get(ticket, _Outbox()).asked_at = -inf
 
 

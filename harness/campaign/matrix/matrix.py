@@ -1,4 +1,4 @@
-"""Lists the searches of `bugs --matrix`, for every bug and its controls, and keeps their results.
+"""Plans the searches of `bugs --matrix`, with and without each seeded bug, and stores their results.
 
 Bugs come first, since a surviving bug is the most important result. A control is the unmutated system under
 the same conditions: in simulation one for all bugs of a system, on local processes one under each bug's plan.

@@ -96,7 +96,10 @@ def _explore(search: Search, store: Path, jobs: int) -> BugSearchResult:
 
 
 def _run(search: Search, store: Path) -> BugSearchResult:
-    """Repeat a real run until it finds a violation or time is up. Without a seeded bug, run only once."""
+    """Search for a seeded bug on real processes: make runs until one has a violation or time is up.
+
+    A control search, which has no seeded bug, makes only one run.
+    """
     begun = monotonic()
     runs = 0
     while True:

@@ -1,7 +1,8 @@
-"""Builds the kill matrix from search results: one row for each bug, one cell for each column.
+"""Builds the table of `bugs --matrix` from search results: a row for each bug, a column for each set-up.
 
-Failures per 1,000 seeds are those of all tries over all the seeds that they ran, the best estimate from
-searches that stop at the first one. The median time counts a try that found nothing as infinite.
+A search may be repeated several times. A bug's failures per 1,000 seeds are the failures of all its searches,
+divided by all the seeds that they ran. That is the best estimate from searches that stop at their first
+failure. In the median time, a search that found nothing counts as infinitely long.
 """
 
 from __future__ import annotations
@@ -58,9 +59,10 @@ def summarise(
 def _conclude(
     rows: Sequence[Mapping[str, Any]], controls: Sequence[Mapping[str, Any]], runs: int, *, cut_short: bool
 ) -> Summary:
-    """Return the verdict on a whole bug matrix.
+    """Return the overall verdict of `bugs --matrix`, given its rows and its searches without a seeded bug.
 
-    `controls` are the searches without a seeded bug. An error in one, its `trouble`, is a reason for UNKNOWN.
+    The verdict is INVALID if one of those `controls` violated a property that its system claims. It is
+    UNKNOWN if a control had an error, or if a search missed its bug.
     """
     accused = sorted({control["system"] for control in controls if control["kinds"] and control["promised"]})
     results = Counter(cell["result"] for row in rows for cell in row["cells"])

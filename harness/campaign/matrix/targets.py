@@ -1,4 +1,4 @@
-"""What `bugs --matrix` looks for: seeded bugs, each where it can be found."""
+"""Lists the seeded bugs that `bugs --matrix` looks for, and the backends on which each can be found."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ ONLY_SIMULATED = ("LIVE",)
 
 
 class Target(NamedTuple):
-    """A seeded bug to search for, together with the other bugs without which it does no harm."""
+    """A seeded bug to search for, together with any other seeded bugs that it needs in order to show."""
 
     system: str
     bugs: tuple[Bug, ...]
