@@ -22,10 +22,11 @@ if TYPE_CHECKING:
 
 
 class AskingAround(Generator):
-    """Wraps a generator, and has it send a kind of operation that keeps failing to each node in turn.
+    """Wraps a generator, so that a kind of operation which keeps failing is tried at each node in turn.
 
-    Thread i is a client of node i mod `nodes`. A node is asked for a kind at most once in `interval`
-    nanoseconds. Unlike most generators, this one changes in place.
+    For example, writes may keep failing only because they never reach the one node that takes them. Thread i
+    is a client of node i mod `nodes`. A node is sent such an operation at most once in `interval`
+    nanoseconds. Unlike most generators, this one is mutable.
     """
 
     def __init__(self, inner: Liftable, nodes: int, interval: int) -> None:
@@ -62,10 +63,10 @@ class AskingAround(Generator):
 
 
 def with_asking_around(operations: Liftable, spec: RunSpec, resolved: Resolved) -> Liftable:
-    """Wrap a run's operations so that a kind which keeps failing is tried at each node, if that is needed.
+    """Wrap a run's generator so that a kind of operation which keeps failing is tried at each node.
 
-    Nodes that redirect their clients don't need it. Nor do adapters, whose clients each have to send every
-    kind (`every_kind.py`).
+    The generator is returned unchanged where that is not needed: for nodes that redirect their clients, and
+    for adapters, each of whose clients has to send every kind anyway (`every_kind.py`).
     """
     system = resolved.system
     nodes = min(spec.concurrency, len(resolved.served(spec)))

@@ -1,4 +1,4 @@
-"""Asks a node itself, if only its peers have answered its clients since the last fault.
+"""Detects a node that never recovers from a fault, although its clients are served by other nodes.
 
 Our own clients go on to the next node when theirs is silent, or says to try again. The operation then
 succeeds, and counts for the client's own node. So a node that never comes back would pass. But the history
@@ -43,8 +43,9 @@ NodeAndKind: TypeAlias = tuple[str, str]
 class BypassedNodes:
     """Finds the nodes whose clients were answered only by other nodes since the last fault.
 
-    Such a node may never have come back, so in time its clients are told to stop moving on to other nodes.
-    This object gets each client when that is made, and each attempt when that has ended.
+    Such a node may never have recovered. So after the liveness timeout, its clients are told to stop failing
+    over to other nodes. The runner passes each new client to `enlist`, and each completed operation to
+    `take_note`.
     """
 
     def __init__(self, spec: RunSpec, system: type[System]) -> None:
@@ -74,7 +75,7 @@ class BypassedNodes:
             self._applies = False
 
     def take_note(self, attempt: Attempt, answered_by: str) -> None:
-        """Record which node has served an attempt."""
+        """Record that the node `answered_by` has served an operation, which may have been sent to another."""
         if not (self._applies and attempt.served):
             return
         asked = attempt.node, attempt.kind
@@ -112,9 +113,10 @@ class BypassedNodes:
         )
 
     def _bypassed(self, facts: Facts) -> list[NodeAndKind]:
-        """Return each node and kind of operation for which only peers have answered since the last fault.
+        """Return the (node, kind of operation) pairs whose last request was answered by another node.
 
-        A node is left out if it is gone, or if a fault's lasting effect allows it to refuse.
+        Only requests since the last fault count. A node is left out if it is down for good, or if a fault's
+        lasting effect, such as a damaged disk, allows it to refuse.
         """
         quiet = facts.after_faults
         if quiet is None or not (self._kinds and must_serve(facts)):
@@ -134,7 +136,11 @@ class BypassedNodes:
 
 
 def _kinds_that_all_answered(facts: Facts, bypasses: Iterable[Attempt]) -> set[str]:
-    """Return the kinds that each node answered itself before the faults, apart from a rare hiccup."""
+    """Return the kinds of operation that every node answered itself before the faults.
+
+    `bypasses` are the operations that were answered by another node than the one they were sent to. A small
+    share of those is tolerated.
+    """
     span = facts.before_faults
     nodes = facts.system.served_by(facts.members)
     served = Counter((one.node, one.kind) for one in facts.attempts.all.within(*span) if one.served)

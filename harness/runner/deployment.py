@@ -1,7 +1,8 @@
-"""Turns the system of a real run into launches, and those into a cluster.
+"""Works out how each node of a real run is launched, and builds the cluster from that.
 
-The source of launches checks a run, and says what to start where. This module has that of nodes which our
-runtime steps. Servers, running systems and Maelstrom programs have subclasses of it, in their own folders.
+A "source of launches" is an object that validates a run, and says what to start on which host. `SteppedNodes`
+is the one for nodes that run in splitbrain's own runtime. Servers, running systems and Maelstrom programs
+have subclasses of it, in their own folders.
 """
 
 from __future__ import annotations
@@ -51,16 +52,17 @@ if TYPE_CHECKING:
 
 @dataclass
 class SteppedNodes:
-    """Checks a real run and says how to launch its nodes, for nodes that run in splitbrain's own runtime.
+    """Validates a real run and says how to launch its nodes, if they run in splitbrain's own runtime.
 
-    Such a node may also wrap a library or a program. Servers and the like have subclasses.
+    Such a node may also wrap a library or a program. Other kinds of system, such as unmodified servers, use
+    subclasses.
     """
 
     resolved: Resolved
     spec: RunSpec
 
     def addresses(self) -> dict[str, str] | None:
-        """Return the fixed addresses of some nodes if each needs one of its own, and None if they don't."""
+        """Return None if the nodes can share an address, or else the addresses that are fixed, by node."""
         return None
 
     def placement(self, run: str) -> Placement:
@@ -68,7 +70,9 @@ class SteppedNodes:
         return _placement(self.spec, run, self.addresses())
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
-        """Check that the run can work, and return its spec and the files that it runs beside the system's.
+        """Validate the run, and return its spec and any program files that it runs besides the system's code.
+
+        In the returned spec, each reference to a build of a server names one exact version.
 
         In the returned spec, each build is named exactly.
 
@@ -92,7 +96,10 @@ class SteppedNodes:
         return supplies_of_nodes(self.resolved.system, self.resolved.classes, launches)
 
     def program_check(self, cluster: ProcessCluster) -> Callable[[], str]:
-        """Return a function that says why the nodes have not run the code that is here, or else ""."""
+        """Return a function that gives an error message if the nodes ran the wrong code, and otherwise "".
+
+        In this base class the function always returns "".
+        """
         del cluster
         return lambda: ""
 
@@ -135,7 +142,10 @@ def with_roles(system: Any, settings: Sequence[str], on: str | None) -> tuple[ty
 
 
 def with_project(spec: RunSpec) -> RunSpec:
-    """Return a run whose compose project, if it has one, is on this machine. It is built only if allowed."""
+    """Make sure that a run's compose project, if any, is built on this machine, and return the updated spec.
+
+    The project is built only if the user has allowed that.
+    """
     pinned = source_of_roles(registry.find("systems", spec.system).value).pin(spec.settings, spec.on)
     return structs.replace(spec, settings={**spec.settings, **pinned})
 
@@ -143,12 +153,12 @@ def with_project(spec: RunSpec) -> RunSpec:
 def load_defaults(
     system: Any, workload: str, members: Sequence[Place], settings: Mapping[str, Any], seed: int
 ) -> dict[str, Any]:
-    """Return the defaults of a run that depend on its nodes: the commands of a compose project."""
+    """Return the default options of a run that depend on its nodes, such as a compose project's commands."""
     return source_of_roles(system).defaults(workload, members, settings, seed)
 
 
 def source_of_launches(resolved: Resolved, spec: RunSpec) -> SteppedNodes:
-    """Return what checks and launches the nodes of a run.
+    """Return the object that validates a run and says how to launch its nodes, for its kind of system.
 
     Raises:
         UsageError: the run needs programs to be run directly, and its nodes or faults don't allow that.
@@ -166,7 +176,11 @@ def source_of_launches(resolved: Resolved, spec: RunSpec) -> SteppedNodes:
 def cluster_for(
     resolved: Resolved, spec: RunSpec, directory: Path, more: Collection[str] = ()
 ) -> ProcessCluster:
-    """Return the cluster of a checked run. `directory` gets the nodes' files; `more` are further needs."""
+    """Create the cluster for a validated run, without starting it.
+
+    The nodes' files go into `directory`. `more` are capabilities that the hosts must have, in addition to
+    those that the plan's faults need.
+    """
     from ..backends.process_cluster import ProcessCluster
 
     needs = {*capabilities_for(spec.plan, resolved.faults), *more}
@@ -195,7 +209,7 @@ def cluster_for(
 
 
 def may_mount(system: type[System], spec: RunSpec) -> bool:
-    """Return whether a system's nodes can have the faulty disk, although no fault asks for it."""
+    """Return whether a system's nodes can run on the fault-injecting disk, even if no fault needs it."""
     return is_adapter(system) and parts.servers_may_mount(system, spec)
 
 

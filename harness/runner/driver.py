@@ -61,8 +61,8 @@ class Driver:
     def inject_faults(self, step: Next) -> None:
         """Inject the plan's faults group by group, and wait for the system to recover between two groups.
 
-        A group, or slot, consists of faults that overlap. A plan that is not paced is a single group. `step`
-        is the result of the warm-up, and says whether the faults may begin.
+        A group consists of faults that overlap in time. Unless the plan is marked as `paced`, all its faults
+        form one group. `step` is the result of the warm-up, and says whether the faults may begin.
         """
         run = self.run
         pacer = Pacer(run.spec.plan, run.phases.nemesis, {name: role for name, role, _ in run.spec.members})

@@ -37,11 +37,11 @@ class _Lack:
 
 
 class EveryKind(Generator):
-    """Wraps a generator, and asks it for each kind of operation that has not succeeded since faults changed.
+    """Wraps a generator, so that each kind of operation is sent again after a fault begins or ends.
 
-    Thread i belongs to group i mod `groups`, and each group has to send each of the `functions`.
-    `last_change` returns when a fault last began or ended, or None before the first. Unlike most generators,
-    this one changes in place.
+    The generator is asked for each of `functions` until one such operation has succeeded. That is tracked for
+    each group of threads, where thread i belongs to group i mod `groups`. `last_change` returns when a fault
+    last began or ended, or None before the first. Unlike most generators, this one is mutable.
     """
 
     def __init__(
@@ -100,9 +100,10 @@ class EveryKind(Generator):
 def with_every_kind(
     operations: Liftable, spec: RunSpec, resolved: Resolved, last_change: Callable[[], int | None]
 ) -> Liftable:
-    """Wrap a run's operations so that each kind is sent during and after each fault, if that is needed.
+    """Wrap a run's generator so that each kind of operation is sent during and after each fault.
 
-    A dense plan, with many overlapping faults, doesn't need it: its faults are judged only as a whole.
+    The generator is returned unchanged where that is not needed. An example is a plan with many overlapping
+    faults, which are judged only as a whole.
     """
     functions = resolved.workload.functions
     if not (spec.mix and spec.mix.every_kind) or spec.plan.dense or len(functions) < 2:

@@ -1,9 +1,11 @@
-"""The faults and processes of a run that is under way: all of them, or only the recent ones.
+"""Provides the records of a run's faults and processes while it is under way: all, or only the recent ones.
 
-Between two faults the controller asks the judge many times whether to go on, and meanwhile sends no request.
-The answer depends on how the system behaved before the faults, and on how it does now. So the judge is shown
-the recent faults, and one that stands for all earlier ones. Its work is then the same in each hour of a run.
-An earlier fault may hold an excuse, so whatever would end the run is asked again with all of them.
+Between two faults the controller judges the run so far many times, to decide whether to go on, and meanwhile
+sends no request. The answer depends on how the system behaved before the faults, and on how it does now. So
+only the recent faults are judged, with one merged record for all earlier ones. That keeps the cost constant
+however long the run is.
+
+An earlier fault may excuse a failure. So any result that would end the run is confirmed with all faults.
 """
 
 from __future__ import annotations
@@ -45,7 +47,7 @@ class FaultRecords:
         return [*self._past, *self._current()]
 
     def recent(self) -> list[FaultRecord]:
-        """Return the records of the latest faults, after one record that stands for all earlier faults."""
+        """Return the records of the latest faults, preceded by one merged record for all earlier faults."""
         self._catch_up()
         earlier = [] if self._earlier is None else [self._earlier]
         return [*earlier, *self._past[-RECENT_FAULTS:], *self._current()]
@@ -70,10 +72,10 @@ class FaultRecords:
         return recent
 
     def exits_settled_until(self) -> int:
-        """Return the time before which nodes' exits need not be judged again while the run goes on.
+        """Return the time before which nodes' exits need not be checked again while the run goes on.
 
-        That is the middle of the latest faults, which the judge is shown singly. An earlier fault may excuse
-        an older exit, so that exit would have to be judged with all faults, at each step.
+        That is the start of the middle one of the last `RECENT_FAULTS` faults. An older exit may be excused
+        by a fault that `recent` no longer lists, so checking it would need all faults at every step.
         """
         self._catch_up()
         return -FOREVER if self._earlier is None else self._past[-RECENT_FAULTS // 2].began or 0
@@ -92,7 +94,7 @@ class FaultRecords:
 def _merged(*faults: FaultRecord) -> FaultRecord:
     """Return one fault record that spans several faults.
 
-    It has the id of the first, by which the time of its injection is found.
+    It has the id of the earliest of them, because the time of a fault's injection is looked up by id.
     """
     first = min(faults, key=lambda fault: fault.began or 0)
     nodes = {node for fault in faults for node in chain(fault.nodes, *fault.impaired)}

@@ -49,7 +49,10 @@ class FinalOperations:
         return self._operations is not None
 
     def send(self, confined: Callable[[Liftable], Liftable] = lambda operations: operations) -> None:
-        """Send the workload's final operations, if it has any. `confined` may leave them fewer clients."""
+        """Send the workload's final operations, if it has any.
+
+        `confined` wraps their generator, and can restrict it to some of the clients.
+        """
         final = self._operations
         interpreter = self._run.phases.interpreter
         self._run.record(final=self._run.now())
@@ -67,11 +70,17 @@ class FinalOperations:
         self._send_own(confined(final))
 
     def _send_own(self, operations: Liftable) -> None:
-        """Send the workload's final operations. They have time limits, so no idle time is skipped."""
+        """Send the workload's final operations in real time, even with `--skip-idle`.
+
+        They have time limits of their own, so the clocks must not be moved forward.
+        """
         self._send_final(operations, None)
 
     def _time_limit(self, facts: Facts) -> int:
-        """Return for how long final operations may go on, once the extra time of `--skip-idle` is over."""
+        """Return for how many nanoseconds the final operations may go on.
+
+        Any extra time that `--skip-idle` grants comes on top of this.
+        """
         return round(max(MIN_FINAL_LIMIT_SECONDS, 2 * self._run.spec.plan.duration) * SECOND) + facts.recovery
 
     def _final_operations(self) -> Liftable:
@@ -79,10 +88,10 @@ class FinalOperations:
         return self._run.workload.final_generator(self._options, stream)
 
     def _send_final(self, operations: Liftable, waiting_since: Callable[[], int] | None) -> None:
-        """Run final operations while they bring new results, and record why they were cut short, if so.
+        """Run final operations until they end, or are cut short for making no progress or taking too long.
 
-        If the operations only wait for the system, `waiting_since` returns since when (see
-        `Waits.for_final`).
+        The reason for a cut is recorded. `waiting_since` is given if the operations merely wait for the
+        system, and returns when that wait began (see `Waits.for_final`).
         """
         if self._run.is_over():
             return

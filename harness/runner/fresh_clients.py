@@ -1,4 +1,4 @@
-"""Asks anew when clients wait for requests that a fault may have lost.
+"""Times out requests that a fault may have lost, so that clients can test whether the system has recovered.
 
 A lost request is never answered, however soon the system recovers. If the clients' timeout is long, they may
 all wait through the time that the system has to recover, and the run could not tell whether it did. So when
@@ -45,7 +45,10 @@ class FreshClients:
         self._long_waits_until = 0
 
     def watching(self, watch: Watcher) -> Watcher:
-        """Return a progress callback that calls `look`, except during final operations, and then `watch`."""
+        """Wrap the progress callback `watch`, so that each call first times out requests that may be lost.
+
+        That is not done during the final operations.
+        """
 
         def both(phase: str, now: int, interpreter: Interpreter, nemesis: Nemesis) -> None:
             if phase != "final":
@@ -55,7 +58,10 @@ class FreshClients:
         return both
 
     def look(self, now: int, interpreter: Interpreter, status: PlanStatus) -> None:
-        """Time out the waiting operations early, if half the time to recover has passed without a success."""
+        """Time out pending operations early if nothing has succeeded since a fault began or ended.
+
+        This starts when half of the system's time to recover has passed.
+        """
         # Clients with a shorter timeout ask anew by themselves.
         if 2 * interpreter.timeout > self._recovery:
             self._long_waits_until = max(self._long_waits_until, now + interpreter.timeout)

@@ -29,7 +29,10 @@ def hold(
     interrupted: Callable[[], bool],
     violation: Callable[[], str | None],
 ) -> None:
-    """Say where the nodes are, and wait for an interrupt. Meanwhile `violation` checks the history."""
+    """Tell the user how to reach the nodes, and keep the cluster running until an interrupt.
+
+    Meanwhile `violation` is polled, and the first violation that it finds in the history is reported.
+    """
     say("\n".join(_directions(cluster, spec)))
     found = None
     while cluster.placement.agents and not interrupted():

@@ -1,6 +1,7 @@
-"""The final phase of a workload that awaits the nodes' notes: the drain, which waits for its jobs to end.
+"""The final phase of a workload with background jobs, which waits until the jobs have ended.
 
-`job_timeout` is how long a queue may hold a job back. It is 0 if the notes are not those of jobs.
+The workload learns of their ends from the nodes' notes. `job_timeout` is how long a queue may hold a job
+back. It is 0 if the workload awaits notes about something other than jobs.
 """
 
 from __future__ import annotations
@@ -22,11 +23,11 @@ class JobDrain(FinalOperations):
 
     @property
     def has_read(self) -> bool:
-        """False: waiting for the jobs takes time anyway, so replicas need not have caught up before."""
+        """Always False, since waiting for the jobs gives replicas time to catch up anyway."""
         return False
 
     def _send_own(self, operations: Liftable) -> None:
-        """Send the operations that wait for the jobs to end. All of their time counts as waiting."""
+        """Send the operations that wait for the jobs to end. With `--skip-idle`, that wait may be skipped."""
         self._send_final(operations, (lambda: 0) if self._run.facts().job_timeout else None)
 
     def _time_limit(self, facts: Facts) -> int:

@@ -60,9 +60,10 @@ class KeyRounds:
     """Runs operations to their end. The function says since when they wait, if idle time may be skipped."""
 
     def readable_keys(self) -> list[Any]:
-        """Return the keys of the run that its workload knows how to read.
+        """Return the keys that the run has used, and that its workload can read back at the end.
 
-        A key that was only read, and in vain, is left out: an adapter may raise for what is absent.
+        A key that was never written and whose reads all failed is left out, since an adapter may raise an
+        error for a key that doesn't exist.
         """
         attempts = self._recorder.attempts.all
         has_been_read = any(attempt.kind in READS and attempt.status == "ok" for attempt in attempts)
@@ -85,7 +86,11 @@ class KeyRounds:
         return len(keys)
 
     def _write_back(self, keys: list[Any]) -> int:
-        """Write the keys, change them in each other way that has worked, and return how many keys are new."""
+        """Write the keys and some new ones, and return the number of new keys.
+
+        The old keys are then also changed by each other operation that has worked in this run, such as cas or
+        delete.
+        """
         # Each write takes the next of these numbers, from which the workload makes its value.
         numbers = count(FIRST_PROBE)
         attempts = self._recorder.attempts
@@ -119,7 +124,7 @@ class KeyRounds:
         return len(created)
 
     def _keys_to_write(self, keys: list[Any]) -> tuple[list[Any], list[Any]]:
-        """Return which of the run's keys are to be written, and which new ones."""
+        """Return two lists: the existing keys to write at the end of the run, and the new keys to create."""
         facts = self._facts()
         if facts.is_brief:
             # Faults make requests time out, but one that is refused at once may be refused for its key.
@@ -186,7 +191,7 @@ class KeyRounds:
 
 
 def _has_only_failed(facts: Facts, kind: str) -> bool:
-    """Return whether a kind of operation was tried and never succeeded, so that no node has its keys."""
+    """Return whether a kind of operation was tried in this run, but never succeeded at any node."""
     attempts = [attempt for track in facts.attempts.by_kind.get(kind, {}).values() for attempt in track]
     return bool(attempts) and all(attempt.status != "ok" for attempt in attempts)
 
@@ -207,9 +212,9 @@ def suspect_keys(attempts: Iterable[Attempt]) -> set[str]:
 
 
 def unused_keys(keys: Sequence[Any], how_many: int) -> list[Any]:
-    """Return the keys that a built-in workload would have used next: it numbers them, after some prefix.
+    """Return `how_many` new keys that continue the numbering of `keys`, such as "k8" and "k9" after "k7".
 
-    After "k7" they are "k8", "k9" and so on.
+    Return an empty list if the last key doesn't end in a number.
     """
     last = keys[-1]
     prefix = str(last).rstrip(string.digits)

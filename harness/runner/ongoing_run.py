@@ -44,10 +44,11 @@ HAD_A_VIOLATION = "the run had a violation already"
 
 
 class OngoingRun:
-    """One run, real or simulated.
+    """The state of a real or simulated run in progress, which all its phases share.
 
-    `nodes` are the records that the backend keeps up to date. `violation` says what a check of the history
-    has found; the first call starts that.
+    `nodes` has a record of each node's processes, which the backend keeps up to date. `violation` returns the
+    first violation that a background check of the history has found, if any. Its first call starts that
+    check.
     """
 
     def __init__(
@@ -89,18 +90,18 @@ class OngoingRun:
         return any(node.is_server for node in self.nodes.values())
 
     def record(self, **fields: Unpack[EndingFields]) -> None:
-        """Set fields of the run's `Ending`, which says what each means."""
+        """Update fields of the run's `Ending`, the record of when its phases began and how it ended."""
         self.ending = replace(self.ending, **fields)
 
     def ending_so_far(self) -> Ending:
         return replace(self.ending, starved=self.machine.starvation())
 
     def facts(self) -> Facts:
-        """Return all the facts so far."""
+        """Return everything by which the run so far can be judged: its operations, faults and processes."""
         return self.recorder.facts(self.now(), self._faults.all(), self.nodes, self.ending_so_far())
 
     def recent_facts(self) -> Facts:
-        """Return the facts with only the latest faults and processes, which are quick to judge."""
+        """Return the run's operations, but only its latest faults and processes, which is quick to judge."""
         nodes = self._faults.recent_incarnations(self.nodes)
         return self.recorder.facts(self.now(), self._faults.recent(), nodes, self.ending_so_far())
 
@@ -109,7 +110,10 @@ class OngoingRun:
             self.machine.measure(now)
 
     def look(self, now: int) -> bool:
-        """Check the nodes for exits and for being late to serve, and return whether to stop the run."""
+        """Check whether a node has crashed or never came up, and return whether the run should stop.
+
+        If a node is slow to start or to serve, this also measures whether the test machine is overloaded.
+        """
         if now < self._next_watch or self.stopped:
             return bool(self.stopped)
         self._next_watch = now + WATCH_INTERVAL
@@ -151,7 +155,10 @@ class OngoingRun:
         return self.look(now)
 
     def give_up(self, healed: int) -> None:
-        """Record that the system did not recover. Final reads may still show that it also lost data."""
+        """Record that the system did not recover after its faults had ended at the time `healed`.
+
+        The run is stopped, unless its final reads could still show that data was lost.
+        """
         self.record(stuck=True, healed=healed, insisted=not self.phases.interpreter.done)
         if not waiting.may_get_worse(self.facts()):
             self.stopped = "they were left out, because the system did not serve"

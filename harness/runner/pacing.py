@@ -104,7 +104,11 @@ class Pacer:
         return True
 
     def is_slot_over(self, now: int) -> bool:
-        """Return whether the current group of overlapping faults has ended, or may be ended."""
+        """Return whether the current group of overlapping faults has ended, or may be ended.
+
+        A group may be ended early when the plan's time limit is reached, or when its trigger has not fired in
+        time.
+        """
         if not self._is_paced:
             return now >= self.end
         if self._nemesis.status.is_done or (self._may_be_cut and not self._fits(now, 0.0)):
@@ -132,7 +136,10 @@ class Pacer:
         return bool(_kinds(slot) & self._new_kinds or self._aims(slot) & self._new_aims)
 
     def _aims(self, faults: Sequence[PlannedFault]) -> set[str]:
-        """Return the roles that the targets of some faults name, as "one of worker" or "worker1" do."""
+        """Return the node roles that `faults` target, such as "worker" for the target "one of worker".
+
+        The result is empty if all nodes have the same role.
+        """
         if len(set(self._roles.values())) == 1:
             return set()
         names: list[str] = []

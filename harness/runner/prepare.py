@@ -104,7 +104,9 @@ class Prepared:
 
 
 def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
-    """Resolve names, sizes, seed and fault plan. No default fault needs a capability that is in `lacks`.
+    """Turn the user's options into a validated run: resolve names, and choose the nodes, seed and fault plan.
+
+    `lacks` are capabilities that the backend doesn't have. Default faults that need one of them are left out.
 
     Raises:
         UsageError: something that was asked for does not exist or does not fit together.
@@ -190,7 +192,7 @@ def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:
 
 
 def prepare_again(spec: RunSpec, require: str | None = None) -> Prepared:
-    """Prepare a run that is described already, such as one that is repeated.
+    """Validate and prepare a run whose complete `spec` exists already, as for a replay.
 
     Raises:
         UsageError: something that it names does not exist or does not fit together.
@@ -276,7 +278,7 @@ def _level(name: str) -> str:
 
 
 def find_properties(names: Sequence[str]) -> tuple[str, ...]:
-    """Return location-independent references to the requested properties.
+    """Return a reference to each named property that is valid in any working directory.
 
     Raises:
         UsageError: there is no such property.
@@ -291,7 +293,10 @@ def find_properties(names: Sequence[str]) -> tuple[str, ...]:
 
 
 def _workload(system: type[System], asked: str | None) -> str:
-    """Return a location-independent reference to the workload."""
+    """Return a reference to the run's workload that is valid in any working directory.
+
+    That is the workload `asked` for, or else the system's first.
+    """
     # The system's own workloads may be files beside it. Other names are not looked up there.
     beside = system if asked is None or asked in system.workloads else None
     name = system.workloads[0] if asked is None else asked
@@ -308,7 +313,7 @@ def _workload(system: type[System], asked: str | None) -> str:
 
 @contextlib.contextmanager
 def _blaming_faults(faults: Mapping[str, Fault]) -> Iterator[None]:
-    """Attribute exceptions in the block to custom faults."""
+    """Report an exception from a user-defined fault in this block as an error in that fault's code."""
     with contextlib.ExitStack() as stack:
         for fault in faults.values():
             stack.enter_context(registry.answering_for(type(fault)))
@@ -321,7 +326,7 @@ def _first(*values: Any) -> Any:
 
 
 def named_bugs(system: type[System], names: Sequence[str]) -> list[Bug]:
-    """Return the seeded bugs of these names or numbers, with those that they need.
+    """Return the seeded bugs with these names or numbers, and any others that they need in order to show.
 
     Raises:
         UsageError: the system has no such bug.
@@ -356,7 +361,7 @@ def _has_bug(system: str, name: str) -> bool:
 def _default_faults(
     system: type[System], spec: RunSpec, seconds: float, lacks: Collection[str]
 ) -> dict[str, Fault]:
-    """Return the faults of a run that names none, by location-independent reference."""
+    """Choose the faults for a run in which the user has named none, and return them by name or reference."""
     nodes = len(spec.members)
 
     def possible(names: Sequence[str]) -> dict[str, Fault]:
@@ -374,7 +379,7 @@ def _default_faults(
 
 
 def implied_faults(settings: Mapping[str, Any]) -> tuple[str, ...]:
-    """Return the faults that a run's settings ask for."""
+    """Return the faults that a run's settings imply: `upgrade` if they name a version to upgrade to."""
     return ("upgrade",) if UPGRADE_TO in settings else ()
 
 
@@ -407,7 +412,7 @@ def _plan(
     time_limit: float,
     lacks: Collection[str],
 ) -> Plan:
-    """Read the plan that is asked for, or that of the bug, or draw one."""
+    """Return a run's fault plan: the one that `--plan` names, or its seeded bug's, or else a random one."""
     if options.plan is not None:
         if options.faults is not None or options.time_limit is not None:
             raise UsageError("A plan sets the faults and the duration; leave out --faults and --time-limit.")
@@ -460,7 +465,10 @@ def _plan(
 
 
 def _check_fits(plan: Plan, bug: Bug, spec: RunSpec) -> None:
-    """Check that a bug's plan fits the cluster size chosen by the user, who has not seen the plan."""
+    """Raise UsageError if the fault plan of a seeded bug doesn't fit the number of nodes that the user chose.
+
+    The user has not seen that plan, so the message says where it comes from.
+    """
     planned = replace(spec, plan=plan)
     resolved = resolve(planned)
     try:
@@ -478,7 +486,7 @@ def named_plan(system: type[System], name: str) -> Plan:
 
 
 def _read_plan(path: Path, system: type[System]) -> Plan:
-    """Read a plan file or a run's plan, and make its fault references location-independent."""
+    """Read a plan from a file or a run's directory. References to faults in files are made absolute."""
     if is_run(path):
         return read_record(RunDirectory(path)).spec.plan
     plan = read_plan(path, system.name)

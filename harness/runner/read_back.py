@@ -1,4 +1,4 @@
-"""One round of `key_rounds.py`: the same operation on every key, through each node.
+"""Performs one operation on every key through each node, as one step of a run's last phase (`key_rounds.py`).
 
 A client whose key fails tries again for as long as the system may take to recover. In between it uses a key
 that works, as a control, to tell a damaged key from a node that is out. `judging/rules/keys.py` judges the
@@ -55,7 +55,7 @@ class Round:
         return keys
 
     def is_settled(self, key: Any) -> bool:
-        """Return whether no further node has to serve a key."""
+        """Return whether a key needs no more tries, because keys are sharded and some node has served it."""
         return self.is_divided and repr(key) in self.served
 
 
@@ -68,7 +68,10 @@ class Visitor:
         self._now = 0
 
     def visit(self, keys: Sequence[Any]) -> Script[None]:
-        """Try each key until it is served, the last first, or give up."""
+        """Perform the operation on each of `keys`, from the last to the first, and retry the keys that fail.
+
+        If `MAX_FAILING_KEYS` keys fail and retrying doesn't cure them all, the remaining keys are skipped.
+        """
         failing: list[Any] = []
         untried = list(keys)
         was_refused = False
@@ -99,7 +102,7 @@ class Visitor:
         return True
 
     def _insist(self, failing: list[Any]) -> Script[list[Any]]:
-        """Repeat the keys that failed until the liveness timeout is over, and return those that still do."""
+        """Retry the `failing` keys for up to the liveness timeout, and return those that still fail."""
         began = self._now
         rounds: list[int] = []  # when each ended, from the first in which the node served the control
         while failing := [key for key in failing if not self._round.is_settled(key)]:
@@ -120,7 +123,10 @@ class Visitor:
 
 
 class Scripts(Generator):
-    """Runs `script(thread)` on each thread. Unlike other generators it changes in place."""
+    """A generator that takes each thread's operations from a Python coroutine, `script(thread)`.
+
+    The coroutine is sent the completion of each operation. Unlike most generators, this one is mutable.
+    """
 
     def __init__(self, script: Callable[[int], Script[None]], concurrency: int) -> None:
         self._scripts = {thread: script(thread) for thread in range(concurrency)}
@@ -155,8 +161,9 @@ def visit_keys(
 ) -> Scripts:
     """Return a generator that performs one operation on every key, through each node.
 
-    Thread i uses node i mod `nodes`, and the threads of a node share the keys among them. The first thread of
-    each node begins with another one of the `new_keys`, so that each node creates one.
+    Thread i uses node i mod `nodes`, and the threads of a node divide the keys among themselves. The first
+    thread of each node also gets all `new_keys`. Each node starts with a different one of those, so that
+    every node creates a key.
     """
 
     def script(thread: int) -> Script[None]:

@@ -1,7 +1,7 @@
-"""Drives a scenario on real processes: its steps, and then the end that a simulated one has too.
+"""Drives a scenario on real processes: the test's steps, and then the final reads and writes.
 
-A simulated scenario always waits for the system's whole `recovery` before its closing. Here that takes true
-time, so the closing begins at once, and its clients insist for that long.
+A simulated scenario always waits for the system's whole `recovery` time before those final operations. Here
+that would cost wall-clock time, so they begin at once, and the clients retry for that long.
 """
 
 from __future__ import annotations
@@ -43,7 +43,10 @@ class RealScenarioDriver(ScenarioDriver):
         return run.ending_so_far()
 
     def _let_replicas_catch_up(self) -> None:
-        """Wait before final reads. They may ask a replica, and nobody sees when that has caught up."""
+        """Wait for the system's `recovery` time before the final reads, so that replicas can catch up.
+
+        A final read may go to a replica, and there is no way to see when a replica has caught up.
+        """
         run = self.run
         has_final_operations = run.workload.final_generator(self._options, Random(0)) is not None
         if has_final_operations and not run.workload.awaited_notes and len(run.spec.members) > 1:

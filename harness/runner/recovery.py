@@ -28,14 +28,14 @@ if TYPE_CHECKING:
 
 
 class Recovery:
-    """The recovery of one run."""
+    """Runs the phase after a run's last fault, in which clients go on until the system serves again."""
 
     def __init__(self, run: OngoingRun, waits: Waits) -> None:
         self._run = run
         self._waits = waits
 
     def wait(self, *, has_final_read: bool) -> None:
-        """Go on until the system has recovered or never will, and record which."""
+        """Keep the clients running until the system has recovered or time is up, and record the result."""
         if self._run.crash is not None and self._has_survivors():
             self._await_survivors()
         elif not self._run.ending.stuck:
@@ -44,8 +44,9 @@ class Recovery:
     def _await_recovery(self, *, has_final_read: bool) -> None:
         """Wait until the system serves again after the last fault, and record whether it did.
 
-        It waits for the plan's `recovery` time, for a first success, and until the judge says to go on. After
-        faults, the clients may then reconnect, and the judge is asked once more.
+        This first waits for the plan's `recovery` time, then for one successful operation, and then until the
+        rules in `waiting.py` find nothing to wait for. After faults, the clients may then reconnect, and
+        those rules are applied once more.
         """
         phases = self._run.phases
         plan = self._run.spec.plan
@@ -92,14 +93,17 @@ class Recovery:
         self._waits.until("recovery", lambda: attempts.first_served(since), at_most=end)
 
     def _has_survivors(self) -> bool:
-        """Return whether the nodes that have not crashed should elect a leader that has all the data."""
+        """Return whether the system should fail over after a server's crash, and go on with the others."""
         facts = self._run.facts()
         fails_over = bool(facts.system.leaders) and Kill.name in facts.system.tolerated()
         is_healed = self._run.phases.nemesis.status.settled
         return self._run.has_servers and fails_over and is_healed and must_serve(facts)
 
     def _await_survivors(self) -> None:
-        """If the other nodes serve in time after a crash, allow the final reads: data may be lost too."""
+        """After a node has crashed, wait for the others to serve, and if they do, allow the final reads.
+
+        The run has failed already, but those reads may show that data was lost too.
+        """
         began = self._run.now()
         recovery = self._run.facts().recovery
 

@@ -323,7 +323,10 @@ class _Session:
         self._faults.close()
 
     def complete(self, outcome: Outcome) -> Outcome:
-        """Add to an outcome what is known only after the nodes have stopped, and store a sweep's trials."""
+        """Return `outcome` with the details that are known only after the nodes have stopped.
+
+        If the run is a sweep, this also writes its trials into the run's directory.
+        """
         backend = self.backend
         trials = self._trials
         if trials:
@@ -411,9 +414,10 @@ def _abort_error(directory: RunDirectory, error: OSError) -> Exception:
 
 
 def _outcome_of_early_crash(backend: ProcessCluster) -> Outcome | None:
-    """Return the outcome of a run that never began, if that is because a server came up and then crashed.
+    """Return the outcome of a run in which a server came up and crashed before the test began, or None.
 
-    An exit before it listens may be a server's answer to a setting that a search has chosen.
+    A server that exits before it listens doesn't count. It may just have rejected a setting that a search
+    chose.
     """
     # Only a node's last process counts. A node that counts as up as soon as it runs has not shown that it
     # listens.
@@ -446,10 +450,10 @@ _taken_signals: list[int] = []
 
 @contextlib.contextmanager
 def passing_interrupts_on() -> Iterator[None]:
-    """Raise a signal again after the block, if one was caught in the block to end a run.
+    """Return a context that, on exit, raises again any signal that was caught inside it to end a run.
 
-    A library should not swallow signals. So Ctrl-C raises `KeyboardInterrupt`, and SIGTERM ends the program,
-    unless that has handlers of its own.
+    A library should not swallow signals. So Ctrl-C still raises `KeyboardInterrupt`, and SIGTERM still ends
+    the program, unless the program has its own handlers.
     """
     before = len(_taken_signals)
     try:

@@ -1,4 +1,4 @@
-"""What a failed run of servers keeps for a maintainer: how each node was started, and one struck data folder.
+"""Saves files that help to debug a failed run: how each server was started, and its data after a crash.
 
     nodes/N/start.json        its command, environment, files and folders
     nodes/N/struck/PID.tar    its data as the last strike left it (`agent/disk/struck_folders.py`)

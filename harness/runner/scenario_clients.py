@@ -40,7 +40,7 @@ class ScenarioClients:
         self._used: set[int] = set()
 
     def take(self, nodes: Sequence[str]) -> int:
-        """Return an idle thread whose client knows only the `nodes`, or all if there are none.
+        """Return an idle client thread that sends only to `nodes`, or to any node if `nodes` is empty.
 
         Raises:
             UsageError: all such threads are busy.
@@ -62,9 +62,9 @@ class ScenarioClients:
         return [thread for thread in self._idle_threads(node) if str(thread) not in self._known_nodes]
 
     def _free_threads_knowing(self, nodes: Sequence[str]) -> list[int]:
-        """Return the idle threads whose clients can be confined to exactly these nodes.
+        """Return the idle threads whose clients can be restricted to send only to `nodes`.
 
-        Those that already are come first, and then the unused threads of the first node.
+        Threads that already have that restriction come first. The first node's unused threads follow.
         """
         idle = self._idle_threads(nodes[0])
         knowing = [thread for thread in idle if self._known_nodes.get(str(thread)) == tuple(nodes)]

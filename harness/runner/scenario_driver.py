@@ -1,4 +1,4 @@
-"""Drives a scenario, a run whose steps a test has given, to the end that any other run has.
+"""Drives a scenario (a run whose steps a test gives), and then checks the system's service and data.
 
 When the steps are over, all faults end and the system has its time to recover. The closing phase follows, in
 which one usual client for each node sends:
@@ -44,9 +44,10 @@ SILENT_PATIENCES = 20
 
 
 class ScenarioDriver(ScriptDriver):
-    """Drives a scenario, a run whose steps a test has given. `lines` is its history, which is growing.
+    """Drives a scenario, a run whose steps a test has given, and sends the final operations after them.
 
-    `pass_notes_on` tells the workload the notes that it has not heard yet, if they don't reach it at once.
+    `lines` is the run's growing history. `pass_notes_on` delivers the nodes' new notes to the workload, on
+    backends where that doesn't happen by itself.
     """
 
     def __init__(
@@ -147,7 +148,7 @@ class ScenarioDriver(ScriptDriver):
             self._visit([key], lambda key: new_write(workload, self._options, key, next(numbers)))
 
     def _visit(self, keys: list[Any], operation: Callable[[Any], Any], *, needs_ok: bool = True) -> None:
-        """Perform an operation on each key through each node, until it is served or has had its time."""
+        """Perform an operation on each key through each node, retrying until it is served or times out."""
         run = self.run
         began = run.now()
         patience = run.facts().liveness_timeout
@@ -178,7 +179,7 @@ class ScenarioDriver(ScriptDriver):
         )
 
     def _send(self, operations: gen.Liftable, until: Callable[[], object] = lambda: False) -> None:
-        """Run operations to their end, unless a node crashes or they bring nothing new any more."""
+        """Run `operations` until they end, `until` holds, a node crashes, or they stop making progress."""
         run = self.run
         if run.stopped or self._is_adapter_broken():
             return

@@ -31,12 +31,12 @@ def checked_entry(
     when: Trigger | None,
     is_known_to_fit: bool = False,
 ) -> PlannedFault:
-    """Return the plan entry for a fault that a test begins, or whose trigger it arms, at the second `at`.
+    """Build and validate the plan entry for a fault that a scenario's test starts at second `at`.
 
-    `counts` has the number of earlier entries of each fault, from which the entry gets its id.
+    If `when` is given, the fault instead waits for that trigger from `at` on. `counts` has the number of
+    earlier entries for each kind of fault. It is used for the entry's id, such as "kill-2", and is updated.
 
-    Raises:
-        UsageError: there is no such fault, or it does not fit the cluster or the backend.
+    Raises UsageError if there is no such fault, or if it does not fit the cluster or the backend.
     """
     short_name = name.rpartition(":")[2]
     entry = PlannedFault(

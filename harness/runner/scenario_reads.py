@@ -64,7 +64,10 @@ def _on_key(key: Any, operation: gen.Invocation) -> gen.Invocation:
 def reads_of_keys(
     workload: Workload, options: Mapping[str, Any], done: Sequence[gen.Completion]
 ) -> dict[str, Mapping[str, Any]]:
-    """Return an operation that reads each key, by the key's `repr`, if the workload has one."""
+    """Return a read for each key that the completed operations `done` have used, by the key's `repr`.
+
+    Keys that the workload has no way to read are left out.
+    """
     by_key: dict[str, list[gen.Invocation]] = {}
     for completion in done:
         by_key.setdefault(repr(completion.invocation.key), []).append(completion.invocation)
@@ -77,7 +80,7 @@ def _read(
 ) -> Mapping[str, Any] | None:
     """Return an operation that reads back what some operations on one key have touched, or None.
 
-    For transactions, that is each cell that they name. For transfers, it is each account.
+    For transactions, it reads each object that they name. For bank transfers, it reads each account.
     """
     key = operations[0].key
     values = [operation.value for operation in operations]
@@ -103,7 +106,11 @@ def first_write(
     *,
     had_faults: bool,
 ) -> Mapping[str, Any] | None:
-    """Return the write that goes before the final operations of a built-in workload, if there is one."""
+    """Return a write with which to test, before a scenario's final reads, that the system takes writes.
+
+    `done` are the scenario's completed operations, and `number` makes the written value unique. Return None
+    if the workload needs no such write.
+    """
     keys = [completion.invocation.key for completion in done]
     if isinstance(workload, SetWorkload):
         return {"f": "add", "key": keys[-1] if keys else sets.KEY, "value": number}
@@ -131,7 +138,10 @@ def _write_after_faults(
 def new_write(
     workload: Workload, options: Mapping[str, Any], key: Any, number: int
 ) -> Mapping[str, Any] | None:
-    """Return the write of a new key with which a built-in workload follows its reads, if there is one."""
+    """Return an operation that writes the new `key` at the end of a scenario, or None if there is none.
+
+    The written value is made from `number`.
+    """
     if workload.model == "consensus":
         return {"f": "propose", "key": key, "value": f"p{number}"}
     if workload.model == "overdraft-bank":
@@ -140,7 +150,7 @@ def new_write(
 
 
 def new_key(key: Any, used: Sequence[Any]) -> Any:
-    """Return a key of the same type that is not among the `used` ones. None stays None."""
+    """Return `key` if it is None or not in `used`, and otherwise a similar key that is unused."""
     if key is None or key not in used:
         return key
     candidates = count(key) if isinstance(key, int) else (f"{key}-{number}" for number in count(1))

@@ -33,7 +33,7 @@ LEAST_PATIENCE = 30 * SECOND
 
 
 class _OffCourseError(Exception):
-    """A step can't be taken. The text says why."""
+    """Raised when a replay can't repeat a recorded step of a scenario. The message says why."""
 
 
 class RecordedSteps:
@@ -52,7 +52,7 @@ class RecordedSteps:
         self._needed = {end_of(number): number for number, step in enumerate(operations) if step.must_succeed}
 
     def recorded(self, spec: RunSpec) -> RunSpec:
-        """Return the run as it is, so that a replay of the replay follows the same steps."""
+        """Return `spec` unchanged, so that the stored replay has the same steps as the original run."""
         return spec
 
     def direct(self, stage: Stage) -> None:
@@ -132,7 +132,10 @@ class RecordedSteps:
         self._parts[step.found], self._parts[other] = self._parts[other], self._parts[step.found]
 
     def _renamed(self, value: Any) -> Any:
-        """Return a value with each recorded node's name replaced by that of its stand-in in this replay."""
+        """Replace each node name in `value` by the name of the node that plays its part in this replay.
+
+        The two differ if another node has become the leader than in the recorded run.
+        """
         if isinstance(value, str):
             return self._parts.get(value, value)
         if isinstance(value, list | tuple):

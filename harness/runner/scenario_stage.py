@@ -42,14 +42,14 @@ class Director(Protocol):
         """What the hosts must be able to do for the steps, beyond what the plan's faults need."""
 
     def direct(self, stage: Stage) -> None:
-        """Take all steps, and turn the run's loop meanwhile."""
+        """Perform all of the scenario's steps on `stage`, running the event loop while a step waits."""
 
     def recorded(self, spec: RunSpec) -> RunSpec:
-        """Return the run with the steps that were taken."""
+        """Return `spec` with the steps that were performed added to it, so that the run can be replayed."""
 
 
 def end_of(number: int) -> str:
-    """Return the name of the event that an operation has ended, for which a replayed step can wait."""
+    """Return the event name "operation N ended", by which a replayed step waits for operation `number`."""
     return f"operation {number} ended"
 
 
@@ -67,7 +67,7 @@ class KeptLines:
 
 
 class Stage:
-    """What a test's steps can do to a real cluster, and see of it.
+    """The interface through which a scenario's steps act on a real cluster, and observe it.
 
     `lines` is the run's history. `known_nodes` has the nodes that each thread's client may ask.
     """
@@ -104,7 +104,7 @@ class Stage:
 
     @property
     def is_arming(self) -> bool:
-        """Whether a trigger may not have reached its nodes yet, so that an operation could overtake it."""
+        """Whether a fault's trigger may not be installed on its nodes yet, so an operation could miss it."""
         status = self.nemesis.status
         is_planned = status.next_planned is not None
         return is_planned or (status.is_acting and bool(status.in_phase(Phase.ARMED)))
@@ -145,7 +145,7 @@ class Stage:
         return thread
 
     def begin(self, entry: PlannedFault) -> PlannedFault:
-        """Begin a fault now, or arm its trigger. Return its entry with that time."""
+        """Start a fault now, or start to wait for its trigger. Return its plan entry with the actual time."""
         now = self.run.now()
         entry = delayed(entry, now / SECOND - entry.instant)
         self.nemesis.deliver(AddFault(entry), now)

@@ -53,7 +53,7 @@ class Script(Generator):
 
 
 def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
-    """Return the generator of some operations, on so many threads."""
+    """Return a generator that replays a fixed list of `operations` on `concurrency` threads."""
     threads: list[list[ScriptedOperation]] = [[] for _ in range(concurrency)]
     for operation in sorted(operations, key=attrgetter("at")):
         threads[operation.thread].append(operation)
@@ -61,7 +61,10 @@ def script(operations: Iterable[ScriptedOperation], concurrency: int) -> Script:
 
 
 class _MadeOnFirstUse(Client):
-    """Stands in for a client until its first operation. Only then has a test said which nodes it knows."""
+    """A proxy that creates the real client at its first operation.
+
+    Only then has the test said which nodes that client may contact.
+    """
 
     def __init__(self, make: Callable[[], Client]) -> None:
         self._make = cache(make)
@@ -71,7 +74,7 @@ class _MadeOnFirstUse(Client):
 
 
 class _Addressing(Client):
-    """Tells the session of an adapter whether its operations have to go to its own node."""
+    """Wraps an adapter's client, and marks in each request whether it must go to the client's own node."""
 
     def __init__(self, client: Client, *, is_direct: bool) -> None:
         self._client = client
@@ -87,9 +90,9 @@ class _Addressing(Client):
 
 
 class _Insisting(Client):
-    """Repeats an operation that an adapter's server has refused, as the clients of our own nodes do.
+    """Wraps an adapter's client, and retries operations that the server refuses, as built-in clients do.
 
-    It gives up after half of the operation's time, so that the last attempt can end before the timeout.
+    It stops retrying after half of the operation's timeout, so that the last try can end in time.
     """
 
     def __init__(self, client: Client) -> None:
@@ -108,10 +111,11 @@ class _Insisting(Client):
 
 
 def with_tied_clients(resolved: Resolved, case: RunSpec) -> Resolved:
-    """Return `resolved` with a subclass of its system, whose first `tied_threads` clients know only one node.
+    """Return a copy of `resolved` in which the first `case.tied_threads` clients each contact only one node.
 
-    Such a client can't try another node, so a test can choose which node gets a request. The threads in
-    the case's `known_nodes` know those nodes instead.
+    Such a client can't fail over to another node, so a test can choose which node gets a request. A thread
+    that is listed in `case.known_nodes` may contact the nodes listed there. This is done by subclassing the
+    system.
     """
     tied_threads = case.tied_threads
     if not tied_threads:

@@ -45,25 +45,31 @@ class HasHosts(Protocol):
 
 
 class Machine:
-    """Tells how the machines held a run up. This base class is for simulated runs, which never are."""
+    """Reports whether the test machines were overloaded during a run.
+
+    This base class is for simulated runs, which overload can't affect, and so never reports any.
+    """
 
     def forget(self) -> None:
-        """Let a busy moment excuse nothing that comes after the system has served again."""
+        """Discard the samples so far, so that past overload can't excuse a later outage."""
 
     def measure(self, now: int) -> None:
-        """Take a sample, if one is due."""
+        """Sample the machines' load, unless the last sample is very recent."""
 
     def starvation(self) -> str:
-        """Return how a machine was starved since `forget`, or ""."""
+        """Return a description of how a machine was overloaded since the last call of `forget`, or ""."""
         return ""
 
     def load(self) -> str:
-        """Return how this machine was too busy over the whole run, or ""."""
+        """Return a description of how a busy machine delayed splitbrain itself during the run, or ""."""
         return ""
 
 
 class RealMachine(Machine):
-    """This machine and the hosts of a run. `phases` knows for how long the controller did not run."""
+    """Measures whether this machine or the nodes' hosts are overloaded during a real run.
+
+    `phases` supplies the longest time for which the controller's event loop did not run.
+    """
 
     def __init__(self, phases: Phases) -> None:
         self._phases = phases
@@ -89,7 +95,10 @@ class RealMachine(Machine):
 
 
 class Starvation:
-    """Measures while a run waits for a system that doesn't serve. Times are nanoseconds."""
+    """Samples the load of processors, memory and disks while a run waits for a system that doesn't serve.
+
+    Times are nanoseconds.
+    """
 
     def __init__(self) -> None:
         self._backend: HasHosts | None = None
@@ -105,7 +114,7 @@ class Starvation:
             self._backend = backend
 
     def measure(self, now: int) -> None:
-        """Take a sample, if one is due."""
+        """Sample the load of this machine and of the hosts, at most once in each `INTERVAL`."""
         if now < self._measured + INTERVAL:
             return
         self._measured = now
@@ -118,7 +127,10 @@ class Starvation:
         self._host_stalls[host] = max(self._host_stalls[host], answered_after)
 
     def reason(self, longest_stall: int = 0) -> str:
-        """Return how a machine was starved, or "". `longest_stall` is that of the controller's loop."""
+        """Return a description of how this machine or a host was overloaded, or "" if none was.
+
+        `longest_stall` is the longest time for which the controller's event loop did not run.
+        """
         if longest_stall > MAX_STALL:
             return _describe_stall(longest_stall)
         # A scheduler favours a process that has slept, so a sample may get a core while others wait. So the
@@ -136,21 +148,25 @@ class Starvation:
 
 
 class Holdups:
-    """Tells how the controller was held up since this object was made. It costs the run nothing."""
+    """Measures how much a busy machine has delayed the controller since this object was created.
+
+    It only reads the scheduler's counters, so it doesn't slow the run down.
+    """
 
     def __init__(self) -> None:
         self._before = _scheduled()
         self._longest_stall = 0
 
     def add_stall(self, nanoseconds: int) -> None:
-        """Take note of a time in which the controller's loop did not turn."""
+        """Record that the controller's event loop did not run for `nanoseconds`."""
         self._longest_stall = max(self._longest_stall, nanoseconds)
 
     def reason(self, share: float = BUSY_SHARE_WAITING) -> str:
-        """Return how the controller was held up, or "".
+        """Return a description of how a busy machine has delayed the controller, or "" if it has not.
 
-        It was if it stalled for longer than `MAX_STALL`. It also was if it waited for a core for more than a
-        second, and for more than `share` of the time in which it wanted to run.
+        A delay is reported if the event loop did not run for more than `MAX_STALL`. It is also reported if
+        the controller waited for a core for more than a second, and for more than `share` of the time in
+        which it was ready to run.
         """
         if self._longest_stall > MAX_STALL:
             return _describe_stall(self._longest_stall)
@@ -174,7 +190,7 @@ def _describe_stall(nanoseconds: int) -> str:
 
 
 def _shortage(loads: Sequence[Load]) -> str:
-    """Return what one machine was short of, or ""."""
+    """Return a description of the shortage of processor, memory or disk that `loads` show, or ""."""
     if not loads:
         return ""
     share = median(load.share_of_core for load in loads)

@@ -51,9 +51,10 @@ def await_runs(folder: Path) -> None:
 
 
 def verdict_to_keep(run: RunDirectory) -> dict[str, Any] | None:
-    """Check a run that is over, unless it was. Return its verdict if the run must not be deleted.
+    """Return the verdict of a run in a scratch folder if the run must be kept, and otherwise None.
 
-    That is so if it has a violation, or if its history can't be checked here, which gives an `error`.
+    The run is judged first if it has no verdict yet. It must be kept if it has a violation, or if its history
+    can't be checked here. In that case the verdict has the field `error`.
     """
     if not run.history.is_file() or not run.history.stat().st_size:
         return None
@@ -70,9 +71,10 @@ def verdict_to_keep(run: RunDirectory) -> dict[str, Any] | None:
 
 
 def with_what_was_recorded(verdict: Mapping[str, Any], store: Path) -> Mapping[str, Any]:
-    """Return a command's verdict or, if that is an error, the verdict on what its run had recorded.
+    """Return a subcommand's `verdict`, or if it ended in an error, the verdict on its partial run.
 
-    The run's verdict is used only if it has a violation, or if its history can't be checked.
+    That run is looked for in `store`. Its verdict is used only if it has a violation, or if its history can't
+    be checked.
     """
     if not verdict.get("error"):
         return verdict
@@ -81,7 +83,10 @@ def with_what_was_recorded(verdict: Mapping[str, Any], store: Path) -> Mapping[s
 
 @contextmanager
 def scratch_store(store: Path, purpose: str) -> Iterator[Path]:
-    """Yield a hidden folder of a store. However the block ends, failed runs in it move into the store.
+    """Yield a temporary folder inside `store` for runs, and afterwards keep only the runs that failed.
+
+    Those are moved into the store however the block ends. So are the failed runs in temporary folders that
+    killed commands have left behind.
 
     So do those in the folders of commands that were killed.
 

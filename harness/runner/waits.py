@@ -43,9 +43,9 @@ def _nothing() -> None:
 
 
 class Waits:
-    """The ways in which a run waits while its loop goes on: for a condition, for the judge or for faults.
+    """Runs the event loop of a run until something happens: a condition, a recovery or the end of a fault.
 
-    A `phase` is the name that progress reports show.
+    The parameter `phase` of its methods is the name that progress reports show.
     """
 
     def __init__(self, run: OngoingRun) -> None:
@@ -65,7 +65,10 @@ class Waits:
         return self._ask_judge("main", before_faults)
 
     def for_judge(self, phase: str, question: Callable[[Facts], Next]) -> Next:
-        """Keep the run going while the judge's rule `question` says to wait, and return its last answer."""
+        """Keep the run going until `question` returns anything but `Next.WAIT`, and return its answer.
+
+        `question` is called again and again with the facts of the run so far.
+        """
         return self._ask_judge(phase, question)
 
     def for_recovery(self, phase: str, question: Callable[[Facts], Next]) -> Next:
@@ -123,7 +126,11 @@ class Waits:
         run.phases.phase("main", is_slot_over, by=(pacer.end,))
 
     def for_healing(self) -> None:
-        """End all faults. If that is slow, pause a heavy load: a new member may never catch up with it."""
+        """End all faults, and wait until they are over.
+
+        If that is slow in a run that tests only safety, the clients are paused. A new member may never catch
+        up under such a run's heavy load.
+        """
         self._heal()
 
     def _heal(self, meanwhile: Callable[[], object] = _nothing) -> None:
@@ -151,9 +158,10 @@ class Waits:
     def for_final(
         self, operations: Liftable, deadline: Callable[[], int], waiting_since: Callable[[], int] | None
     ) -> bool:
-        """Run final operations, and return False if the deadline, which may move, cut them short.
+        """Run final operations, and return whether they finished before the time that `deadline` returns.
 
-        If they only wait for the system, `waiting_since` returns since when, where 0 means from their start.
+        That time may change meanwhile. `waiting_since` is given if the operations merely wait for the system.
+        It returns when that wait began, or 0 for the start of the operations.
         """
         del waiting_since
         return self._run_final(operations, deadline)
@@ -173,7 +181,10 @@ class Waits:
 
 
 def _time_until_next_question(facts: Facts, *, waited: int, took: int) -> int:
-    """Return how long to go on before the judge is asked again, whose last answer `took` some time."""
+    """Return the nanoseconds until a waiting run next checks whether the system has recovered.
+
+    `waited` is how long the run has waited so far, and `took` is how long the last check took.
+    """
     if facts.timing.is_exact:  # a simulation: asking takes no virtual time, but is expensive
         return min(max(2 * ASK_INTERVAL, waited // 2), WATCH_INTERVAL)
     return max(ASK_INTERVAL, REST_FACTOR * took)
