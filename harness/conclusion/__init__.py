@@ -1,4 +1,4 @@
-"""The conclusion of many runs: every command that asks whether its runs pass gets the answer here.
+"""Combines the results of many runs into one verdict, for every command that makes more than one run.
 
     tally.py        `Tally` adds up the results of runs
     suspicions.py   the outages that no run has proved, and what settles them

@@ -76,7 +76,10 @@ def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> I
 
 
 def doubts_about_known_runs(known_runs: int, valid: int) -> Iterator[Doubt]:
-    """Yield a doubt if so many runs failed for known findings that too few passed to rule out a new bug."""
+    """Yield a reason for UNKNOWN if known findings failed so many runs that a new bug could go unseen.
+
+    `known_runs` is the number of runs that failed for known findings, and `valid` the number that passed.
+    """
     if valid < min(FEW_RUNS, LEAST_VALID_SHARE * (known_runs + valid)):
         yield Doubt(
             Cause.TESTED_TOO_LITTLE,
@@ -86,9 +89,9 @@ def doubts_about_known_runs(known_runs: int, valid: int) -> Iterator[Doubt]:
 
 
 def doubts_about_recurring(outages: Sequence[RunResult], counted: str) -> Iterator[Doubt]:
-    """Yield a doubt if more than one run had an unexplained outage that did not recur in a repeat.
+    """Yield a reason for UNKNOWN if several runs had an unexplained outage that did not recur in a repeat.
 
-    `counted` names all runs for the message, as in "200 runs".
+    `counted` is the total number of runs in words, such as "200 runs", for the message.
     """
     if len(outages) > 1:
         first = outages[0]
@@ -116,10 +119,10 @@ def _outages(tally: Tally, counted: str) -> Iterator[Doubt]:
 
 
 def _as_findings(outages: Sequence[RunResult]) -> str:
-    """Return a sentence, with a leading space, that names the findings under which outages are listed.
+    """Return a sentence that tells under which finding IDs `splitbrain findings` lists these outages.
 
-    It is "" unless there are several outages, and one is from a stored run. Only a stored run makes a
-    finding.
+    It has a leading space. The result is "" unless there are several outages, and at least one of their runs
+    is stored, since only a stored run makes a finding.
     """
     names = sorted({outage_id(run.system) for run in outages if run.where})
     if len(outages) < 2 or not names:
@@ -144,7 +147,7 @@ def _unrepeatable(tally: Tally, counted: str) -> Iterator[Doubt]:
 
 
 def _malformed_replies(tally: Tally, counted: str) -> Iterator[Doubt]:
-    """Yield a doubt if any run had a malformed reply. Even one such run shows a defect."""
+    """Yield a reason for UNKNOWN if any run had a malformed reply. Even one such run shows a defect."""
     if seeds := [seed for seed, why in tally.undecided.items() if Cause.MALFORMED_REPLY in why.causes]:
         yield Doubt(
             Cause.MALFORMED_REPLY,

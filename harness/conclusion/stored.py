@@ -1,7 +1,8 @@
-"""Keeps the doubts of a command that failed, so that a known finding never covers one.
+"""Stores the reasons for UNKNOWN that a failed command had besides its violations.
 
-An exit code of 1 says nothing of an open outage beside the violation. So a command that makes many runs and
-fails appends a line to `STORE/conclusions.jsonl`, from which `splitbrain findings excuse` concludes again.
+Marking the violations as known must not hide those reasons, such as an unproved outage, and the exit code 1
+doesn't show them. So a command that makes many runs and fails appends a line to `STORE/conclusions.jsonl`.
+`splitbrain findings excuse` computes its verdict from that file.
 """
 
 from __future__ import annotations
@@ -29,7 +30,7 @@ CONCLUSIONS = "conclusions.jsonl"
 
 
 class _Conclusion(Struct, frozen=True, kw_only=True):
-    """The stored result of a failed command: its counts of runs, its doubts, and when it ended."""
+    """The stored result of a failed command: its counts of runs, reasons for UNKNOWN and end time."""
 
     version: Literal[1] = 1
     ended: str
@@ -40,7 +41,10 @@ class _Conclusion(Struct, frozen=True, kw_only=True):
 
 
 def record_conclusion(store: Path, verdict: Mapping[str, Any]) -> None:
-    """Keep the verdict on many runs if it is invalid. Raises UsageError if the store can't be written."""
+    """Append a command's overall verdict to the store's `conclusions.jsonl`, if that verdict is INVALID.
+
+    Raises UsageError if the store can't be written.
+    """
     if verdict["valid"] is not False:
         return
     line = convert({**verdict, "version": 1, "ended": datetime.now(UTC).isoformat()}, _Conclusion)

@@ -98,7 +98,7 @@ def conclude_runs(
 
 
 def conclude_series(verdicts: Sequence[Verdict]) -> Summary:
-    """Return the verdict on runs of which each has to pass, as those of `run --runs`."""
+    """Return the overall verdict for a series of runs that all have to pass, as with `run --runs`."""
     counts = Counter(verdict.valid for verdict in verdicts)
     runs = len(verdicts)
     doubts = [
@@ -163,7 +163,7 @@ def about_cleared_outages(tally: Tally) -> str:
 
 
 def with_longest_outage(runs: Iterable[RunResult | None]) -> RunResult | None:
-    """Return the passing run with the longest outage. Of equals that is the one with the lowest seed."""
+    """Return the passing run with the longest outage, or None. A tie goes to the lowest seed."""
     with_outage = (run for run in runs if run and run.excused_outage)
     return max(with_outage, key=lambda run: (run.excused_outage, -run.seed), default=None)
 
@@ -192,7 +192,10 @@ def unrepeated_crash(tally: Tally) -> str:
 def summary_of(
     runs: int, passed: str, violated: str, doubts: Sequence[Doubt], *, is_violated: bool, interrupted: bool
 ) -> Summary:
-    """Return the verdict of a command that consists of several searches, given the doubts about each."""
+    """Build an overall verdict: INVALID if `is_violated`, UNKNOWN if there are `doubts`, and otherwise VALID.
+
+    Its reason is `violated`, the sentence of the first doubt, or `passed`, respectively.
+    """
     valid: Valid = False if is_violated else "unknown" if doubts else True
     reason = violated if is_violated else doubts[0].sentence if doubts else passed
     return Summary(valid=valid, reason=reason, runs=runs, doubts=tuple(doubts), interrupted=interrupted)

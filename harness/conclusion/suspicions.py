@@ -1,4 +1,4 @@
-"""No outage is forgotten: runs don't pass while a suspicion is open.
+"""Tracks outages that a run could not prove. A set of runs can't pass until each is proved or cleared.
 
 A single run can't count an outage that it can't prove as a violation. Each such run is a suspicion, whatever
 the excuse was. Only a follow-up settles it, which repeats its case with enough time for a proof
@@ -28,7 +28,7 @@ EXPLANATIONS = frozenset(
 
 
 def has_outage(run: RunResult) -> bool:
-    """Return whether a node or the system did not serve in a run, and that was not proved."""
+    """Return whether a run had an outage that it could not prove to be a violation."""
     if run.verdict == "invalid":  # its violations may be known findings
         return not OUTAGE_CAUSES.isdisjoint(run.causes)
     return run.verdict in ("unknown", FAILED) and not OUTAGE_CAUSES.isdisjoint(
@@ -71,18 +71,19 @@ class Suspicion:
 
     @property
     def had_less_load(self) -> bool:
-        """Whether the run was repeated at a lower rate of operations, so its own rate was never served."""
+        """Whether any repeat of the run sent fewer operations a second than the original run did."""
         return any(0 < follow_up.rate < self.run.rate for follow_up in self.follow_ups)
 
     @property
     def was_calmed(self) -> bool:
-        """Whether the run's settings may overload even a correct system, and a repeat had the usual ones."""
+        """Whether the run was a harsh case (random settings, heavy load), but a repeat of it was not."""
         return self.run.is_harsh and not all(follow_up.is_harsh for follow_up in self.follow_ups)
 
     def _is_cleared_by(self, follow_up: RunResult) -> bool:
-        """Return whether a repeat of the run clears its outage, by having none.
+        """Return whether `follow_up`, a repeat of the run, had no outage and so dismisses the suspected one.
 
-        The repeat may be undecided for the same causes as the run, such as a trigger that never fires.
+        The repeat may still be UNKNOWN for a reason that the original run had too, such as a trigger that
+        never fires.
         """
         if follow_up.verdict == "invalid":
             return not has_outage(follow_up) and "CRASH" not in follow_up.kinds

@@ -33,7 +33,7 @@ class Undecided(NamedTuple):
 
     @property
     def suspicious(self) -> tuple[str, ...]:
-        """The causes that may hide a bug."""
+        """The causes of this UNKNOWN verdict that may hide a bug, unlike merely testing too little."""
         return tuple(cause for cause in self.causes if cause not in OUTSIDE_THE_SYSTEM)
 
 
