@@ -22,7 +22,11 @@ HASH_CHARS = 12
 def render_bisection(
     answer: Answer, top: Path, replay: Path, options: Sequence[str] = (), *, width: int = DEFAULT_WIDTH
 ) -> str:
-    """Return the answer of a search; `replay` is the file that shows the difference, given `options`."""
+    """Return the result of a bisection as text: the commit that introduced a failure, or the candidates.
+
+    `top` is the repository's root. `replay` and `options` go into the suggested commands that confirm the
+    result.
+    """
     first, chance = answer.suspects[0]
     sure = f"with {_percent(chance)} probability"
     if answer.commit is not None:
@@ -60,7 +64,7 @@ def render_bisection(
 
 
 def commands(answer: Answer, replay: Path, options: Sequence[str] = ()) -> list[str]:
-    """Return the two commands that show the difference, if a commit is named."""
+    """Return commands that replay the failure at the guilty commit and at its parent, if one was found."""
     if answer.commit is None:
         return []
     name = answer.commit[:HASH_CHARS]
@@ -72,7 +76,7 @@ def commands(answer: Answer, replay: Path, options: Sequence[str] = ()) -> list[
 
 
 def bisection_to_json(answer: Answer, top: Path, replay: Path, options: Sequence[str] = ()) -> dict[str, Any]:
-    """Return the answer as plain data."""
+    """Return the result of a bisection as the data that `--json` prints."""
     return {
         "commit": answer.commit,
         "confidence": round(answer.suspects[0][1], 4),

@@ -53,7 +53,7 @@ class CampaignLine(LiveLine):
     """The line on standard error while a campaign runs."""
 
     def campaign(self, *, runs: int, seconds: float, before: int, failures: int, left: float | None) -> None:
-        """Show runs done, the rate of this process, failures and the time left.
+        """Show a campaign's progress: finished runs, runs per second, failures and the time left.
 
         `before` of the `runs` were made before this process resumed the campaign. `left` is in seconds.
         """
@@ -85,7 +85,7 @@ def render_campaign(
     verbose: bool = False,
     colour: bool | None = None,
 ) -> str:
-    """Return a campaign's verdict in the shape of `verdict.py`.
+    """Return a campaign's summary as text: its verdict, its findings, caveats, and commands to run next.
 
     `verbose` adds the expected findings, the bounds that were kept, and the runs of each test and fault.
     """
@@ -134,7 +134,7 @@ def _next_commands(summary: CampaignSummary, shown: Sequence[SummarisedFinding])
 
 
 def _limits(summary: CampaignSummary, *, verbose: bool) -> Iterator[str]:
-    """Say what was tested, and what limits the verdict unless its reason says so."""
+    """Yield sentences on what a campaign tested, and on the caveats that its verdict's reason leaves out."""
     faults = {coverage.fault for coverage in summary.coverage} - {"none"}
     under = f"under {plural(len(faults), 'kind')} of fault" if faults else "without faults"
     yield f"Made {plural(summary.runs, 'run')} of {plural(len(summary.tests), 'test')}, {under}."
@@ -158,7 +158,7 @@ def _limits(summary: CampaignSummary, *, verbose: bool) -> Iterator[str]:
 
 
 def left_out(summary: CampaignSummary) -> Iterator[str]:
-    """Say what the real tests did not test, and tell of the outages that did not count."""
+    """Yield sentences on what a campaign's real tests did not cover, and on outages that were tolerated."""
     for test in summary.tests:
         not_tested = not_tested_in_words(test.not_tested)
         for sentence in filter(None, [test.alarm, not_tested]):
@@ -258,7 +258,7 @@ def _finding_case(finding: SummarisedFinding) -> JunitCase:
 
 
 def _test_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
-    """Yield a case for each canary, bound and test."""
+    """Yield a JUnit test case for each canary, performance bound and test of a campaign."""
     for canary in summary.canaries:
         outcome = _PASSED if canary.convicted else "failure"
         message = "The bug that was planted to test the campaign was not detected."
@@ -271,7 +271,7 @@ def _test_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
 
 
 def _soundness_cases(summary: CampaignSummary) -> Iterator[JunitCase]:
-    """Yield the cases about the campaign as a whole."""
+    """Yield the JUnit test cases about the campaign as a whole, such as "every run was carried out"."""
     errors = " ".join(dict.fromkeys(run.reason for run in summary.failed))
     yield JunitCase("campaign", "every run was carried out", "error" if summary.failed else _PASSED, errors)
     doubts = " ".join(summary.doubts)
@@ -294,7 +294,10 @@ def what(test: DescribedTest) -> str:
 
 
 def _finding(finding: SummarisedFinding, width: int, *, with_story: bool) -> list[str]:
-    """Return the lines of a failing finding. `with_story` shows its short story in place of one sentence."""
+    """Return the lines of text for a finding that showed in a campaign.
+
+    With `with_story`, a short timeline of the failure replaces the one-sentence description.
+    """
     lines = [finding.heading, f"    {finding.id}  {printable(finding.told)}: {rate_of(finding)}"]
     resembles_known_finding = WITH in finding.id or WITHOUT in finding.id
     if resembles_known_finding:

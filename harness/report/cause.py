@@ -1,4 +1,8 @@
-"""The cause analysis as text: a failure curve for each continuation, and the turning points."""
+"""Renders the result of `explain --cause` as text: the moments at which a failure became inevitable.
+
+The run is repeated up to some step, and then continued with new random seeds. For each way to continue it,
+such as without further faults, a bar chart shows the share of those reruns that fail.
+"""
 
 from __future__ import annotations
 
@@ -62,7 +66,7 @@ def render_cause(cause: Cause, *, width: int = DEFAULT_WIDTH) -> str:
 
 
 def cause_to_json(cause: Cause) -> dict[str, Any]:
-    """Return what a search found as plain data; times are seconds."""
+    """Return the result of `explain --cause` as the data that `--json` prints. Times are seconds."""
     return {
         "kind": cause.kind,
         "futures": cause.futures,
@@ -112,7 +116,10 @@ def undecided(cause: Cause) -> str:
 
 
 def _bars(curve: Curve, times: list[int], room: int) -> str:
-    """Return a bar for each column: the failure rate at the last step measured before the column's end."""
+    """Return a one-line bar chart, `room` characters wide, of the share of failing reruns over time.
+
+    Each bar shows the last measurement before the end of its period.
+    """
     shares = curve.shares()
     measured = [times[each.step] for each in shares]
     bars = []

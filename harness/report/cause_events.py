@@ -1,4 +1,4 @@
-"""Describes the events at a run's turning points, in the wording of its story."""
+"""Describes in words the events at which a simulated run's failure became much more likely."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def decisions(cause: Cause) -> list[Decision]:
 
 
 class _StepDescriber:
-    """Describes the events between two steps."""
+    """Describes in words what happened between two steps of a simulated run."""
 
     def __init__(self, cause: Cause) -> None:
         assert cause.outcome.trace is not None

@@ -1,4 +1,4 @@
-"""The cause analysis as an HTML page without scripts: the failure curves and the turning points."""
+"""Renders the result of `explain --cause`, when a failure became inevitable, as HTML without scripts."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ TICK_COUNT = 5
 
 
 def render_cause_page(cause: Cause, file: str) -> str:
-    """Return the page of a search; `file` is the replay file or run that it is about."""
+    """Return the HTML page for `explain --cause`. `file` is the replay file or run that was analysed."""
     found = decisions(cause)
     return render(
         "cause.html",
@@ -40,9 +40,10 @@ def render_cause_page(cause: Cause, file: str) -> str:
 
 
 def draw_cause(cause: Cause, found: Sequence[Decision]) -> str:
-    """Return a chart of the share of reruns that fail, by the time at which they leave the original run.
+    """Return a chart of the share of reruns that fail, by the time at which they diverge from the run.
 
-    Each way to continue the run has a row. Vertical lines mark the moments that decided the failure.
+    Each way to continue the run, such as without further faults, has its own row. Vertical lines mark the
+    moments that decided the failure.
     """
     end = max(cause.times[-1], 1)
 

@@ -46,7 +46,8 @@ def _showing_step(step: SlowStep) -> AbstractContextManager[None]:
 def _showing(describe: Callable[[float], tuple[str, str]], after: float) -> Iterator[None]:
     """Show a line of progress on standard error while a block runs, once it has taken `after` seconds.
 
-    `describe` takes the seconds so far. It returns the line, and the state whose changes a log shows.
+    `describe` is called with the seconds so far. It returns the line and a state. If standard error is no
+    terminal, a change of that state causes a new line to be written.
     """
     done = Event()
     teller = Thread(target=_tell, args=(describe, after, done), daemon=True)

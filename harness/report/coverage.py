@@ -1,6 +1,6 @@
-"""Coverage of a search, as a table for each workload: milestones, rules and notes by active fault.
+"""Renders what a search has covered: how often the protocol's rules and events occurred under each fault.
 
-The least covered rows come first.
+There is a table for each workload, with the least covered rows first.
 """
 
 from __future__ import annotations
@@ -21,7 +21,10 @@ KIND_COLUMNS = len("milestone  ")
 
 
 class Reached(NamedTuple):
-    """A milestone, rule or note, and how often it was seen under each fault; `kind` is one of these words."""
+    """A row of the coverage table: how often a protocol rule or an event was seen under each fault.
+
+    `kind` is "rule", "note", or "milestone" for an event that a good search should reach.
+    """
 
     kind: str
     name: str
@@ -56,9 +59,10 @@ def _every(coverage: RuleCoverage) -> Iterator[tuple[str, str, Mapping[str, Mapp
 
 
 def render_coverage(coverage: RuleCoverage | Json, *, table: bool = False) -> list[str]:
-    """Return which rules never ran, and how many ran under each fault; with `table`, every count.
+    """Return lines on which protocol rules a search never ran, and how many it ran under each fault.
 
-    Only a sample of the runs is counted, so missed milestones are not reported: others may have seen them.
+    With `table`, every count is shown. Only a sample of the runs is counted. So the expected events
+    (milestones) that the sample missed are not reported, since other runs may have seen them.
     """
     coverage = typed(RuleCoverage, coverage)
     rules = coverage.rules

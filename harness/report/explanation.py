@@ -93,7 +93,7 @@ def render_explanation(
 
 
 def further_cycles(verdict: StoredVerdict | Json, history: History, width: int) -> list[str]:
-    """Explain the anomalies of transactions beyond the one of each class that the checker reports."""
+    """Return lines on further transaction anomalies, beyond the one example of each type in the verdict."""
     from .witness.further import SECONDS_IF_ASKED, anomalies_of
 
     anomalies = anomalies_of(typed(StoredVerdict, verdict), history, SECONDS_IF_ASKED)
@@ -138,7 +138,7 @@ def where_the_proof_is(verdict: StoredVerdict | Json) -> str:
 
 
 def _orders(history: History, proof: Mapping[str, Any], width: int) -> Iterator[str]:
-    """Show how each key's order begins."""
+    """Yield lines that show, for each key, the first operations of the linearization in `proof`."""
     keys: Sequence[Mapping[str, Any]] = proof.get("keys", ())
     if "order" in proof:
         keys = [{"order": proof["order"]}]

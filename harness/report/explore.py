@@ -1,4 +1,4 @@
-"""The progress line and the verdict of `splitbrain explore`, in the shape of `verdict.py`.
+"""Renders the progress line and the verdict of `splitbrain explore` in simulation.
 
 That shape is the verdict with its reason, the evidence, what limits the verdict, and the commands to run
 next. Each is a list of lines, and `joined` puts a blank line between them. There are two kinds of search in
@@ -53,7 +53,7 @@ class ExplorationLine(LiveLine):
             self.say("Preparing the search: pilot runs show where it can crash the nodes", seconds)
 
     def points(self, *, tried: int, points: int, harmful: int, seconds: float) -> None:
-        """Show how many points of a scenario were tried."""
+        """Show at how many of a scenario's crash points a crash was tried, and how many of those failed."""
         self.say(
             f"{seconds:6.1f} s  {tried:,} of {plural(points, 'point')}  {harmful:,} failed",
             seconds,
@@ -68,9 +68,10 @@ def render_campaign(
     table: bool = False,
     verbose: bool = False,
 ) -> str:
-    """Return the verdict of a search, with the witness in `first`, the verdict of its first failing run.
+    """Return the verdict of a simulated search as text.
 
-    `verbose` adds milestones and rule coverage, and `table` how often each rule ran under each fault.
+    `first` is the verdict of its first failing run, whose witness is shown. `verbose` adds which expected
+    events and protocol rules the runs reached, and `table` adds how often each rule ran under each fault.
     """
     verdict = typed(SimulatedSearch, verdict)
     width = terminal_width()
@@ -109,7 +110,10 @@ def render_campaign(
 
 
 def render_crashes(verdict: CrashSearch | Json, first: StoredVerdict | Json | None = None) -> str:
-    """Return the verdict of a crash at each point of a scenario; `first` is that of the first failing run."""
+    """Return as text the verdict of a search that tries a crash at each point of a scenario.
+
+    `first` is the verdict of its first failing run, whose witness is shown.
+    """
     verdict = typed(CrashSearch, verdict)
     width = terminal_width()
     head = headline(verdict, width)
@@ -141,9 +145,10 @@ def with_found(
     rest: Sequence[Sequence[str]],
     width: int,
 ) -> str:
-    """Return a search's verdict with the violation that it `found`, between `head` and the sections `rest`.
+    """Return a search's verdict as text: the lines `head`, the violation `found`, and the sections `rest`.
 
-    If the verdict of the failing `run` has a violation of that kind, that one is shown, with its witness.
+    `run` is the verdict of a failing run. If it has a violation of the same kind, that violation is shown
+    instead, with its witness.
     """
     run = typed(StoredVerdict, run or {})
     of_its_kind = (violation for violation in run.violations if violation.kind == found.kind)
@@ -221,7 +226,11 @@ def _describe_undecided(undecided: Undecided, width: int) -> list[str]:
 
 
 def _milestones(verdict: SimulatedSearch, width: int, *, verbose: bool) -> list[str]:
-    """Name the milestones that no run reached, unless the reason does. `verbose` also counts the others."""
+    """Return lines that name the expected events (milestones) which no run of a search has reached.
+
+    An event is left out if the verdict's reason names it already. `verbose` adds how many runs reached each
+    of the other events.
+    """
     counts = verdict.milestones
     missed = [f"No run saw {article(name)}." for name, count in counts.items() if not count]
     sentences = [sentence for sentence in missed if sentence not in verdict.reason]

@@ -1,4 +1,4 @@
-"""The page of a finding: all that a morning's triage needs of it. No code of the system is run to make it."""
+"""Collects the data for a finding's web page, without running any code of the system under test."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def finding_page_parts(store: Path, finding: Finding) -> dict[str, Any]:
 
 
 def folder_in_store(store: Path, finding: Finding) -> Path | None:
-    """Return the smallest run of a finding, unless a link leads from there out of the store."""
+    """Return the folder of a finding's smallest run, or None if it has none or a symlink leaves the store."""
     folder = folder_of(finding)
     return folder if folder is not None and folder.resolve().is_relative_to(store.resolve()) else None
 

@@ -35,7 +35,7 @@ MAX_CHANGED_LINES = 60
 
 
 def heading_of(finding: Finding) -> str:
-    """Return the title of a finding, as it leads in lists and pages."""
+    """Return a finding's title, capitalized for use as a heading in lists and pages."""
     return printable(capitalized(finding.title))
 
 
@@ -77,7 +77,7 @@ def _counted_as(finding: Finding) -> str:
 
 
 def night_in_words(night: Night) -> str:
-    """Say what one night saw of a finding."""
+    """Return sentences on what one campaign saw of a finding, in its replay and in its new runs."""
     counted = f"{night.runs:,} of {plural(night.of, 'run')} showed this failure." if night.of else ""
     return " ".join(filter(None, [night.reason, counted]))
 
@@ -110,7 +110,7 @@ def story_of(replay: Path) -> str:
 
 
 def folder_of(finding: Finding) -> Path | None:
-    """Return the smallest run of a finding, if the store has one to go with its replay."""
+    """Return the folder of a finding's smallest failing run, or None if only a replay file is stored."""
     if not finding.replay.is_dir():
         return run_of_replay(finding.replay)
     return next(reversed(shrunk_runs(finding.replay)), finding.replay)
@@ -175,7 +175,11 @@ def render_finding(finding: Finding, runs: Sequence[Mapping[str, Any]], store: s
 
 
 def bisect_command(store: Path, finding: Finding) -> list[str]:
-    """Return the command that finds the commit, if the finding is of real nodes in the user's repository."""
+    """Return a list with the `bisect` command that finds the commit which introduced a finding.
+
+    The list is empty unless the finding comes from real processes on this machine, whose code is in the
+    user's repository.
+    """
     code = finding.replay / CODE
     if finding.is_simulated or not finding.last.revision or not code.is_dir():
         return []
@@ -206,7 +210,7 @@ def _nights(nights: Sequence[Night], width: int) -> list[str]:
 
 
 def changes_in_words(store: Path, finding: Finding) -> list[str]:
-    """Return the start of what had changed in the code before the night on which a finding showed."""
+    """Return the first lines of the diff of the code just before the campaign in which a finding appeared."""
     if (file := changes_before(store, finding)) is None:
         return []
     lines = [f"    {printable(line)}".rstrip() for line in read_changes(file).splitlines()]

@@ -66,7 +66,7 @@ def pack(numbers: Sequence[int]) -> dict[str, Any]:
 
 
 def pack_texts(texts: Iterable[str]) -> str:
-    """Return texts without line breaks, compressed as one."""
+    """Join texts that have no line breaks into lines, and return them compressed and in base64."""
     return _compressed("\n".join(texts).encode("utf-8", "replace"))
 
 
@@ -82,9 +82,10 @@ def differences(values: Iterable[int]) -> list[int]:
 def history_data(
     file: HistoryFile, near: int | None, proof: Mapping[str, Any] | None = None
 ) -> dict[str, Any]:
-    """Return a history's columns, or those around a position if there are too many operations.
+    """Encode a history as compressed columns for the script of a page.
 
-    Where `proof` is the order of a valid history, each operation has its place in it.
+    If it has too many operations, only those around the position `near` are included. If `proof` has a
+    linearization, each operation's place in it is included too.
     """
     history = file.history
     chosen = _chosen(history, near)
@@ -124,7 +125,10 @@ def history_data(
 
 
 def _interned(name: str, texts: Sequence[str], most_chars: int) -> dict[str, Any]:
-    """Return a column of numbers, and under the plural of its name their texts. 0 stands for no text."""
+    """Encode `texts` as a column of indexes under the key `name`, and the distinct texts under its plural.
+
+    Index 0 stands for the empty text.
+    """
     numbers = {text: number for number, text in enumerate(dict.fromkeys(["", *texts]))}
     return {
         name: pack([numbers[text] for text in texts]) if len(numbers) > 1 else None,
@@ -185,7 +189,7 @@ _PLAIN = (int, str, type(None))
 
 
 def unread_text(history: History, index: int) -> str:
-    """Return the fields of an operation that no model judged."""
+    """Return as text the extra fields of an operation in its history file, which the model has ignored."""
     fields = history.unread.get(index, {}).items()
     text = ", ".join(f"{field.name} {as_json(value, MAX_LABEL_CHARS)}" for field, value in fields)
     return shorten(printable(text), MAX_UNREAD_CHARS)

@@ -1,4 +1,4 @@
-"""`report` for a Jepsen store or another history that is no run: its verdict, latencies and faults."""
+"""Writes the HTML report for a history that is not from a splitbrain run, such as a Jepsen test's folder."""
 
 from __future__ import annotations
 
@@ -18,7 +18,10 @@ REPORT = "report.html"
 
 
 def write_history_report(path: Path, options: CheckOptions) -> tuple[Path, dict[str, Any]]:
-    """Write `report.html` into a store, or beside a file under its name; return its path, and the verdict.
+    """Check the history at `path` and write its HTML report. Return the report's path and the verdict.
+
+    The report is `report.html` inside `path` if that is a folder, and otherwise `NAME.report.html` beside the
+    file.
 
     Raises:
         HistoryError: there is no history.

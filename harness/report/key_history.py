@@ -34,7 +34,9 @@ MAX_KEYS_NAMED = 8
 def key_history(
     history: History, key: str, around: float | None, faults: Sequence[Mapping[str, Any]]
 ) -> dict[str, Any]:
-    """Return a key's operations, all or those nearest to a second of the run, and the faults meanwhile.
+    """Return the operations on `key` and the faults during them, as JSON data.
+
+    If `around` is given, only the operations nearest to that second of the run are included.
 
     Raises:
         UsageError: the history has no such key, or no times.

@@ -44,7 +44,7 @@ class Summary:
         self._others.append(file)
 
     def add(self, file: str, verdict: Mapping[str, Any], code: int) -> str:
-        """Take the next verdict, and return its line."""
+        """Record the verdict on one more file, and return the line of text that reports it."""
         self.documents.append(verdict)
         self.codes.append(code)
         self._files.append(file)

@@ -25,7 +25,7 @@ RETRY_SECONDS = 600
 
 
 def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
-    """Return a matrix in the shape of `verdict.py`. `verbose` adds the coverage of each system."""
+    """Return the table and the verdict of `bugs --matrix` as text. `verbose` adds each system's coverage."""
     matrix = typed(Matrix, matrix)
     width = terminal_width()
     alarms = [control for control in matrix.controls if control.kinds or control.trouble]
@@ -62,7 +62,10 @@ def render_matrix(matrix: Matrix | Json, *, verbose: bool = False) -> str:
 
 
 def _describe_reach(system: str, coverage: RuleCoverage) -> dict[str, str]:
-    """Return a table row on how many of a system's milestones and rules its runs without bugs reached."""
+    """Return a table row on how many of a system's protocol rules and expected events its runs reached.
+
+    Only runs without a seeded bug are counted.
+    """
     row = {"system": system}
     for kind, names in (("milestones", coverage.milestones.keys()), ("rules", coverage.rules.keys())):
         row[kind] = f"{len(names - set(coverage.unreached))} of {len(names)}"
@@ -114,7 +117,7 @@ def rate_of(cell: Cell) -> str:
 
 
 def control_of(cell: Cell) -> str:
-    """Return what the unmutated system showed under the same conditions."""
+    """Return a short text on how the system did in the same search without the seeded bug."""
     control = cell.control
     if control.kinds:
         return f"{', '.join(control.kinds)}!"

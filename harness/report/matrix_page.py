@@ -1,4 +1,4 @@
-"""The kill matrix as a self-contained HTML page without scripts."""
+"""Renders the table of `bugs --matrix` as a self-contained HTML page without scripts."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A run's measurements and sensitivity in words, for `--verbose` and the report."""
+"""Describes a run's measurements, and how many simulated bugs it would have caught, for text and pages."""
 
 from __future__ import annotations
 

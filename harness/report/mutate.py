@@ -1,4 +1,4 @@
-"""Mutants as text: the list of mutants, and the survivors."""
+"""Renders the results of `splitbrain mutate` as text: all mutants, and those that were not detected."""
 
 from __future__ import annotations
 

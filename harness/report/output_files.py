@@ -34,9 +34,10 @@ class Files(NamedTuple):
         return replace(verdict, certificates={verdict.checks[0].checker: str(self.certificate)})
 
     def refuse_mistakes(self, histories: Sequence[Path]) -> None:
-        """Raise `UsageError` before checking if output would be lost.
+        """Raise `UsageError` if the requested output files can't be written as given, before any check runs.
 
-        That is the case with several answers in one file, an overwritten history, or an unwritable path.
+        That is so if several results would go into one file, if a history would be overwritten, or if a path
+        is not writable.
         """
         flags = ("--certificate", "--html", "--dot", "--junit")
         given = {flag: target for flag, target in zip(flags, self, strict=True) if target is not None}
@@ -64,7 +65,7 @@ def check_writable(option: str, target: Path) -> None:
 
 
 def write_files(files: Files, verdict: Verdict, path: Path) -> None:
-    """Write what was asked for.
+    """Write the requested output files for a verdict: its certificate, graph, JUnit report and page.
 
     Raises:
         UsageError: a file can't be written.

@@ -76,10 +76,11 @@ class LiveLine:
         phase: str = "",
         skipped: float = 0.0,
     ) -> None:
-        """Take the state of the run; seconds, counts of outcomes, operations a second, faults that are on.
+        """Update the progress line with a run's elapsed seconds, counts of outcomes and active faults.
 
-        Without a `rate` it is measured over the last second or so. `phase` names the phase after the faults.
-        For the nodes, `skipped` seconds have passed on top of `elapsed`. Trials have a `duration` of 0.
+        `rate` is in operations a second. If it is None, it is measured over the last second or so. `phase`
+        names the phase after the faults. `skipped` are the seconds by which the nodes' clocks were moved
+        forward. A sweep's trials have no planned length, and pass a `duration` of 0.
         """
         completed = ok + fail + info
         passed = elapsed - self._since.elapsed
@@ -97,7 +98,10 @@ class LiveLine:
         self.say(f"{times}  {speed}  {counts}  {on}", elapsed, state=on)
 
     def say(self, line: str, elapsed: float, *, at_once: bool = False, state: object = None) -> None:
-        """Set the progress line, and draw it if that is due. A new `state` is worth a line of a log."""
+        """Set the text of the progress line, and draw it unless it was drawn very recently.
+
+        If the output is no terminal, a line is written only when `state` changes, or once a minute.
+        """
         self._line = line
         is_wanted = self._on_terminal or state != self._shown_state or elapsed >= self._due_unchanged
         if at_once or (is_wanted and elapsed >= self._due):

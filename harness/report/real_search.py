@@ -69,10 +69,11 @@ def progress_line(*, seconds: float, runs: int, running: int, findings: int, see
 def render_search(
     verdict: RealSearch | Json, first: StoredVerdict | Json | None = None, *, is_foreign: bool = True
 ) -> str:
-    """Return the verdict of a search, with the witness in `first`, the verdict of its first finding's run.
+    """Return the verdict of a search on real processes as text.
 
-    `is_foreign` says that the nodes are not written for our runtime, so that a failure is shrunk on real
-    processes. For any other system, the suggested command searches for the failure in simulation.
+    `first` is the verdict of the run of its first finding, whose witness is shown. `is_foreign` says that the
+    nodes are not written for splitbrain's runtime, so the suggested command shrinks the failure on real
+    processes. Otherwise it searches for the failure in simulation.
     """
     verdict = typed(RealSearch, verdict)
     width = terminal_width()
@@ -92,7 +93,7 @@ def render_search(
 
 
 def _describe_limits(verdict: RealSearch, width: int) -> list[str]:
-    """Return the lines on runs without a verdict, on cleared outages, and with the search's remarks."""
+    """Return the caveats of a search's verdict: undecided runs, outages that did not recur, and remarks."""
     lines: list[str] = []
     for group in verdict.undecided.reasons:
         lines += wrap(_describe_undecided(group), width, GAP)

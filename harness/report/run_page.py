@@ -133,7 +133,7 @@ def _read_page_if_up_to_date(directory: RunDirectory) -> str | None:
 
 
 def _has_commands_for_old_path(page: str, directory: RunDirectory) -> bool:
-    """Return whether the run has moved since its page was made, whose commands name its directory."""
+    """Return whether a stored report has commands with an old path, because the run was moved since."""
     has_moved = f"<h1>{escape(str(directory.path))}</h1>" not in page
     return has_moved and "splitbrain replay" in page
 
@@ -198,7 +198,10 @@ def render_run_page(directory: RunDirectory, verdict: StoredVerdict | Json) -> s
 
 
 def _resolve_if_installed(spec: RunSpec) -> Resolved | None:
-    """Load the run's code, or return None if it lacks a library. What it recorded can be drawn anyway."""
+    """Load a run's system and workload, or return None if a library that they need is not installed.
+
+    The report can be drawn from the run's records without them.
+    """
     try:
         return resolve(spec)
     except UsageError as error:
@@ -355,7 +358,10 @@ def _commands(
 
 
 def _as_judged(records: Sequence[FaultRecord], verdict: StoredVerdict) -> list[FaultRecord]:
-    """Return the faults of a running system as the judge saw them: clients may have noticed one."""
+    """Return the faults' records with `took_effect` set as the verdict's sanity check has decided it.
+
+    This is for a system that was already running, where an effect may have been seen only by the clients.
+    """
     seen = next(
         (
             sanity_check.observed

@@ -77,7 +77,7 @@ def lanes(
 
 
 def _sides(links: Sequence[tuple[str, str]], nodes: Sequence[str]) -> Iterator[tuple[str, str, str]]:
-    """Yield each node that a partition hit, whether it still reached a majority, and whom it had lost."""
+    """Yield each node that the cut `links` affect, with "majority" or "minority" and its lost peers."""
     for node in nodes:
         lost = [peer for peer in nodes if (node, peer) in links or (peer, node) in links]
         if lost:
@@ -130,10 +130,10 @@ def _leading(notes: Sequence[NodeNote], leaders: Mapping[str, Leader], ended: in
 
 
 def notes_data(notes: Mapping[str, Sequence[NodeNote]], near: int | None) -> dict[str, Any]:
-    """Return the notes of all nodes by time, as the script takes them.
+    """Encode the notes of all nodes, in time order, for the script of a run's report.
 
-    If there are too many, each kind keeps an equal share, nearest to the time `near` (nanoseconds). So rare
-    notes such as elections all stay.
+    If there are too many, each kind of note gets an equal share of the limit, and keeps those nearest to the
+    time `near` (nanoseconds). So all notes of a rare kind, such as elections, are kept.
     """
     names = list(notes)
     counts = count_kinds(notes)

@@ -1,4 +1,4 @@
-"""The two explanations of a simulated failure, each as text and as plain data; and its files."""
+"""Builds the output of `explain` for a simulated failure, and writes such a failure's replay files."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Explanation(NamedTuple):
 
 
 def by_story(case: RunSpec, file: Path) -> Explanation:
-    """Return the story of a failure and the handlers behind it, as text only.
+    """Explain a simulated failure by its story and the code that handled its key events. There is no JSON.
 
     Raises:
         UsageError: the case can't be run, or shows no violation.
@@ -56,7 +56,10 @@ def by_story(case: RunSpec, file: Path) -> Explanation:
 
 
 def by_lines(case: RunSpec, file: Path, seconds: float | None) -> Explanation:
-    """Return the story of a failure and the lines to look at; the document is a verdict with more fields."""
+    """Explain a simulated failure by its story and the most suspicious lines of code (`explain --lines`).
+
+    The JSON document is the run's verdict, with these results added.
+    """
     located = locate(case, seconds=seconds or SECONDS)
     hint = f"When it became inevitable: splitbrain explain {shlex.quote(str(file))} --cause"
     verdict = conclude(located.assessment.checks).to_json()
@@ -66,7 +69,7 @@ def by_lines(case: RunSpec, file: Path, seconds: float | None) -> Explanation:
 def by_cause(
     case: RunSpec, file: Path, seconds: float | None, progress: Callable[[int, float], object]
 ) -> Explanation:
-    """Return the moments at which a failure was decided."""
+    """Explain a simulated failure by the moments at which it became inevitable (`explain --cause`)."""
     cause = find_cause(case, seconds=seconds or DEFAULT_TIME, progress=progress)
     hint = f"Step by step: splitbrain explain {shlex.quote(str(file))} --lines"
     return Explanation(
@@ -75,7 +78,10 @@ def by_cause(
 
 
 def write_failure(case: RunSpec, path: Path) -> tuple[Replay, str]:
-    """Write a failing case as a replay file, and return that and its story.
+    """Write a failing case as a replay file at `path`, and return the `Replay` and the text of its story.
+
+    The story, the diagram and a run directory are written beside the file. That directory has copies of all
+    of these, and of the code.
 
     Beside it go the story, the diagram, and a run directory with all of these and a copy of the code.
 

@@ -37,7 +37,7 @@ LINES_BEFORE, LINES_AFTER = 8, 2
 
 
 class Deciding(NamedTuple):
-    """An event that the violation rests on, and the line that made it."""
+    """An event in a violation's evidence, with the line of the system's code that produced it."""
 
     time: int
     text: str
@@ -85,7 +85,7 @@ def story_of_run(located: Located) -> Story:
 
 
 def _nearest_to_cause(assessment: Assessment) -> Assessment:
-    """Keep only the violation that names the run's finding. The others mostly follow from it."""
+    """Keep only the violation by which the run's finding is identified. The others mostly follow from it."""
     violations = assessment.violations
     if not violations:
         return assessment
@@ -132,7 +132,10 @@ def in_words(origin: Origin) -> str:
 
 
 def deciding(located: Located) -> list[Deciding]:
-    """Return the last notes, answers and crashes that the violation rests on, where their line is known."""
+    """Return the last few notes, answers and crashes in a violation's evidence, each with its line of code.
+
+    Events whose line is not known are left out.
+    """
     events = read_events(located.case, located.outcome, located.assessment)
     found = [Deciding(time, text, origin) for time, text, origin in _cited(events, located.steps) if origin]
     return sorted(found, key=lambda each: each.time)[-MAX_EVENTS:]
@@ -170,7 +173,10 @@ def _is_reply(client: str, request: object) -> Callable[[Effect], bool]:
 def _made(
     steps: Sequence[HandledEvent], node: str, time: int, wanted: Callable[[Effect], bool]
 ) -> Origin | None:
-    """Find the line that made an effect. It may have waited for the disk, so its step may be earlier."""
+    """Return the line of code that produced a node's note or reply, which `wanted` recognises, or None.
+
+    The note or reply appeared at `time`. It may have waited for the disk, so earlier steps are searched too.
+    """
     for step in reversed(steps):
         if step.node == node and step.time <= time:
             for effect, origin in step.effects:

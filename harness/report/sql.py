@@ -33,7 +33,7 @@ MARKS = {
 
 
 class Cell(NamedTuple):
-    """One anomaly at one level."""
+    """A cell in the table of `splitbrain sql`: how often one anomaly was seen at one isolation level."""
 
     text: str
     mark: str
@@ -80,7 +80,10 @@ def _kept(column: Column) -> str:
 
 
 def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
-    """Return the table, the witnesses that decide the verdict or else all, and the verdict."""
+    """Return the results of `splitbrain sql` as text: SQL scripts, the table of anomalies, and the verdict.
+
+    Only the scripts that show a forbidden anomaly are included, or with `verbose` all of them.
+    """
     width = terminal_width()
     columns = survey.columns
     rows = [["trials that showed this anomaly", *(f"{each.level}  " for each in columns)]]
@@ -116,7 +119,7 @@ def render_survey(survey: Survey, page: Path, *, verbose: bool = False) -> str:
 
 
 def render_witness_run(verdict: Verdict, script: Script) -> str:
-    """Return a repeated witness with its verdict."""
+    """Return as text the SQL script of an anomaly that was replayed, followed by the replay's verdict."""
     ending = [*headline(verdict.to_json(), terminal_width()), f"run:    {verdict.run}"]
     return joined([[as_text(script)], ending])
 
@@ -152,7 +155,7 @@ def render_survey_page(survey: Survey) -> str:
 
 
 def render_witness_page(directory: RunDirectory, verdict: StoredVerdict) -> str:
-    """Return the report of a stored witness.
+    """Return the HTML report for a stored SQL script that shows an anomaly.
 
     Raises:
         UsageError: its record can't be read.

@@ -1,4 +1,4 @@
-"""The story of a shrunk failure as its run keeps it, so that pages and reports need not run any code."""
+"""Stores the step-by-step account of a shrunk failure, so that reports can show it without running code."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ STORY = "story.json"
 
 
 class Handled(Struct, frozen=True, kw_only=True):
-    """An event that a violation rests on, and the line of the system that made it."""
+    """An event in a violation's evidence, with the line of the system's code that produced it."""
 
     time: float
     text: str

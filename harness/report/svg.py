@@ -52,7 +52,7 @@ def rect(x: float, y: float, width: float, height: float, class_: str, **attribu
 
 
 def badge(label: str, x: float, y: float) -> str:
-    """Return a short label on a round plate, with its middle at a point."""
+    """Return the SVG for a short label in a rounded box that is centred on (`x`, `y`)."""
     width = max(18.0, len(label) * MONOSPACE_PIXELS + 10)
     plate = rect(x - width / 2, y - 9, width, 18, "edge-badge", rx=9)
     return plate + text(label, x, y + 3.5, "edge-number", text_anchor="middle")
@@ -70,7 +70,10 @@ def group(parts: Iterable[str], *, title: str = "", class_: str | None = None) -
 
 
 def figure(parts: Iterable[str], width: float, height: float, name: str, title: str) -> str:
-    """Return a picture for a page, which styles it. `name` must be unique in the page."""
+    """Return an SVG picture to embed in an HTML page, whose style sheet it uses.
+
+    `name` is used for the picture's ids, and must be unique in the page.
+    """
     head = element("path", d="M0 0 L10 5 L0 10 z", class_="head")
     sizes = {"viewBox": "0 0 10 10", "refX": 9, "refY": 5, "markerWidth": 6, "markerHeight": 6}
     marker = element("marker", head, title="", id=f"{name}-head", orient="auto", **sizes)

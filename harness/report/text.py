@@ -129,7 +129,7 @@ def render_paragraph(row: Mapping[str, str], *, width: int | None = None) -> str
 
 
 def _fitted(widths: Sequence[int], width: int) -> list[int] | None:
-    """Narrow the widest column until all fit, or give up."""
+    """Narrow the widest columns until a table fits into `width`. Return the widths, or else None."""
     fitted = list(widths)
     spare = width - len(GAP) * (len(fitted) - 1)
     while sum(fitted) > spare:

@@ -97,7 +97,7 @@ def render_verdict(
 
 
 def _with_first_reason(verdict: StoredVerdict) -> StoredVerdict:
-    """A valid verdict's reason has a sentence from each checker; keep the first, and name the others."""
+    """Shorten a valid verdict's reason: keep the first checker's sentence, and only name the others."""
     if verdict.valid is not True or len(verdict.checks) <= 1:
         return verdict
     reason = str(verdict.reason)
@@ -188,7 +188,10 @@ def headline(verdict: Conclusion | Json, width: int, *, colour: bool | None = No
 
 
 def _other_findings(verdict: Conclusion) -> str:
-    """Name all findings of a run that had a crash and more. Its reason tells only of the first."""
+    """Return a sentence that lists a run's findings if it had a crash and another kind of violation, or "".
+
+    The verdict's reason mentions only the first of them.
+    """
     if not isinstance(verdict, StoredVerdict) or verdict.run is None:
         return ""
     if all(violation.kind != "CRASH" for violation in verdict.violations):
@@ -204,9 +207,10 @@ def _other_findings(verdict: Conclusion) -> str:
 
 
 def _with_offers(text: str, offers: Iterable[Offer], width: int, first: str) -> Iterator[str]:
-    """Wrap a reason. The options that it offers get lines of their own, so that they can be pasted.
+    """Wrap a verdict's reason, and put each command-line option that it suggests on a line of its own.
 
-    `first` is the prefix of the first line. Each offer is cut out of the text where it stands.
+    That lets the user paste the option. `offers` are the suggestions in `text`, and `first` is the prefix of
+    the first line.
     """
     for offer in offers:
         before, found, after = text.partition(f" {offer}")
@@ -326,7 +330,11 @@ def _method_in_words(method: str | None) -> str:
 def _with_reach(
     sentence: str, summary: str, verdict: StoredVerdict, width: int, *, verbose: bool
 ) -> list[str]:
-    """Add how much of a pass met a fault, and what it left out. With `verbose`, list the faults."""
+    """Return the lines on what a run has checked, with its coverage of faults added if it passed.
+
+    The coverage says how many operations ran during a fault, and what was not tested. With `verbose`, the
+    faults are listed too.
+    """
     from .tested import exposure_in_words, fault_lines, not_tested_in_words
 
     coverage = verdict.coverage
@@ -343,7 +351,11 @@ def _with_reach(
 
 
 def limits(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str]:
-    """Say what a reader must know to trust the verdict. A violation stands whatever else was not tested."""
+    """Yield the caveats of a verdict: undecided checks, failed sanity checks, requirements and remarks.
+
+    If the verdict has a violation, the first two are shown only with `verbose`, since the violation stands
+    regardless.
+    """
     width -= len(GAP)
     if verbose or verdict.valid is not False:
         yield from _undecided_checks(verdict, width)
@@ -390,10 +402,10 @@ def _failed_sanity_checks(verdict: StoredVerdict, width: int) -> Iterator[str]:
 
 
 def _remarks(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[str]:
-    """Show the remarks that rank highest (`judging/remarks/ranking.py`), and count the rest.
+    """Yield the lines for a verdict's most important remarks, and a count of the others.
 
-    A pass never hides what it has not tested. Of a file's remarks the last rank highest: those of the
-    check follow those on how the file was read.
+    A passing verdict always shows the remarks on what was not tested. For a history file the last remarks are
+    the most important, since those of the check follow those on how the file was read.
     """
     has_asides = verbose or verdict.valid == "unknown"
     counts = Counter(
@@ -413,7 +425,10 @@ def _remarks(verdict: StoredVerdict, width: int, *, verbose: bool) -> Iterator[s
 
 
 def _commands(verdict: StoredVerdict, options: Sequence[str]) -> Iterator[str]:
-    """Paths and commands are never wrapped: they are there to be copied."""
+    """Yield the last lines of a verdict: the run's folder, and the commands to run next.
+
+    They are never wrapped, so that they can be copied.
+    """
     if run := verdict.run:
         yield f"run:    {run}"
         yield command_line("report", "report", run, *options)

@@ -1,4 +1,4 @@
-"""The answer of `splitbrain verify`, in the shape of `verdict.py`."""
+"""Renders the result of `splitbrain verify` as text: whether a certificate proves its verdict."""
 
 from __future__ import annotations
 
@@ -39,7 +39,10 @@ def render_verification(found: Verification, history: Path, check: str = "", ver
 
 
 def render_of_run(found: Mapping[str, Verification], unproved: Sequence[str], run: Path) -> str:
-    """Return the answer for each certificate of a run, by its check, and name the checks that have none."""
+    """Return as text the result of verifying each of a run's certificates.
+
+    `found` has the results by the name of the check. `unproved` names the checks that left no certificate.
+    """
     verdict = WORDS[RunDirectory(run).read("verdict.json")["valid"]]
     answers = [[render_verification(each, run, name, verdict)] for name, each in found.items()]
     rest = " ".join(

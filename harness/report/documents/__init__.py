@@ -31,7 +31,7 @@ D = TypeVar("D", bound=Document)
 
 
 def typed(kind: type[D], document: D | Json) -> D:
-    """Return a document as its type, which it may have already.
+    """Convert a JSON document to the class `kind`, or return it unchanged if it is an instance already.
 
     Raises:
         UsageError: a field has another type, as it may in a file that was edited.

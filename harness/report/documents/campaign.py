@@ -27,9 +27,9 @@ class Sighting(Document, frozen=True, kw_only=True):
 
 
 class InCampaign(Document, frozen=True, kw_only=True):
-    """A finding showed in `runs` out `of` all runs of a campaign, such as in `run`.
+    """How often a finding showed in one campaign: in `runs` runs, out of a total of `of`.
 
-    `first` says that no earlier campaign had it.
+    `run` is the folder of one such run. `first` says that no earlier campaign had the finding.
     """
 
     runs: int
@@ -39,13 +39,13 @@ class InCampaign(Document, frozen=True, kw_only=True):
 
 
 class NightOfFinding(Document, frozen=True, kw_only=True):
-    """What the replay of a finding `showed` in one campaign."""
+    """One campaign's record of a finding. `showed` lists the findings that its replay reproduced."""
 
     showed: object = None
 
 
 class SummarisedFinding(Document, frozen=True, kw_only=True):
-    """A finding as one campaign saw it. It is `wanting` if it needs attention."""
+    """A finding as a campaign's summary lists it. `wanting` is true if it needs the user's attention."""
 
     id: str
     kind: str
@@ -69,24 +69,28 @@ class SummarisedFinding(Document, frozen=True, kw_only=True):
 
     @property
     def heading(self) -> str:
-        """Its title. The summaries of earlier releases have only its kind."""
+        """The finding's title. For a summary of an earlier release, it is made from the violation's kind."""
         return printable(capitalized(self.title or title_of({"kind": self.kind})))
 
     @property
     def change(self) -> str:
-        """What became of it in the campaign. Earlier releases listed only those that failed."""
+        """The finding's status in this campaign, such as "new", "still failing" or "gone".
+
+        Earlier releases stored no status, and listed only the findings that failed.
+        """
         return self.stored_change or ("new" if self.in_campaign.first else "still failing")
 
     @property
     def is_failing(self) -> bool:
-        """Whether it failed in the campaign."""
+        """Whether the finding showed in this campaign."""
         return self.change in FAILING
 
 
 class DescribedTest(Document, frozen=True, kw_only=True):
-    """What a test runs, and `on` which backend. If `faults` is None, they are drawn at random.
+    """The options of one test of a campaign, such as its system and its backend (`on`).
 
-    `convicted` says whether a canary's bug was detected. It is None for any other test.
+    If `faults` is None, the faults are drawn at random. `convicted` says whether a canary's bug was detected,
+    and is None for a test that is no canary.
     """
 
     system: str
@@ -99,7 +103,7 @@ class DescribedTest(Document, frozen=True, kw_only=True):
 
 
 class CountedTest(DescribedTest, frozen=True, kw_only=True):
-    """A test with the outcomes of its runs. Those that `failed` could not be carried out."""
+    """A campaign's test with its runs counted by verdict. `failed` counts runs that could not be made."""
 
     runs: int
     valid: int = 0
@@ -115,7 +119,10 @@ class CountedTest(DescribedTest, frozen=True, kw_only=True):
 
 
 class JudgedBound(Document, frozen=True, kw_only=True):
-    """A limit on a measurement of a test. Its `state` is kept, missed or undecided; `told` is a sentence."""
+    """A performance bound of a test, such as `p99<=50ms`, with its result.
+
+    `state` is "kept", "missed" or "undecided", and `told` describes the result in a sentence.
+    """
 
     test: str
     bound: str
@@ -138,7 +145,10 @@ class RunsUnderFault(Document, frozen=True, kw_only=True):
 
 
 class Commits(Document, frozen=True, kw_only=True):
-    """The commits `since` the campaign before. A shallow clone can't count them."""
+    """The commits since the revision `since`, which the previous campaign tested.
+
+    `count` is None in a shallow clone, which can't count them.
+    """
 
     since: str
     count: int | None = None
@@ -198,14 +208,14 @@ class CampaignSummary(Conclusion, frozen=True, kw_only=True):
 
 
 class PlannedTest(DescribedTest, frozen=True, kw_only=True):
-    """A test with its `share` of the time, and the most `runs` that it gets."""
+    """A test as `campaign --dry-run` lists it, with its `share` of the time and its limit on `runs`."""
 
     share: float
     runs: int | None = None
 
 
 class Outline(Document, frozen=True, kw_only=True):
-    """What a campaign would do."""
+    """The result of `campaign --dry-run`: the tests and replays that the campaign would run."""
 
     plan: str
     tests: tuple[PlannedTest, ...]

@@ -20,7 +20,7 @@ from . import Document
 
 
 class ShownOperation(Document, frozen=True, kw_only=True):
-    """An operation, as a checker cites it or as a verdict's context places it. Times are seconds."""
+    """An operation as it appears in a violation's evidence or in a verdict's context. Times are seconds."""
 
     position: int = 0
     process: object = None
@@ -54,7 +54,10 @@ class ShownOperation(Document, frozen=True, kw_only=True):
 
 
 class CitedNote(Document, frozen=True, kw_only=True):
-    """A note of a node, by its `line` in that node's notes. The context has its `time`, in seconds."""
+    """A node's note that a violation's evidence refers to, identified by its `node` and its `line` number.
+
+    Its `time`, in seconds, is given only in the verdict's context.
+    """
 
     node: str | None = None
     line: int | None = None
@@ -74,10 +77,11 @@ class OrderEdge(Document, frozen=True, kw_only=True):
 
 
 class Cut(Document, frozen=True, kw_only=True):
-    """The operation at which the search for a valid order got `stuck`.
+    """The point at which the linearizability checker's search for a valid order could not continue.
 
-    `order` has the last positions of the longest order that was found, and `order_in_all` is its whole
-    length. `words` describes the states that were possible then.
+    `stuck` is the position of the operation that could not be ordered. `order` has the last positions of the
+    longest valid order that was found, and `order_in_all` is that order's whole length. `words` describes the
+    model's possible states at that point.
     """
 
     stuck: int | None = None
@@ -87,7 +91,10 @@ class Cut(Document, frozen=True, kw_only=True):
 
 
 class OrderStep(Document, frozen=True, kw_only=True):
-    """A step between two configurations. It has no `target` if the model refuses it."""
+    """An edge in the graph of attempted orders: `operation` leads from the state `source` to `target`.
+
+    `target` is None if the model doesn't allow the operation in that state.
+    """
 
     source: int = field(name="from")
     target: int | None = field(name="to")
@@ -95,20 +102,23 @@ class OrderStep(Document, frozen=True, kw_only=True):
 
 
 class Orders(Document, frozen=True, kw_only=True):
-    """The graph of all attempts to order a witness. Each step names two of the `states` by their index."""
+    """The graph of all attempts to put a witness's operations into a valid order.
+
+    Each of the `steps` refers to two of the `states` by their index.
+    """
 
     states: tuple[str, ...] = ()
     steps: tuple[OrderStep, ...] = ()
 
 
 class Signature(Document, frozen=True, kw_only=True):
-    """What `judging/signatures.py` adds: the faults without which a violation does not show."""
+    """The part of a violation's signature that reports use. `needs` are the faults required to cause it."""
 
     needs: tuple[str, ...] | None = None
 
 
 class Evidence(Document, frozen=True, kw_only=True):
-    """What a checker hands over with a violation. Times are nanoseconds."""
+    """The details that a checker attaches to a violation, such as its operations. Times are nanoseconds."""
 
     key: object = None
     explanation: tuple[object, ...] = ()
@@ -166,7 +176,7 @@ class Evidence(Document, frozen=True, kw_only=True):
 
     @property
     def is_of_stall(self) -> bool:
-        """Whether operations waited for longer than a bound."""
+        """Whether this is a liveness violation in which operations waited for longer than allowed."""
         return self.waiting is not UNSET and self.bound is not UNSET
 
 
@@ -184,14 +194,17 @@ class StoredViolation(Document, frozen=True, kw_only=True, dict=True):
 
     @cached_property
     def evidence(self) -> Evidence:
-        """The fields that the reports know. One that has such a name but another shape is left out."""
+        """The violation's evidence as a typed object, with only the fields that reports know.
+
+        A field that has a known name but an unexpected type is left out.
+        """
         known = {name: value for name, value in (self.fields or {}).items() if name in _NAMES}
         with suppress(ValidationError):
             return convert(known, Evidence)
         return convert({name: value for name, value in known.items() if _fits(name, value)}, Evidence)
 
     def to_json(self) -> dict[str, object]:
-        """Return it as `verdict.json` has it, which is how findings take it."""
+        """Return the violation in the form that `verdict.json` uses, from which findings are made."""
         return {"kind": self.kind, "summary": self.summary, "evidence": self.fields or {}}
 
 

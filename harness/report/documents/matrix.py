@@ -16,14 +16,14 @@ from .verdict import Conclusion
 
 
 class Column(Document, frozen=True, kw_only=True):
-    """A backend, and the faults if they were chosen."""
+    """A column of the table of seeded bugs: a backend, and the faults to use (None for the defaults)."""
 
     on: str
     faults: tuple[str, ...] | None = None
 
 
 class ControlResult(Document, frozen=True, kw_only=True):
-    """What a system showed without the bug, under the conditions of one cell."""
+    """The result of searching a system without its seeded bug, on the same backend with the same faults."""
 
     runs: int = 0
     kinds: tuple[str, ...] = ()
@@ -31,11 +31,12 @@ class ControlResult(Document, frozen=True, kw_only=True):
 
 
 class Cell(Column, frozen=True, kw_only=True):
-    """The searches for one bug in one column. `median` is the seconds until it was found.
+    """The results of the searches for one seeded bug, on one backend with one choice of faults.
 
-    There were `tries` searches with `runs` runs in all, and `found` of the searches found it. `result` is
-    "found", "survived" (never found), "other verdict" (found as an unexpected kind), "fails anyway" (so does
-    the control) or "not tried".
+    There were `tries` searches with `runs` runs in all, and `found` of the searches found the bug. `median`
+    is the median of the seconds that this took. `result` is "found", "survived" (never found), "other
+    verdict" (found as an unexpected kind of violation), "fails anyway" (the system also fails without the
+    bug) or "not tried".
     """
 
     result: str
@@ -78,7 +79,10 @@ class Control(Column, frozen=True, kw_only=True):
 
 
 class Matrix(Conclusion, frozen=True, kw_only=True):
-    """The whole matrix, with the coverage of each system's controls."""
+    """The result of `bugs --matrix`: a row for each seeded bug, and the searches without any bug.
+
+    `coverage` says for each system which protocol rules the searches without a bug have exercised.
+    """
 
     columns: tuple[Column, ...]
     bugs: tuple[BugRow, ...]

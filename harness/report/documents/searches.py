@@ -23,7 +23,7 @@ from .verdict import Conclusion, NotTested
 
 
 class Extent(Document, frozen=True, kw_only=True):
-    """How far a simulated search looked: its runs by number of `nodes`, and the states that they reached."""
+    """What a simulated search has covered: its runs by number of `nodes`, and the states reached."""
 
     nodes: dict[str, int] = {}
     states: int = 0
@@ -35,7 +35,10 @@ class Extent(Document, frozen=True, kw_only=True):
 
 
 class RuleCoverage(Document, frozen=True, kw_only=True):
-    """How often each milestone, rule and note was reached, by workload and fault, in a sample of `runs`."""
+    """How often each protocol rule, note and expected event (milestone) occurred in a sample of `runs`.
+
+    The counts are grouped by workload, and then by fault.
+    """
 
     runs: int = 0
     milestones: dict[str, dict[str, dict[str, int]]] = {}
@@ -105,7 +108,10 @@ class SimulatedSearch(Conclusion, frozen=True, kw_only=True):
 
 
 class CrashPoint(Document, frozen=True, kw_only=True):
-    """A node is killed, or loses `power`, right `after` it has done something for the `ordinal`th time."""
+    """A simulated crash of `node` right after its `ordinal`th action of the kind `after`.
+
+    The node loses power if `power` is set, and is killed otherwise.
+    """
 
     node: str
     after: str
@@ -120,7 +126,10 @@ class HarmfulCrash(StoredViolation, frozen=True, kw_only=True):
 
 
 class CrashSearch(Conclusion, frozen=True, kw_only=True):
-    """The verdict of a crash at each point of a scenario. `files` are replay files, by kind of violation."""
+    """The verdict of a search that crashes a node at each possible point of a scenario in turn.
+
+    `files` has a replay file for each kind of violation.
+    """
 
     points: int
     tried: int
@@ -137,7 +146,10 @@ class PlanSize(Document, frozen=True, kw_only=True):
 
 
 class Trigger(Document, frozen=True, kw_only=True):
-    """The `effect` that sets a fault off, such as a disk call, between the seconds `after` and `until`."""
+    """The event that starts a fault: a node's `effect`, such as a disk call.
+
+    It counts only between the seconds `after` and `until`.
+    """
 
     effect: str = ""
     where: dict[str, object] = {}
@@ -146,7 +158,7 @@ class Trigger(Document, frozen=True, kw_only=True):
 
 
 class FaultOfPlan(Document, frozen=True, kw_only=True):
-    """A fault as a plan's file has it."""
+    """One entry of a fault plan's file."""
 
     fault: str
     at: float | None = None
@@ -163,7 +175,10 @@ class PlannedFaults(Document, frozen=True, kw_only=True):
 
 
 class TellingFolder(Document, frozen=True, kw_only=True):
-    """A saved data folder that shows a failure by itself, with the `request` that it then refuses."""
+    """A node's saved data folder that is enough to reproduce a failure, without any fault.
+
+    `request` is the request that a server refuses when it is started on that folder.
+    """
 
     archive: str
     request: tuple[str, object, object] | None = None
@@ -172,7 +187,8 @@ class TellingFolder(Document, frozen=True, kw_only=True):
 class Shrunk(PlannedFaults, frozen=True, kw_only=True):
     """What shrinking a real run has shown. `faults` are those of the smallest plan that still fails.
 
-    That plan failed in `failed` out `of` the runs that measured it. `runs` counts all runs of the shrink.
+    That plan was run `of` times to measure how reliably it fails, and failed `failed` times. `runs` counts
+    all runs that the shrinking took.
     """
 
     kind: str = ""
@@ -214,7 +230,7 @@ class RealFinding(StoredViolation, frozen=True, kw_only=True):
 
 
 class Suspicion(Document, frozen=True, kw_only=True):
-    """An outage that one run could not prove, and the command that would `settle` it."""
+    """An outage that a run could not prove. `settle` is a command that repeats the run to decide it."""
 
     seed: int
     state: str
@@ -224,7 +240,7 @@ class Suspicion(Document, frozen=True, kw_only=True):
 
 
 class RealCoverage(Document, frozen=True, kw_only=True):
-    """What the valid runs of a search on real processes tried, and what all of its runs showed."""
+    """What a search on real processes has covered: the options of its valid runs, and the behaviour seen."""
 
     workloads: dict[str, int] = {}
     workloads_not_reached: tuple[str, ...] = ()

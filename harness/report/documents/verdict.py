@@ -26,7 +26,7 @@ class Bound(Document, frozen=True, kw_only=True):
 
 
 class Conclusion(Document, frozen=True, kw_only=True):
-    """What the verdicts of all commands begin with."""
+    """The fields that the verdicts of all commands have in common, such as `valid` and `reason`."""
 
     valid: Valid = "unknown"
     reason: str = ""
@@ -55,7 +55,7 @@ class StoredSanityCheck(Document, frozen=True, kw_only=True):
 
 
 class StoredFault(Document, frozen=True, kw_only=True):
-    """A fault of a run, in seconds. It never `ended` if that is None."""
+    """A fault of a run, with its times in seconds. `ended` is None if the fault never ended."""
 
     id: str | None = None
     fault: str = ""
@@ -139,7 +139,7 @@ class Sensitivity(Document, frozen=True, kw_only=True):
 
 
 class Exposure(Document, frozen=True, kw_only=True):
-    """How many operations and writes met a fault."""
+    """How many operations overlapped a fault, and how many writes came before the last fault ended."""
 
     met_a_fault: int
     writes: int
@@ -147,7 +147,10 @@ class Exposure(Document, frozen=True, kw_only=True):
 
 
 class NotTested(Document, frozen=True, kw_only=True):
-    """What a run or a search has left out. `roles` are those that each fault spared."""
+    """The workloads, faults and values that a run or a search did not test.
+
+    `roles` maps each fault that was used to the roles of nodes that it never hit.
+    """
 
     workloads: tuple[str, ...] = ()
     faults: tuple[str, ...] = ()
@@ -166,7 +169,7 @@ class Recovery(Document, frozen=True, kw_only=True):
 
 
 class Measured(Document, frozen=True, kw_only=True):
-    """The measurements that are no single figures."""
+    """The measurements of a run that are lists instead of single numbers: the recovery from each fault."""
 
     recoveries: tuple[Recovery, ...] = ()
 
@@ -189,7 +192,7 @@ class ReportedVerdict(Conclusion, frozen=True, kw_only=True):
 
 
 class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
-    """The verdict on a `file` or a `run`. The first of its violations leads in every report."""
+    """The verdict on a history `file` or on a `run`. Every report shows its first violation first."""
 
     trace: object = None
     """The digest of a simulated run's steps."""
@@ -219,7 +222,7 @@ class StoredVerdict(ReportedVerdict, frozen=True, kw_only=True):
         return title_of_run([violation.to_json() for violation in self.violations])
 
     def remarks_by_kind(self) -> list[str]:
-        """Return the remarks, each as an instance of its kind."""
+        """Return the remarks, each wrapped in its class (`Aside`, `Caveat` or `Alarm`) if it has one."""
         stored = {name: getattr(self, name) for name in ("file", "remarks", "asides", "caveats", "alarms")}
         return remarks_of({name: value for name, value in stored.items() if value is not None})
 
@@ -231,7 +234,7 @@ class ListedOperation(ShownOperation, frozen=True, kw_only=True):
 
 
 class KeyHistory(Document, frozen=True, kw_only=True):
-    """Some `operations` of a key, `of` so many in all, and the faults meanwhile."""
+    """Some `operations` on one key, and the faults during them. `of` is the key's total of operations."""
 
     key: object
     of: int

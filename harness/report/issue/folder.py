@@ -234,7 +234,7 @@ def _functions(run: RunDirectory) -> list[str]:
 
 
 def _logs_of_trial(run: RunDirectory, record: RunRecord, verdict: StoredVerdict) -> dict[str, list[str]]:
-    """Return what each node logged during the run's trial, if it had one."""
+    """Return the lines that each node logged during the failing trial, if the run is one of a sweep."""
     if not (race := parts.race_of(verdict.context.trial and {"trial": verdict.context.trial})):
         return {}
     logs = logs_of_run(run.path, record.outcome) if record.outcome else []
@@ -274,7 +274,10 @@ def _recurrence(directory: RunDirectory, system: str, kind: str, spec: RunSpec) 
 
 
 def _finding_of(run: Path, system: str) -> Finding | None:
-    """Return the finding of a run that still lies in a store. Any other folder must not get an index."""
+    """Return the finding that a run belongs to, or None if the run's folder is no longer in a store.
+
+    The look-up builds an index of the store, which must not be written into any other folder.
+    """
     if run.parent.name != system:
         return None
     with closing(Index(run.parents[1])) as index:
@@ -289,7 +292,11 @@ def _finding_of(run: Path, system: str) -> Finding | None:
 
 
 def _starts(run: RunDirectory, record: RunRecord) -> dict[str, dict[str, Any]]:
-    """Return how each node starts: on loopback, in the folder `WORK`, with the adapter's files in `HERE`."""
+    """Return each node's start command and files, rewritten so that they work on any machine.
+
+    Addresses become loopback addresses. The node's folder and the paths of the adapter's files become the
+    placeholders `WORK` and `HERE`, which the start script fills in.
+    """
     if COMPOSE in record.spec.settings:  # the project's own files say that
         return {}
     nodes = sorted(path.parent.name for path in run.nodes.glob(f"*/{START}"))
@@ -326,7 +333,10 @@ def _replaced(text: str, names: Mapping[str, str]) -> str:
 def _attach_struck_folders(
     run: RunDirectory, folders: Mapping[str, TellingFolder], starts: Mapping[str, Any], target: Path
 ) -> list[str]:
-    """Attach the data folders that were seen to show the bug, and return their nodes."""
+    """Add to a bug report the saved data folders that reproduce the bug, and return their nodes' names.
+
+    Each folder gets a script that starts the server on it.
+    """
     nodes = []
     for node, folder in folders.items():
         archive = (run.path / folder.archive).resolve()

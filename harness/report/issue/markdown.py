@@ -72,7 +72,11 @@ EXPECTED = {
 
 @dataclass(frozen=True)
 class Material:
-    """What a report is made of. `recurrence` are sentences, `attached` describes each file beside it."""
+    """All the data from which a bug report is written.
+
+    `recurrence` has sentences on how often the failure recurs. `attached` maps each attached file to its
+    description.
+    """
 
     system: str
     record: RunRecord
@@ -100,7 +104,7 @@ class Material:
 
     @property
     def race(self) -> parts.Race | None:
-        """The trial of the run, if it had one."""
+        """The failing trial with the order of its messages if the run is from a sweep, or else None."""
         trial = self.verdict.context.trial
         if not trial:
             return None
@@ -112,12 +116,12 @@ class Material:
 
 
 def text(sentence: str) -> str:
-    """Escape a sentence, but for what stands between backticks."""
+    """Escape a sentence for Markdown, except for the parts between backticks."""
     return "".join(piece if is_code else _escape_prose(piece) for piece, is_code in _split_at_code(sentence))
 
 
 def text_in_table(sentence: str) -> str:
-    """Escape a sentence for a cell, where a bar would end the cell even between backticks."""
+    """Escape a sentence for a Markdown table, where "|" would end the cell even between backticks."""
     return "".join(
         _escape_bars(piece) if is_code else _escape_prose(piece)
         for piece, is_code in _split_at_code(sentence)
@@ -149,19 +153,22 @@ def code(words: str) -> str:
 
 
 def code_in_table(words: str) -> str:
-    """Return words as a code span for a cell. Only there does Markdown undo the escape of a bar."""
+    """Return text as a Markdown code span for a table cell, with each "|" escaped.
+
+    Outside a table the backslash of that escape would be shown.
+    """
     return _escape_bars(code(words))
 
 
 def block(lines: Sequence[str]) -> str:
-    """Return lines as a code block that none of them can close."""
+    """Return lines as a Markdown code block, whose fence is longer than any run of backticks in them."""
     body = "\n".join(printable(without_colours(line).expandtabs()) for line in lines)
     fence = "`" * max([3, *(len(ticks) + 1 for ticks in re.findall(r"`+", body))])
     return f"{fence}\n{body}\n{fence}"
 
 
 def render_issue(material: Material) -> str:
-    """Return the report."""
+    """Return the text of a bug report in Markdown."""
     context = material.verdict.context
     witness = witness_of(material.violation, context)
     sections = {
@@ -187,7 +194,7 @@ def _logs(material: Material) -> Iterator[str]:
 
 
 def title(material: Material, witness: WitnessView) -> str:
-    """Name the symptom and what brings it about."""
+    """Return the title of a bug report, which names the system, the symptom and the faults involved."""
     symptom = _name_symptom(witness, material.violation.evidence)
     headline = shorten(f"{material.system}: {symptom}", MAX_TITLE_CHARACTERS)
     circumstances = _name_circumstances(material)
@@ -413,7 +420,7 @@ def _step_of_start(material: Material) -> str:
 
 
 def _steps_of_load(material: Material) -> list[str]:
-    """Return the step that keeps the system busy throughout, if the run had one."""
+    """Return a list with the reproduction step that describes the clients' load, or [] if there was none."""
     spec = material.record.spec
     if material.race or spec.plan.trials:  # a trial brings its own operations
         return []
@@ -444,7 +451,7 @@ def _steps_of_faults(material: Material, witness: WitnessView) -> list[str]:
 
 
 def _steps_of_final_requests(material: Material) -> list[str]:
-    """Return the step with the final requests of an adapter's clients, if they sent any."""
+    """Return a list with the reproduction step for the run's final requests, or [] if there were none."""
     is_load_a_command = LOAD in material.record.spec.settings or _is_compose_without_adapter(material.record)
     finals = [code(f) for f in material.functions if f.startswith("final-")]
     if is_load_a_command or not finals:

@@ -40,7 +40,10 @@ SETTINGS = ("error", "delay", "offset", "rate", "every")
 
 
 def forming_code(adapter: Path) -> list[str]:
-    """Return the lines with which the adapter in a folder forms its cluster. Nothing of it is run."""
+    """Return the source lines with which the adapter in a folder joins its nodes into a cluster.
+
+    These are its `form` methods or tables. The files are only parsed, and not run.
+    """
     lines = []
     for file in sorted(adapter.rglob("*.py")):
         with suppress(SyntaxError, ValueError):
@@ -61,7 +64,10 @@ def _forms(method: ast.FunctionDef | ast.AsyncFunctionDef) -> bool:
 
 
 def fault_steps(records: Sequence[FaultRecord], context: Context | Json, *, until: float | None) -> list[str]:
-    """Return a sentence for each fault that began before a second of the run, and one for each series."""
+    """Return instructions for injecting a run's faults by hand, one sentence for each fault.
+
+    The repetitions of one fault share a sentence. Faults that began after the second `until` are left out.
+    """
     context = typed(Context, context)
     fault_contexts = {fault.id: fault for fault in context.faults or ()}
     last_strike = context.strike.id
@@ -137,7 +143,10 @@ def _sentence(record: FaultRecord, fault_context: StoredFault) -> str:
 
 
 def _by_hand(name: str) -> tuple[str, ...]:
-    """Return the steps of an installed fault. An adapter's code is not run for a report."""
+    """Return instructions for starting and ending the installed fault `name` by hand, or () if unknown.
+
+    A fault that an adapter defines has none, since a report doesn't run the adapter's code.
+    """
     if name in registry.names("faults"):
         return tuple(registry.find("faults", name).value.by_hand)
     return next((fault.by_hand for fault in (Stop, Upgrade) if fault.name == name), ())

@@ -33,7 +33,7 @@ EPOCHS = ("term", "ballot", "epoch", "view", "round")
 
 
 class Arrival(NamedTuple):
-    """One copy of a message at its receiver; `mark` says why it is stale or a duplicate, if it is."""
+    """The arrival of one copy of a message. `mark` says why it is stale or a duplicate, or is ""."""
 
     message: Message
     late: bool
@@ -72,7 +72,10 @@ def arrival_sentences(events: RunEvents) -> list[Sentence]:
 
 
 def _reactions(events: RunEvents) -> set[tuple[str, int]]:
-    """Return the arrivals, by node and place in the trace, after which the node at once wrote something."""
+    """Return the message arrivals to which the receiver reacted at once with a note or a write to its disk.
+
+    Each is a pair of the node and the arrival's index in the trace.
+    """
     arrivals: dict[tuple[str, int], list[int]] = {}
     for message in events.messages:
         for time, order in message.arrival_orders.items():
@@ -123,7 +126,7 @@ def _in_words(node: str, arrivals: Sequence[Arrival], events: RunEvents) -> str:
 
 
 class _Epoch(NamedTuple):
-    """One number that a node counts up. Paxos has a ballot for each key."""
+    """Identifies one counter of a node, such as its Raft term, or its Paxos ballot for one key."""
 
     node: str
     field: str
@@ -135,7 +138,7 @@ class _Epoch(NamedTuple):
 
 
 class _Rise(NamedTuple):
-    """A value of an epoch that was higher than all before, and the place in the trace that recorded it."""
+    """A new highest value of a term or ballot. `order` is the index in the trace at which it was recorded."""
 
     order: int
     value: Any
@@ -150,7 +153,7 @@ class Marks:
         self._rises = _rises_of(events)
 
     def of(self, message: Message, copy: int = 0) -> str:
-        """Return the mark for one copy of a message, or nothing."""
+        """Return a label such as "duplicate" or "stale: ..." for one copy of a message, or else ""."""
         arrived = _order(message, message.arrivals[copy])
         stale = self._of_old_epoch(message, arrived) or self._of_restart(message, arrived)
         return ", ".join(filter(None, ("duplicate" if copy else "", stale)))
@@ -177,7 +180,7 @@ class Marks:
 
 
 def _rises_of(events: RunEvents) -> dict[_Epoch, list[_Rise]]:
-    """Return how each epoch rose, by the nodes' notes and records.
+    """Return the successive values of each node's term or ballot, read from its notes and disk records.
 
     The messages that a node sent don't count, since a pre-vote names a future term. So may a note of one.
     A note is therefore left out if its node sent a lower epoch in the same instant.

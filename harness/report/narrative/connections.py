@@ -15,10 +15,10 @@ BROKEN = "the connection does not deliver it"
 
 
 def as_delivered(messages: Iterable[Message]) -> list[Message]:
-    """Drop control segments, and merge the retransmissions of a message into one.
+    """Return messages as the application saw them: without control segments, and retransmissions merged.
 
-    It is sent with its first copy, and arrives when it and all earlier messages of its connection have.
-    Messages that are on no connection stay as they are.
+    A merged message is sent at the time of its first copy. It arrives once it and all earlier messages of its
+    connection have arrived. Messages that belong to no connection are unchanged.
     """
     shown: list[Message] = []
     streams: dict[tuple[Any, ...], dict[int, list[Message]]] = {}
@@ -37,7 +37,10 @@ def as_delivered(messages: Iterable[Message]) -> list[Message]:
 
 
 def _deliver_in_order(stream: dict[int, list[Message]]) -> None:
-    """Set the delivery or loss of each message on its first copy."""
+    """Work out when each message of one connection reached the application, or that it never did.
+
+    `stream` has the copies of each message by sequence number. The result is stored in the first copy.
+    """
     latest: tuple[int, int] | None = (0, 0)
     for number in sorted(stream):
         first, *_ = copies = stream[number]

@@ -36,7 +36,10 @@ PROBE = "probe"
 
 @dataclass(slots=True)
 class Message:
-    """One message; `arrivals` are the times at which its copies were taken in, `lost` is why one was not."""
+    """One message of a simulated run.
+
+    `arrivals` are the times at which its copies were received. `lost` says why a copy was lost, if one was.
+    """
 
     number: int
     source: str
@@ -89,7 +92,10 @@ class ToldOperation:
 
 
 class NodeEvent(NamedTuple):
-    """An event such as a kill or restart. `after` is the node's last effect at that instant, if any."""
+    """An event such as a kill or restart of a node.
+
+    `after` is the last thing that the node did at the same instant, such as sending a message, if any.
+    """
 
     time: int
     kind: str
@@ -100,7 +106,7 @@ class NodeEvent(NamedTuple):
 
 
 class Noted(NamedTuple):
-    """A note of a node; `cited` says that the violation rests on it."""
+    """A note that a node recorded in a simulated run. `cited` is true if it is evidence for the violation."""
 
     time: int
     node: str
@@ -111,7 +117,10 @@ class Noted(NamedTuple):
 
 
 class FaultSpan(NamedTuple):
-    """A fault that was on from `begin` to `end` (None: it never ended); `actions` began it."""
+    """A fault that was on from `begin` to `end`, which is None if it never ended.
+
+    `actions` are the actions by which it was injected.
+    """
 
     id: str
     fault: str
@@ -123,7 +132,10 @@ class FaultSpan(NamedTuple):
 
 @dataclass(frozen=True)
 class RunEvents:
-    """The input of stories and diagrams, each part in time order."""
+    """The messages, operations, notes and faults of a simulated run, each in time order.
+
+    Stories and diagrams are made from these.
+    """
 
     nodes: tuple[str, ...]
     clients: tuple[str, ...]
@@ -142,7 +154,7 @@ class RunEvents:
 
     @property
     def cited_times(self) -> list[int]:
-        """The instants at which something happened that the violation rests on, in order."""
+        """The sorted times of all events that are evidence for the run's violation."""
         times = [each.time for each in self.notes if each.cited]
         for each in self.operations:
             if each.cited:
@@ -284,9 +296,10 @@ def _attempts(
     begin: int,
     end: int | None,
 ) -> list[ToldAttempt]:
-    """Return what a client sent between two times, each with the first answer that arrived by the second.
+    """Return the requests that a client sent for one operation, each with its first answer.
 
-    A request that was sent at `end` belongs to the operation that the client began then, if there is one.
+    The operation lasted from `begin` to `end`, and answers that arrived later are ignored. A request that was
+    sent exactly at `end` belongs to the client's next operation.
     """
     attempts = []
     taken: set[int] = set()

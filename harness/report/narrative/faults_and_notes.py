@@ -52,7 +52,11 @@ def incident_sentences(events: RunEvents) -> list[Sentence]:
 
 
 def notable(node_events: Sequence[NodeEvent]) -> list[NodeEvent]:
-    """Omit each node's first start, and that a trigger held a node which was then stopped at once."""
+    """Return the node events that are worth showing in a story.
+
+    Each node's first start is left out. So is the event that a trigger held a node, if the node was killed or
+    crashed at the same instant.
+    """
     stopped = {(each.time, each.node) for each in node_events if each.kind in STOPS}
     return [
         each
@@ -71,7 +75,10 @@ def _first_start(events: RunEvents) -> Sentence:
 
 
 def describe_node_event(node_event: NodeEvent, *, between: bool = True) -> str:
-    """Describe a node event as a verb phrase. With `between`, name the effect that preceded it."""
+    """Describe a node event as a verb phrase, such as "is killed".
+
+    With `between`, add what the node had just done, such as "right after it wrote a record".
+    """
     kind, fields = node_event.kind, node_event.fields
     if kind == "start":
         torn = ", the last one torn and dropped" if fields["torn"] else ""
@@ -97,7 +104,8 @@ def describe_node_event(node_event: NodeEvent, *, between: bool = True) -> str:
 def _with_cause(node_event: NodeEvent, spans: Sequence[FaultSpan], *, held: bool) -> str:
     """Describe a node event, with the fault that caused it.
 
-    A timed fault hits between two steps, so the node's effects at that instant are a coincidence.
+    A fault at a fixed time hits between two steps of the node. What the node did at that instant is then a
+    coincidence, and is not mentioned.
     """
     hitting = (span for span in spans if node_event.node in span.nodes)
     fault = next((span.id for span in hitting if node_event.time in (span.begin, span.end)), None)
@@ -107,7 +115,7 @@ def _with_cause(node_event: NodeEvent, spans: Sequence[FaultSpan], *, held: bool
 
 
 def _after(node_event: NodeEvent) -> str:
-    """Say between which effects a node was hit, if it was hit in the middle of a step."""
+    """Return a phrase such as " right after it wrote a record" if a node was hit in mid-step, or else ""."""
     did = node_event.after
     if did is None or node_event.kind not in ("kill", "power-cut", "stop"):
         return ""
@@ -156,7 +164,7 @@ def _does(action: Mapping[str, Any], nodes: Sequence[str]) -> str:
 
 
 def policy_in_words(policy: Mapping[str, Any]) -> str:
-    """Return a verb for what a policy does to a link."""
+    """Return a verb phrase, such as "cuts" or "holds back", for what a network fault does to a link."""
     if policy.get("cut"):
         return "cuts"
     if policy.get("hold"):
@@ -168,7 +176,7 @@ def policy_in_words(policy: Mapping[str, Any]) -> str:
 
 
 def links_in_words(links: Sequence[tuple[str, str]], nodes: Sequence[str]) -> str:
-    """Describe some links, by the partition groups between which they lie if that covers them all."""
+    """Describe a set of links in words. If they form a partition, name the groups that it separates."""
     laid = set(links)
     inner = {link for link in laid if set(link) <= set(nodes)}
     groups = _groups(inner, nodes)
@@ -188,7 +196,7 @@ def links_in_words(links: Sequence[tuple[str, str]], nodes: Sequence[str]) -> st
 
 
 def _groups(links: set[tuple[str, str]], nodes: Sequence[str]) -> list[list[str]]:
-    """Return the groups of nodes that have none of these links inside."""
+    """Divide `nodes` into groups, so that none of `links` connects two nodes of the same group."""
     groups: list[list[str]] = []
     for node in nodes:
         for group in groups:
@@ -201,7 +209,11 @@ def _groups(links: set[tuple[str, str]], nodes: Sequence[str]) -> list[list[str]
 
 
 def telling_notes(events: RunEvents) -> list[tuple[Noted, str]]:
-    """Return the cited notes, and the rare ones that add information, each with its text."""
+    """Return the notes that are worth showing in a story, each with its text.
+
+    These are the notes in the violation's evidence, and those of a rare kind that don't just repeat the
+    node's previous note of that kind.
+    """
     counts = Counter(each.kind for each in events.notes)
     said: dict[tuple[str, str], str] = {}
     telling = []
@@ -234,7 +246,7 @@ def note_sentences(events: RunEvents) -> list[Sentence]:
 
 
 def rule_sentences(events: RunEvents) -> list[Sentence]:
-    """Mark the step in which a node said what broke a rule, and the later one at which that showed."""
+    """Return a story's lines on a broken invariant: when the node spoke, and when the breach showed."""
     sentences = []
     for rule in events.broken_rules:
         if (breach := rule.breach) is None:

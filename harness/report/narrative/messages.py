@@ -1,8 +1,8 @@
-"""The sentences of a story before selection and layout, and those that describe messages.
+"""Defines `Sentence`, a candidate line of a simulated run's story, and makes the lines about messages.
 
-Repetitions share one line: the copies of a broadcast, or a series of one family (heartbeats, retries) from
-one sender until the next node event or fault boundary. `arrivals.py` reports a message again when it arrives
-late, stale or twice.
+Repetitions share one line. These are the copies of a broadcast, or a series of similar messages from one
+sender (heartbeats, retries) until the next node event or the next start or end of a fault. `arrivals.py`
+reports a message again when it arrives late, stale or twice.
 """
 
 from __future__ import annotations
@@ -33,10 +33,11 @@ ROUTINE_MIN_SENDS = 12
 
 
 class Sentence(NamedTuple):
-    """A candidate line: its time, rank, text, and the counts of the things that it covers.
+    """A line that may go into a run's story: its time, its importance (`rank`) and its text.
 
-    `order` breaks ties in time. Events that are not in the trace come first, at -1. `operation` is the
-    position of the operation that it describes, or -1.
+    `counts` says how many messages, notes or operations it covers. `order` breaks ties in time, and is -1 for
+    events that are not in the trace, so that they come first. `operation` is the position of the operation
+    that the line describes, or -1.
     """
 
     time: int
@@ -58,7 +59,7 @@ class Broadcast(NamedTuple):
 
 
 def seconds(time: int) -> str:
-    """Return a time as the timeline has it."""
+    """Format nanoseconds as a story's timeline shows them, such as "1.250 s"."""
     return f"{time / SECOND:.3f} s"
 
 
@@ -88,7 +89,10 @@ def _broadcasts(messages: Iterable[Message], words: Words) -> list[Broadcast]:
 
 
 def runs_of(messages: Iterable[Message], words: Words, incidents: Sequence[int]) -> list[list[Broadcast]]:
-    """Return the messages as broadcasts, in runs of repetitions that have no incident between them."""
+    """Group messages into broadcasts, and those into series of repetitions, such as one node's heartbeats.
+
+    `incidents` are the sorted times of faults and node events. A series ends at each of them.
+    """
     families: dict[tuple[str, str], list[Broadcast]] = {}
     for each in _broadcasts(messages, words):
         families.setdefault((each.source, each.phrase.family), []).append(each)
@@ -114,9 +118,10 @@ def runs_of(messages: Iterable[Message], words: Words, incidents: Sequence[int])
 
 
 def message_sentences(events: RunEvents, incidents: Sequence[int]) -> list[Sentence]:
-    """Describe the messages between nodes. `incidents` are the sorted times that end runs.
+    """Return a story's lines about the messages between nodes.
 
-    Equal messages of several nodes to the same receivers in one millisecond share a line.
+    Repeated messages share a line, up to the next of `incidents`, the sorted times of faults and node events.
+    So do equal messages that several nodes send to the same receivers in one millisecond.
     """
     groups: dict[tuple[Any, ...], list[list[Broadcast]]] = {}
     for run in runs_of(between_nodes(events), events.words, incidents):
@@ -156,7 +161,7 @@ def _told(group: Sequence[Sequence[Broadcast]], nodes: Sequence[str]) -> Sentenc
 
 
 def _constant(run: Sequence[Broadcast]) -> dict[str, Any]:
-    """Return the fields that a run has in common."""
+    """Return the fields that have the same value in all messages of a series of repeated broadcasts."""
     first = run[0].phrase.fields
     return {
         name: value

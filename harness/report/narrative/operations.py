@@ -26,7 +26,10 @@ HIDDEN_FIELDS = ("type", "in_reply_to", "msg_id")
 
 
 def operation_sentences(events: RunEvents) -> list[Sentence]:
-    """Describe each operation's start and end, and for a cited one also its reply."""
+    """Return a story's lines for the start and the end of each operation.
+
+    An operation in the violation's evidence also gets a line for the node's reply.
+    """
     sentences: list[Sentence] = []
     about = [each.key for each in events.operations if each.cited]
     for each in events.operations:
@@ -49,7 +52,7 @@ def operation_sentences(events: RunEvents) -> list[Sentence]:
 
 
 def whole(operation: ToldOperation) -> str:
-    """Return an operation in one line: nothing else happened meanwhile."""
+    """Describe an operation's request and result in one line, for when nothing happened between them."""
     if operation.end is None:
         return f"{name(operation)} asks: {asked(operation)}"
     took = (operation.end - operation.begin) / SECOND * 1000
@@ -94,7 +97,7 @@ def outcome_in_words(operation: ToldOperation) -> str:
 
 
 def answering(operation: ToldOperation) -> ToldAttempt | None:
-    """Return the attempt that ended an operation."""
+    """Return the request of an operation that got its final answer, or None if the outcome is unknown."""
     if operation.status not in ("ok", "fail"):
         return None
     done = [each for each in operation.attempts if each.answer is not None]
@@ -126,7 +129,10 @@ def by_whom(operation: ToldOperation) -> str:
 
 
 def _reason(refused: Sequence[ToldAttempt]) -> str:
-    """Return the text of a refusal, if all refused in the same words but for the node."""
+    """Return the error text with which nodes refused requests, in parentheses, or "" if their texts differ.
+
+    Texts that differ only in the node's own name count as the same.
+    """
     texts = {
         str(each.answer.body.get("text", "")).replace(each.node, "it") for each in refused if each.answer
     }

@@ -51,7 +51,10 @@ IRREGULAR = {"has": "have", "is": "are", "does": "do", "goes": "go"}
 
 
 class Phrase(NamedTuple):
-    """The description of a message. See the module docstring."""
+    """The description of a message in a story, such as "sends {to} vote", with the `fields` to show.
+
+    Phrases of the same `family` from one sender count as repetitions, such as heartbeats.
+    """
 
     family: str
     text: str
@@ -59,7 +62,10 @@ class Phrase(NamedTuple):
 
 
 class Words(NamedTuple):
-    """A system's own phrases. See the module docstring."""
+    """The functions by which a system describes its own messages and notes in a story.
+
+    `quiet` are the kinds of note that are not worth showing.
+    """
 
     message: Callable[[Mapping[str, Any]], tuple[str, str]]
     note: Callable[[str, Mapping[str, Any]], str]

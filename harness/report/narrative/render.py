@@ -113,7 +113,10 @@ def _opening(case: RunSpec, events: RunEvents, assessment: Assessment, width: in
 
 
 def _left_out(case: RunSpec) -> str:
-    """Say which steps the shrinker has left out, since the story doesn't show them."""
+    """Return a sentence saying that the shrinker dropped messages or delayed timers in this run, or "".
+
+    The story doesn't show those steps.
+    """
     steps = case.steps or Steps()
     kept = {"other messages are lost": steps.messages, "some timers are late": steps.timers}
     parts = [words for words, listed in kept.items() if listed is not None]
@@ -164,7 +167,10 @@ def _sentences(events: RunEvents) -> list[Sentence]:
 
 
 def _distance(sentence: Sentence, cited: Sequence[int]) -> float:
-    """Return how little a line matters: its rank, and how far it is from what the violation rests on."""
+    """Return a score by which a story's lines are cut, the highest first.
+
+    It grows with the line's rank, and with its distance in time from the violation's evidence.
+    """
     if sentence.rank == CITED:
         return 0.0
     return sentence.rank + seconds_to_nearest(sentence.time, cited) / SECONDS_PER_RANK
@@ -206,7 +212,10 @@ def _wrapped(text: str, width: int, head: str) -> list[str]:
 
 
 def _worth_a_line(left_out: Iterable[Sentence]) -> bool:
-    """Return whether more was left out than messages and a few operations."""
+    """Return whether some lines that a story omits deserve a line of their own that counts them.
+
+    They don't if they are only about messages and a few operations.
+    """
     ranks = Counter(each.rank for each in left_out)
     operations = ranks.pop(OPERATION, 0) + ranks.pop(RELATED, 0)
     return operations >= OMISSION_LINE_MIN_OPERATIONS or any(rank != MESSAGE for rank in ranks)
@@ -244,7 +253,10 @@ def _why(violations: Sequence[Violation], events: RunEvents, width: int) -> list
 
 
 def _race(case: RunSpec, events: RunEvents) -> str:
-    """Point at the preemptions that are left in a shrunk run, since the shrinker tries to turn them off."""
+    """Return a sentence that names the thread switches which a shrunk failure still has, or "".
+
+    The shrinker tries to remove every switch, so those that remain point to a race.
+    """
     if case.operations is None or not case.settings.get("preemption"):
         return ""
     places = dict.fromkeys(each.fields.get("at", "") for each in events.notes if each.kind == "preempted")

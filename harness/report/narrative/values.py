@@ -42,7 +42,7 @@ def in_full(value: Any) -> str:
 
 
 def say_value(value: Any, longest: int = 60) -> str:
-    """Return a value as JSON of about that length."""
+    """Return a value as JSON, shortened to about `longest` characters."""
     text = in_full(value)
     story = _STORY.get()
     short = text if len(text) < longest + MIN_SAVED_CHARS else shorten(text, longest)
@@ -66,7 +66,10 @@ def told_apart(tell: Callable[[], T]) -> T:
 
 
 def _labels(texts: list[str]) -> Iterator[tuple[str, str]]:
-    """Label each of the sorted texts by where it differs from the most similar one, which is a neighbour."""
+    """Yield each of the sorted `texts` with a short form that keeps the part in which it is unique.
+
+    That is where it first differs from the most similar text, which is next to it in the list.
+    """
     alike: defaultdict[str, list[str]] = defaultdict(list)
     for at, text in enumerate(texts):
         neighbours = (*texts[max(0, at - 1) : at], *texts[at + 1 : at + 2])

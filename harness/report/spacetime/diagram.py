@@ -79,7 +79,10 @@ def render_lamport(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessm
 
 
 def render_close_up(case: RunSpec, outcome: SimulatedOutcome, assessment: Assessment, summary: str) -> str:
-    """Return the messages nearest to the violation with this summary, or "" if the whole diagram is small."""
+    """Return an SVG diagram of only the messages near the violation whose text is `summary`.
+
+    Return "" if the diagram of the whole run is small enough to need no close-up.
+    """
     events = read_events(case, outcome, assessment)
     whole = choose(events)
     clients = {operation.client for operation in whole.operations}
@@ -133,7 +136,7 @@ def _draw(case: RunSpec, assessment: Assessment, events: RunEvents, *, close: bo
 
 
 def _colours(choice: Choice, nodes: set[str]) -> dict[str, str]:
-    """Give each type of message between nodes a colour; what is not among them is plain."""
+    """Assign a colour to each type of message between nodes. Other messages get the default colour."""
     types = Counter(
         arrow.message.type
         for arrow in choice.arrows
@@ -180,7 +183,7 @@ def _axis(sheet: Sheet, width: float) -> list[str]:
 
 
 def _heads(sheet: Sheet, top: float) -> list[str]:
-    """Name the columns, on top and again all along a tall diagram."""
+    """Draw the name of each node and client above its line, and repeat it down a tall diagram."""
     parts = []
     for column, x in sheet.columns.items():
         name = column if column in sheet.nodes else client_in_words(column)

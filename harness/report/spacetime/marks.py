@@ -60,7 +60,10 @@ class Sheet(NamedTuple):
     places: Places
 
     def label(self, lines: Sequence[str], x: float, y: float, class_: str, *, must: bool = False) -> str:
-        """Return a label right of a point. Without room it is left out, or if it is a `must`, moved down."""
+        """Return the SVG for a label to the right of a point, or "" if there is no room for it.
+
+        With `must`, the label is moved down until it fits.
+        """
         tries = chain(LABEL_SHIFTS, count(18.0, 6.0)) if must else LABEL_SHIFTS
         at = self.places.place(x, y, SMALL_FONT_PIXELS * max(map(len, lines)), lines=len(lines), tries=tries)
         if at is None:
@@ -73,13 +76,13 @@ class Sheet(NamedTuple):
         )
 
     def caption(self, words: str, pixels: float, x: float, y: float, *, cited: bool) -> str:
-        """Return the label of an operation or a note. One that the violation rests on stands out."""
+        """Return the SVG label of an operation or a note, highlighted if it is evidence (`cited`)."""
         lines = label_lines(words, pixels, cited=cited)
         return self.label(lines, x, y, "strong bad" if cited else "", must=cited)
 
 
 def label_lines(words: str, pixels: float, *, cited: bool) -> list[str]:
-    """Wrap a label. One that the violation rests on is shown whole, any other up to a limit."""
+    """Wrap a label to a width in pixels. It is cut after a few lines, unless it is evidence (`cited`)."""
     lines = wrap(words, int(pixels / SMALL_FONT_PIXELS) - 3)
     return lines if cited or len(lines) <= MAX_LABEL_LINES else [*lines[:MAX_LABEL_LINES], "…"]
 
@@ -142,7 +145,10 @@ def draw_node_events(sheet: Sheet, node_events: Sequence[NodeEvent], end: int) -
 def _between(
     marks: Iterable[tuple[str, float]], begins: Sequence[str], ends: Sequence[str], bottom: float
 ) -> list[tuple[float, float]]:
-    """Return from where to where something lasted that these kinds of entries begin and end."""
+    """Return the vertical spans that run from an event of a kind in `begins` to the next one in `ends`.
+
+    `marks` are (kind, y) pairs. A span that never ends runs to `bottom`.
+    """
     spans: list[tuple[float, float]] = []
     since: float | None = None
     for kind, y in marks:
@@ -239,7 +245,11 @@ def _arrow(x1: float, y1: float, x2: float, y2: float, colour: str, *, dashed: b
 
 
 def _label(sheet: Sheet, arrow: Arrow, colour: str) -> str:
-    """Write the type, the term or ballot, and the count of folded messages, wherever the arrow has room."""
+    """Return the SVG label of a message's arrow, or "" if there is no room for it.
+
+    It has the message's type, its term or ballot, and the number of repeated messages that the arrow stands
+    for.
+    """
     message = arrow.message
     x1, x2 = sheet.columns[message.source], sheet.columns[message.destination]
     y1 = sheet.scale.y(message.sent)

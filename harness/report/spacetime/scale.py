@@ -48,7 +48,7 @@ class Scale:
         self.bottom = self._heights[-1]
 
     def y(self, time: int) -> float:
-        """Return the height of a time; one between two instants lies between theirs."""
+        """Return the y coordinate of a time, interpolated between those of the nearest drawn events."""
         at = bisect_right(self._times, time) - 1
         if at < 0:
             return self._heights[0]
@@ -58,7 +58,7 @@ class Scale:
         return self._heights[at] + share * (self._heights[at + 1] - self._heights[at])
 
     def breaks(self) -> list[Break]:
-        """Return the quiet periods."""
+        """Return the long periods without any drawn event, which the time axis marks as compressed."""
         return [
             Break(self._heights[at], self._heights[at + 1], later - earlier)
             for at, (earlier, later) in enumerate(pairwise(self._times))
@@ -86,7 +86,10 @@ class Places:
     def place(
         self, left: float, y: float, width: float, *, lines: int = 1, tries: Iterable[float] = (0.0,)
     ) -> float | None:
-        """Take the first free place at one of these distances from `y`, and return its height."""
+        """Reserve room for a label, and return its y coordinate, or None if it would overlap another label.
+
+        The offsets in `tries` are added to `y` in turn, until the label fits.
+        """
         for shift in tries:
             top = y + shift
             bottom = y + shift + lines * self.LINE

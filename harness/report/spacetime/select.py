@@ -32,7 +32,7 @@ SHOWN_AFTER_NS = SECOND // 50
 
 
 class Arrow(NamedTuple):
-    """One message to draw; `again` others like it, until `until`, are not."""
+    """One message to draw in a diagram. It stands for `again` more like it, sent up to the time `until`."""
 
     message: Message
     again: int = 0
@@ -123,7 +123,7 @@ def _arrows(
 
 
 def _once(messages: Sequence[Message], words: Words, incidents: Sequence[int]) -> list[Arrow]:
-    """Fold each run of repeated messages into the first one to each destination."""
+    """Return one arrow for each destination of a series of repeated messages, such as heartbeats."""
     arrows = []
     for run in runs_of(messages, words, incidents):
         by_destination: dict[str, list[Message]] = {}
@@ -134,6 +134,6 @@ def _once(messages: Sequence[Message], words: Words, incidents: Sequence[int]) -
 
 
 def _nearest(items: Sequence[Item], most: int, distance: Callable[[Item], float]) -> list[Item]:
-    """Return the nearest items, in their order."""
+    """Return the `most` items with the smallest `distance`, in their original order."""
     order = sorted(range(len(items)), key=lambda at: (distance(items[at]), at))
     return [items[at] for at in sorted(order[:most])]

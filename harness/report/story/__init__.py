@@ -1,4 +1,4 @@
-"""The story of a failure: what led to its leading violation, on one clock.
+"""The story of a failure: one timeline of the faults, leaders, notes and logs before its first violation.
 
 build.py    chooses the span of time, and merges the rows; the one builder for runs and Jepsen's folders
 rows.py     the story and its rows, as text

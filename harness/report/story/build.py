@@ -70,9 +70,10 @@ _TIME = attrgetter("time")
 
 
 class Recorded(NamedTuple):
-    """What a run has recorded, and a bare history lacks. `ended` is the run's last second.
+    """The data for a story that only a splitbrain run has, unlike a plain history file.
 
-    `told_kinds` are the kinds of note that say who leads. They have rows of their own.
+    `ended` is the run's length in seconds. `told_kinds` are the kinds of note that say who leads, which get
+    rows of their own.
     """
 
     notes: Notes
@@ -89,7 +90,10 @@ class _Span(NamedTuple):
 
 
 def story_of(verdict: StoredVerdict | Json, violation: StoredViolation | None = None) -> FailureStory | None:
-    """Return the story of a violation, by default the leading one. A bare history has only its witness."""
+    """Return the story of a violation, by default the verdict's first.
+
+    Return None if there is nothing to tell beyond the witness, as for a history file without logs or faults.
+    """
     verdict = typed(StoredVerdict, verdict)
     if not verdict.violations:
         return None
@@ -125,7 +129,10 @@ def _story_of_run(run: Path, violation: StoredViolation, context: Context) -> Fa
 
 
 def _leaders_of(record: RunRecord) -> Mapping[str, Leader]:
-    """Return how the nodes of a run say that they lead. All adapters of servers do it in the same way."""
+    """Return the patterns of the notes by which a run's nodes say that they lead, by the name of the role.
+
+    All adapters of servers use the same patterns.
+    """
     from ...servers.adapter import LEADERS
     from ...spec.resolve import resolve
 
@@ -142,7 +149,10 @@ def tell(
     leaders: Sequence[Row] = (),
     recorded: Recorded | None = None,
 ) -> FailureStory | None:
-    """Merge a violation with the logs, the changes of leader and the notes. None: its time is not known."""
+    """Build a failure's story: merge the violation, faults, leader changes, notes and logs into one timeline.
+
+    Return None if the time of the violation is not known.
+    """
     violation = typed(StoredViolation, violation)
     context = typed(Context, context)
     evidence = violation.evidence
@@ -218,7 +228,10 @@ def _choose_span(
     *,
     is_outage: bool,
 ) -> _Span:
-    """Begin shortly before the evidence, or with the latest of the faults if that began earlier."""
+    """Return the period that a failure's story covers, in seconds of the run.
+
+    It begins shortly before the first evidence, or at the start of the last of `faults` if that is earlier.
+    """
     shows_operations = bool(witness.operations) or is_outage
     seconds_before = LEAD_SECONDS if shows_operations else LEAD_SECONDS_WITHOUT_OPERATIONS
     seconds_after = OUTAGE_SECONDS if is_outage else LAG_SECONDS
@@ -280,13 +293,19 @@ def _log_lines_between(
 
 
 def _distance(fault: FaultWindow, evidence: Sequence[Row]) -> float:
-    """Return the seconds from a fault to the nearest evidence. A write may be lost long before it is read."""
+    """Return the seconds between a fault and the nearest row of the violation's evidence.
+
+    Every row counts, since a write may be lost long before it is read.
+    """
     ended = inf if fault.ended is None else fault.ended
     return min(max(0.0, fault.began - row.time, row.time - ended) for row in evidence)
 
 
 def _leaders_between(leaders: Sequence[Row], first: float, last: float) -> list[Row]:
-    """Return who led at the beginning, and the changes since. Of too many, the middle is left out."""
+    """Return the rows on who led at the second `first`, and on the leader changes until `last`.
+
+    If there are too many, only the first and the last few are kept.
+    """
     at_first = {row.node: row for row in leaders if row.time < first}
     rows = sorted(row for row in at_first.values() if row.leads)
     rows += [row for row in leaders if first <= row.time <= last]
@@ -313,9 +332,10 @@ def _rows_of_witness(witness: WitnessView, moment: float) -> Iterator[Row]:
 
 
 def _choose_events(witness: WitnessView, moment: float) -> list[WitnessEvent]:
-    """Return at most `MAX_EVENTS` events that had begun by `moment`.
+    """Choose up to `MAX_EVENTS` of a witness's events for the story, among those that began by `moment`.
 
-    The blamed and the suspect ones are preferred, then the latest operations, and then what is only cited.
+    The operation with the wrong answer and its suspected causes are preferred. Then come the latest
+    operations, and last the events that the explanation merely mentions.
     """
     began = min((event.time or 0.0 for event in witness.operations), default=-inf)
     # A write that timed out long ago would draw the story away from the failure.
@@ -338,11 +358,11 @@ def _describe_answer(operation: WitnessEvent) -> str:
 
 
 def _closeness(evidence: Evidence, witness: WitnessView) -> Callable[[LogLine], int]:
-    """Return a function that says how closely a log line belongs to a violation.
+    """Return a function that scores how relevant a log line is to a violation.
 
-    It gives `NAMES_A_VALUE` to a line with the key and, after that, a value of the witness. It gives 1 to a
-    line of the blamed node since the wrong operation began, and 0 to any other. A key that is a number is not
-    looked for, since it would match by chance.
+    A line that has the witness's key, followed by one of its values, scores `NAMES_A_VALUE`. A line from the
+    node that gave the wrong answer, written since that operation began, scores 1. Any other line scores 0. A
+    key that is a number is not looked for, since it would match by chance.
     """
     blamed = witness.blamed
     key = str(witness.key)

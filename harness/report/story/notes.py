@@ -81,7 +81,11 @@ def note_rows(
     evidence: Evidence,
     span: tuple[float, float],
 ) -> list[Row]:
-    """Return the notes of a `span` of seconds that bear on a witness. `told_kinds` have other rows."""
+    """Return a story's rows for the nodes' notes that are relevant to a witness.
+
+    `span` is the story's period in seconds. Notes of the kinds in `told_kinds` are left out, since they are
+    shown in other rows.
+    """
     first_ns, last_ns = (second * SECOND for second in span)
     cited = {(note.node, note.line) for note in evidence.notes or ()}
     candidates = _latest_notes(notes, last_ns, left_out={*told_kinds, log_length.NOTE})
@@ -122,7 +126,12 @@ def _names_of_witness(
     notes: Sequence[NodeNote],
     nodes: Collection[str],
 ) -> set[Name]:
-    """Return the names in the `cited` notes, each given by node and line, and of the operations at fault."""
+    """Return the identifiers, such as transaction IDs, that link other notes to a witness.
+
+    Each is a (field, text) pair. They come from the notes in the evidence, which `cited` lists by node and
+    line, and from the notes that seem to belong to the operations that are suspected of causing the
+    violation.
+    """
     notes_by_name = _by_name(notes)
     names: set[Name] = set()
     for note in notes:
@@ -160,7 +169,7 @@ def _names(note: NodeNote, nodes: Collection[str]) -> Iterator[Name]:
 
 
 def _by_name(notes: Iterable[NodeNote]) -> dict[Name, list[NodeNote]]:
-    """Group the notes by the texts that only a few of them have."""
+    """Group notes by each (field, text) pair that only a few of them have, such as a transaction's ID."""
     groups = defaultdict(list)
     for note in notes:
         for name in _names(note, ()):
@@ -169,7 +178,7 @@ def _by_name(notes: Iterable[NodeNote]) -> dict[Name, list[NodeNote]]:
 
 
 def _at_fault(witness: WitnessView) -> list[WitnessEvent]:
-    """Return the operation that the violation's words blame, or else the last that a fault struck."""
+    """Return the operations that the violation names as its cause, or else the last one that a fault hit."""
     suspects = [event for event in (*witness.operations, *witness.cited) if event.is_suspect]
     struck = [
         event
@@ -182,12 +191,12 @@ def _at_fault(witness: WitnessView) -> list[WitnessEvent]:
 def _name_during(
     operation: WitnessEvent, notes_by_name: Mapping[Name, Sequence[NodeNote]], nodes: Collection[str]
 ) -> Name | None:
-    """Return the name of what several nodes did for an operation. Notes don't say whose request they serve.
+    """Guess the identifier, such as a transaction ID, under which nodes noted their work on `operation`.
 
-    So this is a guess. A name qualifies if several nodes noted it, first while the operation ran, and if the
-    node that answered is among them. The shape of a name is the kinds of its notes. The name with the rarest
-    shape wins, such as a transaction with a vote and no decision. In a tie, the name wins that the answering
-    node noted last.
+    Notes don't say which request they belong to. An identifier qualifies if several nodes noted it, first
+    while the operation ran, and if the node that answered is among them. The one whose notes have the rarest
+    combination of kinds wins, such as a transaction with a vote and no decision. In a tie, the one that the
+    answering node noted last wins.
     """
     began = (operation.time or 0.0) * SECOND
     ended = (operation.end_time or operation.time or 0.0) * SECOND
@@ -216,7 +225,7 @@ def _while_served(answer: WitnessEvent | None, notes: Iterable[NodeNote]) -> lis
 
 
 def _few_of_each_kind(notes: Iterable[NodeNote], most: int) -> list[NodeNote]:
-    """Keep the first notes of each kind, and put one of every kind before the second of any."""
+    """Return the first `most` notes of each kind, ordered so that every kind appears before any repeats."""
     by_kind = defaultdict(list)
     for note in notes:
         by_kind[note.kind].append(note)

@@ -1,4 +1,4 @@
-"""The rows of an outage: the last success of each accused node, its first failure, and the error that lasted.
+"""Makes a story's rows for an outage: each node's last success, its first failure, and the lasting error.
 
 These are rows of a failure's story, with times in seconds of the run. They are read from the run's
 `history.jsonl`. The violation's `Evidence` says which `nodes` `refused` which kinds, and on which `key`.
@@ -100,7 +100,10 @@ def outage_rows(
 def _follow_nodes(
     history: Path, evidence: Evidence, moment: float, unclaimed_faults: Sequence[FaultWindow]
 ) -> tuple[dict[str, Row], dict[str, list[_Failure]]]:
-    """Return each node's last success, and for the accused nodes the failures that followed it."""
+    """Return each node's last success before an outage, and the later failures of the nodes that it affects.
+
+    Failures during `unclaimed_faults`, under which the system need not serve, are left out.
+    """
     successes: dict[str, Row] = {}
     failures: dict[str, list[_Failure]] = {}
     recovered = set[str]()
@@ -138,7 +141,10 @@ def _first_failure(failure: _Failure, last_success: float, faults: Sequence[Faul
 
 
 def _lasting_error(failures: Sequence[_Failure]) -> Row:
-    """Quote the commonest error of the later half. A node that starts refuses connections at first."""
+    """Return a row that quotes the commonest error in the second half of an outage's `failures`.
+
+    The first half is ignored, since a node that is starting refuses connections at first.
+    """
     [(error, _)] = commonest_errors((failure.error for failure in failures[len(failures) // 2 :]), limit=1)
     last = failures[-1]
     text = f"still failing, {plural(len(failures), 'request')} later; the error that lasted: {error}"

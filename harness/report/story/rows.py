@@ -24,7 +24,7 @@ MEANINGS = {"fault": "faults", "leader": "leaders", "note": "the nodes' notes", 
 
 
 class Row(NamedTuple):
-    """Something that happened at a second of the run."""
+    """One line in the timeline of a failure: what happened on which node, at which second of the run."""
 
     time: float
     node: str
@@ -46,13 +46,13 @@ class FailureStory(NamedTuple):
 
     @property
     def legend(self) -> str:
-        """The marks that its rows have, each with its meaning."""
+        """A text that explains the marks in front of the story's rows, such as "** faults"."""
         sources = {row.source for row in self.rows}
         return listed([f"{MARKS[source]} {words}" for source, words in MEANINGS.items() if source in sources])
 
     @property
     def heading(self) -> str:
-        """What the rows are."""
+        """The sentence above the story's rows, with the failure's title and the legend."""
         return f"The story of this failure ({self.title}), with {self.legend}:"
 
     def line(self, row: Row) -> str:

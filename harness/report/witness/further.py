@@ -67,7 +67,7 @@ NODE = re.compile(rb'(?:"node":|:node)\s*"([^"\\]{1,80})"')
 
 
 class StepRow(NamedTuple):
-    """An operation in the table of a prefix."""
+    """An operation as a row in the table that shows the longest linearizable prefix of a history."""
 
     label: str
     who: str
@@ -77,7 +77,10 @@ class StepRow(NamedTuple):
 
 
 class PrefixView(NamedTuple):
-    """The end of a prefix. `scope` says which operations it orders."""
+    """The last steps of the longest linearizable prefix of a history, and the operations that can't follow.
+
+    `scope` says which operations the prefix covers, such as those of one key.
+    """
 
     scope: str
     length: int
@@ -140,7 +143,7 @@ def prefix_of(
 
 
 class Anomalies(NamedTuple):
-    """The anomalies of a history by name. `is_all` says whether the counting came to its end."""
+    """How often each transaction anomaly occurs in a history. `is_all` is False if there may be more."""
 
     holds: str | None
     """The strongest level that holds; None if none does, and "" if that is not known."""
@@ -196,10 +199,10 @@ def anomalies_of(verdict: StoredVerdict, history: History, seconds: float = SECO
 def _count_new_anomalies(
     anomalies: Sequence[Evidence], history: History, forgotten: set[int], counts: Counter[str]
 ) -> set[int]:
-    """Add the anomalies of one round to `counts`, and return the indices of their transactions.
+    """Add the anomalies of one repeated check to `counts`, and return the indices of their transactions.
 
-    All of the first round count. A later one counts only if it has an ok transaction that no earlier witness
-    had.
+    `forgotten` are the transactions of the anomalies from earlier checks. In the first check every anomaly
+    counts. Later, one counts only if it has an ok transaction that no earlier anomaly had.
     """
     is_first_round = not forgotten
     in_witnesses = set[int]()
@@ -215,7 +218,10 @@ def _count_new_anomalies(
 def _unaffected_by_forgetting(
     violations: Sequence[StoredViolation], history: History, forgotten: Collection[int]
 ) -> list[StoredViolation]:
-    """Return the violations whose evidence is true of the original history too."""
+    """Return the violations that involve none of the `forgotten` transactions, whose reads were removed.
+
+    These were found in an edited history, but also hold in the original one.
+    """
     forgotten_positions = {history.invoke[index] for index in forgotten}
     return [
         violation
@@ -252,7 +258,7 @@ _Element: TypeAlias = tuple[Any, Any]
 
 
 class _LostAdd(NamedTuple):
-    """The add of a lost element. Its fields are in the order by which the table is sorted."""
+    """The operation that added an element which a set has lost. The order of the fields is the sort order."""
 
     node: str
     """The node that acknowledged it."""
@@ -311,14 +317,21 @@ def _find_first_adds(history: History, elements: Collection[_Element]) -> dict[_
 
 
 def _group_into_rows(history: History, lost_adds: Sequence[_LostAdd]) -> Iterator[LostRow]:
-    """Let neighbours with the same node and readers share a row, unless a pause lies between them."""
+    """Yield the rows of the table of lost elements, merging consecutive adds into one row where possible.
+
+    Adds share a row if the same node acknowledged them, the same final reads lack them, and no long pause
+    lies between them.
+    """
     for (node, readers), group in groupby(lost_adds, key=lambda add: (add.node, add.readers)):
         for adds in _split_at_pauses([history[add.operation_index] for add in group]):
             yield _lost_row(history, node, adds, readers)
 
 
 def _final_reads(history: History, read: Operation) -> list[Operation]:
-    """Return a read that lacks elements, and the other final reads of its key: a checker names only one."""
+    """Return `read` and all other successful final reads of the same set.
+
+    The checker names only one read that lacks elements, but the others may lack them too.
+    """
     others = (history[index] for index in sorted(history.final - {read.index}))
     alike = (other for other in others if (other.f, other.key, other.status) == (read.f, read.key, "ok"))
     return [read, *(other for other in alike if isinstance(other.result, list))]

@@ -40,7 +40,7 @@ class _Box(NamedTuple):
         return self.top + HEAD_HEIGHT + LINE_HEIGHT * len(self.lines)
 
     def y_of(self, step: int | None) -> float:
-        """Return the middle of a step's line; for None, that of the head."""
+        """Return the y coordinate of a step's line in the box, or of the box's heading for None."""
         if step is None:
             return self.top + HEAD_HEIGHT / 2
         return self.top + HEAD_HEIGHT + LINE_HEIGHT * ([number for number, _ in self.lines].index(step) + 0.5)
@@ -89,9 +89,10 @@ def _place(
 
 
 def joined_steps(edge: Edge, source: WitnessEvent, target: WitnessEvent) -> tuple[int | None, int | None]:
-    """Return the two steps that make a dependency; None where an edge joins whole transactions.
+    """Return the indexes of the read or write in `source` and in `target` that cause a dependency edge.
 
-    Of the pairs of the right kinds on one key, it is the one whose key and values the edge's sentence names.
+    The result is (None, None) if the edge relates whole transactions. If several pairs on one key fit the
+    edge's type, the pair whose key and values appear in the edge's description is chosen.
     """
     named = tokens_of([edge.text])
     pairs = [

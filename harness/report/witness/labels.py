@@ -37,7 +37,7 @@ def tokens_of(sentences: Iterable[str]) -> set[str]:
 
 
 def with_short_numbers(label: str, mentioned: Collection[str]) -> str:
-    """Leave out the middle of each long number that no sentence mentions."""
+    """Shorten each long number in `label` by cutting out its middle, unless it is among `mentioned`."""
     return _LONG_NUMBER.sub(
         lambda found: found[0] if found[0] in mentioned else f"{found[1]}…{found[2]}", label
     )
@@ -78,7 +78,11 @@ def step_text(step: Sequence[Any], mentioned: Collection[str] = ()) -> str:
 def label_of(
     operation: ShownOperation | Json, mentioned: Collection[str] = (), elements: Sequence[Any] = ()
 ) -> str:
-    """Return what an operation did and saw. `elements` are those of a set that the witness is about."""
+    """Return a short label for an operation and its result, such as `write 7` or `cas 1 -> 2`.
+
+    Long values are shortened, but keep the parts that are in `mentioned`. `elements` are the elements of a
+    set that the violation is about.
+    """
     operation = typed(ShownOperation, operation)
     f = printable(str(operation.f))
     rest = _arguments(operation, mentioned, elements)

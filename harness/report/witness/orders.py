@@ -1,4 +1,4 @@
-"""The graph of configurations of a witness, which shows where each order of its operations ends."""
+"""Builds and draws the graph of all orders of a witness's operations, which shows where each order fails."""
 
 from __future__ import annotations
 
@@ -15,10 +15,11 @@ if TYPE_CHECKING:
 
 
 def orders_graph(violation: StoredViolation) -> nx.DiGraph[int]:
-    """Return the graph, which is empty if the witness was too large for one.
+    """Return the graph of all attempted orders of a violation's operations, or an empty one if it has none.
 
-    Node 0 is the start. A node's `label` is its state, and an edge's is its operation. An operation that the
-    model refuses leads to a node of its own, which is a `dead_end`.
+    The checker records none for a witness that is too large. Node 0 is the start. A node's `label` is the
+    model's state, and an edge's is an operation. An operation that the model refuses leads to a node of its
+    own, which is marked as a `dead_end`.
     """
     import networkx as nx  # the page of a pass does without it
 
@@ -34,7 +35,10 @@ def orders_graph(violation: StoredViolation) -> nx.DiGraph[int]:
 
 
 def draw_orders(graph: nx.DiGraph[int]) -> str:
-    """Draw the graph as a tree of text. Where orders meet, only the first is followed further."""
+    """Draw the graph of all attempted orders as a tree of text.
+
+    If several orders reach the same node of the graph, what follows is drawn only once.
+    """
     meetings = {node: number for number, node in enumerate((n for n in graph if graph.in_degree(n) > 1), 1)}
     seen: set[int] = set()
 

@@ -73,7 +73,11 @@ class OperationRow:
 
 
 class Section(NamedTuple):
-    """What `violation.html` shows of a violation. With `graph`, its figure is a graph of transactions."""
+    """The data with which the template `violation.html` shows one violation.
+
+    If `graph` is true, `figure` is a dependency graph of transactions, and otherwise a bar for each
+    operation.
+    """
 
     witness: WitnessView
     graph: bool
@@ -106,9 +110,10 @@ def common_parts(
     *,
     with_charts: bool = False,
 ) -> dict[str, Any]:
-    """Return what the templates need of any verdict; `more` is further data for the script.
+    """Return the template variables that the pages of a run and of a history file share.
 
-    `with_charts` adds the data for the charts of a history that is no run.
+    `more` is further data for the page's script. `with_charts` adds the data for the charts of a history
+    file.
     """
     file = HistoryFile(history)
     history = file.history
@@ -238,7 +243,7 @@ def _timeline_parts(
 
 
 def _rename_faults(spans: Sequence[FaultSpan], context: Context) -> list[FaultSpan]:
-    """Name each fault like the context's fault that began in the same microsecond, if there is one.
+    """Rename each fault in `spans` after the fault in `context` that began in the same microsecond, if any.
 
     The history's own names may say little: Jepsen may call a partition just "start".
     """
@@ -363,7 +368,7 @@ def _reasons(
 
 
 def _spot(section: Section) -> dict[str, Any]:
-    """Return where the script opens, and what it marks there."""
+    """Return the data with which the page's script jumps to a violation, and highlights its operations."""
     witness, rows = section.witness, section.operations
     key = None if witness.key is None else key_text(witness.key)
     return {

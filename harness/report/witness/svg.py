@@ -80,7 +80,7 @@ def draw_bars(witness: WitnessView, name: str) -> str:
 
 
 def _x_of(time: float, operations: Sequence[WitnessEvent], x: Mapping[int, float], right: float) -> float:
-    """Place a time just before the first invocation or return that is later."""
+    """Return the x coordinate for a time: just left of the first invocation or completion after it."""
     later = [
         x[position]
         for each in operations

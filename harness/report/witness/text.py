@@ -32,7 +32,7 @@ BAR_END_CHARS = len("|--  --|") - 1
 
 
 class Limits(NamedTuple):
-    """How many of each part a short witness shows; None is all."""
+    """The most faults, events, sentences and log lines that a shortened witness shows. None is no limit."""
 
     faults: int | None = None
     events: int | None = None
@@ -73,7 +73,10 @@ def _fitted(witness: WitnessView, width: int, max_lines: int | None) -> list[str
 
 
 def _edges_as_rows(witness: WitnessView) -> WitnessView:
-    """Shorten a cycle of transactions to a row for each edge: its sentence has the steps that matter."""
+    """Shorten the witness of a transaction cycle, by showing one row for each edge of the cycle.
+
+    An edge's description names the reads and writes that matter, so the whole transactions can be left out.
+    """
     operations = {each.position: each for each in witness.operations}
     if not witness.cycle or any(edge.source not in operations for edge in witness.cycle):
         return witness
@@ -221,7 +224,10 @@ def _bar(operation: WitnessEvent, text: str, columns: dict[int, int], end: int) 
 
 
 def _story(story: Sequence[str], width: int, limit: int | None) -> Iterator[str]:
-    """Number the sentences. The last ones draw the conclusion, so a short story keeps those."""
+    """Yield the numbered sentences of a violation's explanation.
+
+    If there are more than `limit`, the last ones are kept, since they draw the conclusion.
+    """
     skipped = 0 if limit is None else max(0, len(story) - limit)
     if skipped:
         yield f"(--verbose shows {plural(skipped, 'earlier step')})"

@@ -146,10 +146,11 @@ class WitnessView(NamedTuple):
     """Whether the positions of different clients' operations say which came first."""
 
     def graph(self) -> nx.DiGraph[int]:
-        """Return the graph from which the pictures, DOT and GraphML are made (see `witness_graph`).
+        """Return the witness as a directed graph of operations, for the pictures and for DOT and GraphML.
 
-        Each operation has its `event` and its `role`: stuck, cycle or plain. The graph's `cycle` has the
-        edges that contradict each other, by their numbers in the list beside a picture.
+        Each node has its `event`, and its `role`: "stuck" if no order explains it, "cycle" if it lies on the
+        contradictory cycle, or else "plain". The graph's attribute `cycle` has the edges of that cycle, by
+        their numbers in the list beside a picture.
         """
         from splitbrain.checkers.linearizability.explain.evidence import witness_graph
 
@@ -274,9 +275,10 @@ def _edge_as_json(edge: Edge) -> dict[str, Any]:
 
 
 def _up_to_the_cut(evidence: Evidence) -> list[ShownOperation]:
-    """Return the witness's operations by position.
+    """Return the operations of a witness, sorted by position.
 
-    If the checker's search got stuck at one (`cut`), those that began after its completion are left out.
+    If the checker names one that it could not order, the operations that began after that one ended are left
+    out.
     """
     stuck = evidence.cut.stuck if evidence.cut and not evidence.circle else None
     end = next((op.complete for op in evidence.operations if op.position == stuck), None)
@@ -332,7 +334,10 @@ def _where(
 def _adjust_times(
     operations: list[WitnessEvent], cited: list[WitnessEvent], *, in_nanoseconds: bool
 ) -> tuple[list[WitnessEvent], list[WitnessEvent]]:
-    """Give the events of a file enough decimals to tell their times apart, or drop times of another unit."""
+    """Give the events of a history file enough decimals to tell their times apart.
+
+    If the file's times don't seem to be in nanoseconds, they are removed instead.
+    """
     all_round_to_zero = all((event.end_time or event.time or 0.0) < 0.0005 for event in operations)
     has_other_unit = all_round_to_zero and not in_nanoseconds
     times = {event.time for event in (*operations, *cited) if event.time is not None}
@@ -347,7 +352,10 @@ def _adjust_times(
 
 
 def _find_blamed(evidence: Evidence) -> int | None:
-    """Return the operation that the checker names, or else the last one that observed something."""
+    """Return the position of the operation whose result is to be shown as wrong, or None.
+
+    That is the operation that the checker names, or else the last one that read something.
+    """
     for named in (evidence, evidence.cut):
         if named is not None and named.stuck is not None:
             return named.stuck
@@ -360,7 +368,11 @@ def _find_blamed(evidence: Evidence) -> int | None:
 def _operation(
     cited: ShownOperation, placed: ShownOperation, mentioned: Collection[str], elements: Sequence[object]
 ) -> WitnessEvent:
-    """Return the event of an operation, from what the checker has `cited` and the context has `placed`."""
+    """Build the `WitnessEvent` for an operation, from the checker's evidence and the verdict's context.
+
+    `cited` is the operation as the evidence has it. `placed` is its entry in the context, with its node and
+    times.
+    """
     operation = cited.over(placed)
     # The proof treats it as optional, but it did complete, so show its real result.
     if operation.returned is not UNSET:
@@ -416,10 +428,11 @@ def _failing_nodes(evidence: Evidence, mentioned: Collection[str]) -> str:
 
 
 def _details(violation: StoredViolation) -> Iterator[tuple[str, str]]:
-    """Yield the fields of the evidence that are shown as text, each with its name.
+    """Yield the fields of a violation's evidence that are printed as they are, as (name, text) pairs.
 
-    Our own fields are data for programs, and reach the reader only through sentences and pictures. So a new
-    one stays unseen until the view is taught it. Of a user's own kind of violation, nothing else is known.
+    For a built-in kind of violation, those are only the quoted errors and logs. Its other fields are meant
+    for programs, and reach the reader through sentences and pictures, so a new field stays hidden until this
+    module handles it. For a user's own kind, all fields are printed that are not shown elsewhere.
     """
     fields = violation.fields or {}
     is_ours = violation.kind in KINDS or "anomaly" in fields

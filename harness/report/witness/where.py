@@ -47,28 +47,29 @@ class FaultWindow(NamedTuple):
         return cls(name, fault.nodes, printable(text), fault.began, fault.ended, down, fault.is_step)
 
     def is_on(self, begin: float, end: float) -> bool:
-        """Whether it was on at some time between the two."""
+        """Return whether the fault was on at any time between the seconds `begin` and `end`."""
         return self.began <= end and (self.ended is None or begin <= self.ended)
 
     @property
     def lasting(self) -> str:
-        """Its text and its end."""
+        """The fault's description with its end, such as "kill (n1) until 7.191 s"."""
         if self.is_step:
             return f"the step {self.text}"
         return f"{self.text} until {'the end' if self.ended is None else clock(self.ended)}"
 
     @property
     def dated(self) -> str:
-        """Its text, its beginning and its end."""
+        """The fault's description with both times, such as "kill (n1) from 1.427 s until 7.191 s"."""
         if self.is_step:
             return f"the step {self.text} at {clock(self.began)}"
         return f"{self.text} from {clock(self.began)}{self.lasting.removeprefix(self.text)}"
 
 
 def faults_around(events: Sequence[WitnessEvent], faults: Sequence[FaultWindow]) -> list[FaultWindow]:
-    """Return the faults that were on between the first event and the last, or else the last one before.
+    """Return the faults that were on between the first and the last of `events`, or else the last one before.
 
-    The last steps before count in any case, since what they did may still have held.
+    A history may also have single nemesis operations, of which it is not known how long their effect lasted.
+    The last few of those before the events are always included.
     """
     times = [time for each in events for time in (each.time, each.end_time) if time is not None]
     if not times:
@@ -83,7 +84,10 @@ def faults_around(events: Sequence[WitnessEvent], faults: Sequence[FaultWindow])
 def where_and_when(
     events: Sequence[WitnessEvent], edges: Sequence[Edge], faults: Sequence[FaultWindow] | None
 ) -> tuple[str, float | None]:
-    """Return the sentence, and the time at which the violation showed. `faults` is None if unknown."""
+    """Return a sentence on where, when and under which faults a violation showed, and that time in seconds.
+
+    `faults` is None if they are not known.
+    """
     timed = [each for each in events if each.time is not None]
     if not timed:
         return "", None
@@ -113,7 +117,11 @@ def where_and_when(
 
 
 def _earlier_answer(event: WitnessEvent, faults: Sequence[FaultWindow]) -> str:
-    """An operation's time is when its client heard the answer. Its node may have been stopped by then."""
+    """Return a clause on which node answered an operation, and when.
+
+    The time is when the client got the answer. If a fault had stopped the node by then, the clause says so,
+    with "which the client heard at".
+    """
     stops = (fault for fault in faults if event.node in fault.down)
     event = event._replace(node=event.node or "the system")
     if event.complete is not None and any((event.time or 0.0) <= stop.began <= _end(event) for stop in stops):
@@ -122,7 +130,11 @@ def _earlier_answer(event: WitnessEvent, faults: Sequence[FaultWindow]) -> str:
 
 
 def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequence[FaultWindow]) -> str:
-    """Name the faults around one event. A node acts before or after a fault that stops it, never during."""
+    """Return a clause that names the faults around the time of one event, such as "during partition (...)".
+
+    A node can't act while it is stopped. So if a fault stopped the event's own node, the clause says that the
+    event came just as that fault began or ended.
+    """
     moment = _end(event)
     acted = event.complete is not None or (event.position is None and bool(event.label))
     stops = [each for each in faults if event.node in each.down and each.is_on(event.time or 0.0, moment)]
@@ -145,7 +157,10 @@ def _faults_at(event: WitnessEvent, events: Sequence[WitnessEvent], faults: Sequ
 def stall_in_words(
     begin: float, end: float, events: Sequence[WitnessEvent], faults: Sequence[FaultWindow] | None
 ) -> tuple[str, float]:
-    """Return the same for a stall: no node is to blame, and it shows at its end."""
+    """Return a sentence on when an outage began and under which faults, and the time at which it showed.
+
+    No node is named, and the time is always `end`. The sentence is "" if `faults` is None.
+    """
     if faults is None:
         return "", end
     since = [each._replace(time=begin) for each in events]
@@ -153,7 +168,11 @@ def stall_in_words(
 
 
 def with_mishaps(where: str, mishaps: StoredMishaps, moment: float, nodes: Collection[str]) -> str:
-    """Add what the simulated network had done by then (`spec/mishaps.py`), and to which of these nodes."""
+    """Append to the sentence `where` whether the simulated network had lost, duplicated or delayed messages.
+
+    Only messages up to the second `moment` count. If one reached any of `nodes` late just before then, it is
+    named.
+    """
     until = moment * 1e9 + 1_000  # the moment is rounded
     arrived = [each for each in mishaps.late if each.time <= until]
     firsts = {"lost": mishaps.first_loss, "duplicated": mishaps.first_copy}
@@ -201,7 +220,10 @@ def _faults_then(
     events: Sequence[WitnessEvent],
     faults: Sequence[FaultWindow],
 ) -> str:
-    """Name the faults around a time, and the steps next to it, of which no span is known."""
+    """Return a clause that names the faults around the seconds `begin` to `end`, such as "during kill (n1)".
+
+    Single nemesis operations, whose duration is not known, are named as coming before or after that time.
+    """
     if not faults:
         return NO_FAULT
     clauses = _spans_then(begin, end, nodes, events, [each for each in faults if not each.is_step])
@@ -219,10 +241,13 @@ def _spans_then(
     events: Sequence[WitnessEvent],
     faults: Sequence[FaultWindow],
 ) -> list[str]:
-    """Name the faults that were on, and the last one before if it is more relevant to the witness."""
+    """Return clauses that name the faults which were on between the seconds `begin` and `end`.
+
+    The last earlier fault is named too, if none was on or if it affected the witness's nodes more directly.
+    """
 
     def relevance(fault: FaultWindow) -> int:
-        """Rank a fault: it stopped a node on which the violation showed, hit one, or hit another's node."""
+        """Score a fault: 3 if it stopped one of `nodes`, 2 if it hit one, 1 if it hit any event's node."""
         if any(each in fault.nodes for each in nodes):
             return 3 if any(each in fault.down for each in nodes) else 2
         return any(each.node in fault.nodes for each in events)
