@@ -1,4 +1,8 @@
-"""Conventions for appends, additions and banks that return the state. Each returns a remark or ""."""
+"""Normalises the results of appends, counters and banks in other tools' logs, for the built-in models.
+
+Each function changes the history that is being built. It returns a remark for the user on what it did, or ""
+if it did not apply.
+"""
 
 from __future__ import annotations
 
@@ -24,7 +28,10 @@ def _operations(draft: Draft, functions: Container[str]) -> list[int]:
 
 
 def read_returned_strings(draft: Draft) -> str:
-    """Read an append that returns the string before it, or after it, as a cas from the one to the other."""
+    """Turn each append that returned the whole string, old or new, into a cas from the old to the new one.
+
+    Returns a remark for the user, or "" if the history's appends are not like that.
+    """
     appends = [index for index in _operations(draft, ["append"]) if draft.status[index] == OK]
     pairs = [(draft.values[index], draft.results[index]) for index in appends]
     if not all(type(piece) is str and type(returned) is str for piece, returned in pairs):
@@ -51,7 +58,11 @@ def read_returned_strings(draft: Draft) -> str:
 
 
 def read_null_counts(draft: Draft) -> str:
-    """A counter that was never added to may read as null. A set has the same functions, but returns lists."""
+    """Replace null by 0 in the reads of a counter, since one that was never added to may read as null.
+
+    Sets have operations of the same names, but their reads return lists, and are left alone. Returns a remark
+    for the user, or "" if nothing was changed.
+    """
     reads = [index for index in _operations(draft, GETS) if draft.status[index] == OK]
     returned = {type(draft.results[index]) for index in reads}
     are_digits = all(
@@ -91,7 +102,10 @@ def read_returned_counts(draft: Draft) -> str:
 
 
 def read_listed_accounts(draft: Draft) -> str:
-    """Give a bank's lists the form of objects: rows of an account and its balance, and a transfer's parts."""
+    """Convert lists in a bank's history to objects, and return a remark for the user if there were any.
+
+    A read's rows of account and balance become a mapping, and a transfer gets "from", "to" and "amount".
+    """
     changed = False
     for index, f in enumerate(draft.f):
         value = draft.values[index]

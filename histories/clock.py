@@ -14,20 +14,26 @@ MIN_NANOSECONDS = 10**6
 
 
 def origin_of(history: History) -> int:
-    """Return the time from which a page counts: the first whole second, if the file has dates."""
+    """Return the time stamp that a report shows as time 0.
+
+    If the stamps are dates, that is the first one, rounded down to a second. Otherwise it is 0.
+    """
     first = history.time[0] if history else 0
     return first - first % SECOND if first > DATES_FROM else 0
 
 
 def has_ticks(history: History) -> bool:
-    """Return whether the time stamps are too close for nanoseconds, and nothing tells their unit."""
+    """Return whether a foreign log's time stamps are in an unknown unit.
+
+    That is assumed if the file states no unit, and the stamps span too small a range to be nanoseconds.
+    """
     if not history or history.has_nanoseconds or history.log is None:
         return False
     return history.time[-1] - history.time[0] < MIN_NANOSECONDS and history.time[-1] < 2**53
 
 
 def has_real_times(history: History) -> bool:
-    """Return whether the time stamps are nanoseconds, by the file's word or by how far apart they are."""
+    """Return whether a history's time stamps are nanoseconds, as its file states or their range suggests."""
     if not history or history[0].time is None:
         return False
     return history.has_nanoseconds or history.time[-1] - history.time[0] >= MIN_NANOSECONDS

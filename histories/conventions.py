@@ -199,7 +199,10 @@ def _take_versions(draft: Draft) -> None:
 
 
 def _follow_answers(draft: Draft) -> None:
-    """Give each transaction the order of its answer, if that has the same actions."""
+    """Reorder each transaction's requested reads and writes to match the order in its result.
+
+    This is done only if the request and the result have the same reads and writes.
+    """
 
     def asked(action: Any) -> Any:
         return [*action[:2], None] if action[0] in ("r", "read") else action
@@ -315,7 +318,10 @@ def _settle_refusals(draft: Draft, answered: _Answered, name: str) -> str:
 
 
 def _answered(draft: Draft, number: int) -> _Answered:
-    """Return the results of a function, or none if any result repeats its argument."""
+    """Return the successful operations of the function with this `number`, and their non-null results.
+
+    Both lists are empty if any result just repeats its operation's argument.
+    """
     found = _Answered([], [])
     for index, (f, status) in enumerate(zip(draft.f, draft.status, strict=True)):
         if f == number and status == OK:

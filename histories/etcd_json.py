@@ -153,7 +153,11 @@ def _comparison(comparison: Any) -> Any:
 
 
 def _answer(f: str, request: dict[str, Any], answer: Any, unread: dict[Field, Any], *, is_whole: bool) -> Any:
-    """Return an answer with its omitted zeros, if it `is_whole`. Fields that the model lacks are `unread`."""
+    """Return one of etcd's answers in the form that the model takes.
+
+    With `is_whole`, the zero fields that protobuf omits are filled in. Fields that the model doesn't check
+    are recorded in `unread`.
+    """
     if type(answer) is not dict:
         return answer
     ours = dict(answer)
@@ -206,5 +210,8 @@ def _responses(request: dict[str, Any], answer: dict[str, Any], unread: dict[Fie
 
 
 def _is_within(of_step: Any, of_transaction: Any) -> bool:
-    """Return whether a step's revision adds nothing: it is the one after its transaction, or before."""
+    """Return whether the revision of a step in a transaction can be ignored, since it says nothing new.
+
+    That is so if it is missing, or is the revision just before or after the transaction.
+    """
     return type(of_transaction) is int and of_step in (None, of_transaction, of_transaction - 1)

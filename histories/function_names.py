@@ -67,9 +67,10 @@ def negate(draft: Draft, indices: Collection[int]) -> None:
 
 
 def obstacle(theirs: Collection[str], data_types: Collection[Collection[str]]) -> str | None:
-    """Return the function that keeps the others from getting their usual names, if there is one.
+    """Return the operation name that keeps a log's synonyms, such as SET, from being renamed, or None.
 
-    It is the first that the closest data type lacks, under whatever name.
+    They are renamed only if one data type knows all of the log's operations. The result is the first name
+    that the closest data type doesn't know.
     """
     closest = max(data_types, key=lambda each: sum(bool(_usual(name, each)) for name in theirs), default=())
     if not any(name not in closest and _usual(name, closest) for name in theirs):

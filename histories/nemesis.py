@@ -92,7 +92,10 @@ class Fault(NamedTuple):
 
 
 class _Hit(NamedTuple):
-    """What a fault is on. Faults of one name that agree in this also end together."""
+    """What a fault in a Jepsen log affects: its nodes, and whether it is a fault of the network.
+
+    Faults that agree in this and in their name are ended together.
+    """
 
     nodes: tuple[str, ...]
     is_network: bool
@@ -195,7 +198,10 @@ def _by_name(steps: Sequence[Step], cluster: Collection[str]) -> Iterator[Fault]
 
 
 def _end(step: Step, nodes: Sequence[str], on: _On) -> Iterator[Fault]:
-    """Yield the parts of some faults that a step on some nodes ends, and take them out of `on`."""
+    """Yield the active faults that a nemesis `step` on some `nodes` ends, and remove them from `on`.
+
+    A fault that also affects other nodes stays active for those, unless it is a fault of the network.
+    """
     for hit in list(on):
         # Healing the network is for all links, whichever nodes report it.
         is_partial = bool(nodes) and not hit.is_network

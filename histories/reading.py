@@ -98,9 +98,9 @@ def read_history(
 
 
 def _may_echo_invocations(history: History) -> bool:
-    """Return whether a native history is asked about a field that its invocations may have too.
+    """Return whether a native history has an unexplained field, so that its file must be read again.
 
-    The native readers keep no further fields of invocations, so such a history has to be read again.
+    The field may only repeat one of the invocations, whose extra fields the native readers don't keep.
     """
     log = history.log
     return log is not None and log.is_native and any(question.is_required for question in log.questions)
@@ -130,7 +130,10 @@ def read_log(
     data_types: Collection[Collection[str]] = (),
     max_memory_mb: float | None = None,
 ) -> Log:
-    """Return the records of a file with their reading, also if that is too incomplete to give a history."""
+    """Return a file's records and what its fields are taken to mean, as a `Log`.
+
+    Unlike `read_history`, this also works if too little is understood to make a history of them.
+    """
     gathered = _gathered(path, format, names, max_memory_mb)
     if gathered.records:
         return gathered.log(keyed, data_types)
@@ -259,7 +262,11 @@ def log_of(history: History, names: Names, data_types: Collection[Collection[str
 
 
 def _completed(history: History, names: Names, data_types: Collection[Collection[str]]) -> History:
-    """Complete a native history: give it a reading if it has further fields that may mean something."""
+    """Finish a history that was read in the native format.
+
+    The times of a history with leases are converted to nanoseconds. If it has extra fields that may affect
+    the verdict, their meaning is guessed as in a foreign log.
+    """
     if "grant" in history.functions:  # only for a lease does the unit of time matter
         history = _lazy("times:in_nanoseconds")(history)
     if not history.unread:

@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 def _forgetting(change: Callable[..., Any]) -> Any:
-    """Return a method of `list` that first makes a `Tabled` forget its table."""
+    """Wrap a mutating method of `list`, so that it first sets the `table` of a `Tabled` list to None."""
 
     def forget_and_change(values: Tabled, *arguments: Any, **named: Any) -> Any:
         values.table = None
@@ -21,10 +21,11 @@ def _forgetting(change: Callable[..., Any]) -> Any:
 
 
 class Tabled(list[Any]):
-    """The values of `table` at `places`.
+    """A list whose elements were picked from a `table` of values, at the indices `places`.
 
-    Callers may change it like any list. The table then no longer describes it, and becomes None. Comparing
-    the two on use would be simpler, but adds a fifth to the check of a large file.
+    A checker can then compare each value of the table once, however often it occurs. Callers may change the
+    list like any other, which sets `table` to None. Comparing the two on each use would be simpler, but adds
+    a fifth to the check of a large file.
     """
 
     table: list[Any] | None = None

@@ -34,9 +34,10 @@ class Written(NamedTuple):
 
 
 class Translated(dict[str, Any]):
-    """A native entry made from a foreign one, with the rest of that.
+    """An entry in the native format that was made from a record of a foreign log.
 
-    `whole` is the foreign request or answer, if it has more to say than its value.
+    `unread` has the record's remaining fields. `whole` is the foreign request or answer, if that holds more
+    than its value.
     """
 
     def __init__(self, entry: dict[str, Any], unread: dict[Field, Any], whole: Any = None) -> None:

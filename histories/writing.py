@@ -57,7 +57,10 @@ FORMS = {".jsonl": to_jsonl, ".edn": to_edn, ".json": to_porcupine}
 
 
 def _apart(history: History) -> Iterator[Operation]:
-    """Yield the operations, with a new process where theirs is busy: the parts of a drain overlap."""
+    """Yield the operations, giving a new process number to any that overlaps another of its process.
+
+    That happens to the dequeues into which a queue's `drain` was split.
+    """
     spare = count(max(history.process, default=0) + 1)
     busy = dict[int, int]()
     for each in history:

@@ -1,32 +1,32 @@
-"""Reads logs that have names and a layout of their own.
+"""Reads logs that have field names and a layout of their own, by guessing what each field means.
 
 A record is one object or row of a log, and a field is a part of it, named by its path: `Input.Key`. A
-reading says what each field means. Guesses fill in a reading and do nothing else, and the translation
-follows the reading and guesses nothing.
+`Reading` says which role each field has, such as the client, the key or the result. Guessing only fills in
+the `Reading`. The translation into a history then follows it, and guesses nothing.
 
 A field gets its meaning from its name, its shape or the user, so that the log of a broken store is read like
-that of a healthy one. Whether reads agree with writes never chooses between two readings, since their
-disagreement is the very bug that we look for. It may only order the offers, or be a reason to ask.
+that of a healthy one. Whether reads agree with writes never decides between two interpretations, since their
+disagreement is the very bug that we look for. It may only order the suggestions, or be a reason to ask.
 
     records.py         the records of a log, as a table of fields
     reading.py         `Reading`; reading_file.py is its TOML form
     vocabulary.py      what names and words suggest
-    guess.py           `Guess`: a reading in the making, begun with what the user has stated
+    guess.py           `Guess`: the state of the guessing, which begins with what the user has stated
     guess_frame.py     1. which records are operations; their function, client and times (guess_times.py)
     guess_values.py    2. argument, result and key (guess_arguments.py, guess_results.py, guess_keys.py)
     guess_outcomes.py  3. the fields and words that tell how an operation ended (guess_flags.py)
     leftovers.py       4. the fields and errors that are still unexplained, and withhold the verdict
     rivals.py             and the fields that fit a role as well as the one that got it
     log_levels.py         and the levels, such as ERROR, that may be outcomes
-    skipped.py         5. the same for the records that were taken for no operations
-    questions.py       the options that are offered for an unexplained field
+    skipped.py         5. the same for the records that were not taken for operations
+    questions.py       the options that are suggested for an unexplained field
     stated.py          what the user has stated, and the log lacks
     unused_options.py  what the user has stated, and can have no effect
     translation.py     records and a reading -> native entries; ends.py decides which calls never ended
     replaced.py        writes that answer with the value that they replaced, or with a total
     log.py             all of these in order: `Log`
     quoting.py         the lines of a witness, as the log has them
-    further_fields.py  the few further fields of the native format that are more than notes
+    further_fields.py  the few extra fields in the native format that may affect the verdict
 
-`analysis/interpretations/fields.py` asks the user these questions.
+`analysis/interpretations/fields.py` asks the user the questions that remain.
 """

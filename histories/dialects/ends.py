@@ -1,7 +1,7 @@
-"""When each whole operation ended, and which of them never did.
+"""Decides when each operation ended, or that it never did, in a log that has one row for each operation.
 
-What an end means is decided from all rows together, so that neither their order nor the unit and origin of
-their times matter.
+Logs mark an operation that never returned in many ways, such as an end of 0. What an end means is decided
+from all rows together, so that neither their order nor the unit and origin of their times matter.
 """
 
 from __future__ import annotations
@@ -35,7 +35,10 @@ ZERO_VALUES = (None, "", 0)
 
 
 class Timed(NamedTuple):
-    """A row with its times. `doubt` says why its outcome is unknown, whatever its fields say."""
+    """A log's row for one operation, with its start and end.
+
+    If `doubt` is set, it says why the operation's outcome counts as unknown, whatever its other fields say.
+    """
 
     row: Row
     start: float
@@ -107,9 +110,10 @@ class Ends:
             yield Doubt(f"{which} had a result, but an end before the start; log the real end time")
 
     def _was_given_up(self, row: Row, end: float) -> bool:
-        """Return whether a call that its client didn't wait for has no outcome.
+        """Return whether a client seems to have given up on an operation, although its row has an end time.
 
-        Porcupine's users let such a call return after all others have begun.
+        That is so if the row reports a timeout or an error, or if it ends after all other operations have
+        begun and has read no value. Users of Porcupine log an unanswered call in that way.
         """
         if self._outcomes.decisive(row.number, row.function)[0] in ("info", "error"):
             return True
@@ -128,7 +132,11 @@ class Ends:
         return None if is_far and (beyond > NEVER_SPANS * self._span or _is_sentinel(end)) else end
 
     def _without_end(self, row: Row) -> str | None:
-        """Return the doubt about an operation without an end. What it observed is never dropped."""
+        """Return why the outcome of a row without a usable end time is unknown, such as "without an end".
+
+        Returns "" if the row reports a failure anyway, and None for a read that returned a value, since that
+        must not be dropped. Raises `HistoryError` if the row has an answer but its end is empty.
+        """
         meaning, _, word = self._outcomes.decisive(row.number, row.function)
         end = self._ends[row.number]
         found = row.fields.get("result") if row.is_read else None

@@ -1,8 +1,8 @@
-"""The further fields of a native history, which is one in our format, Jepsen's or Maelstrom's.
+"""Decides which extra fields matter in a history in splitbrain's, Jepsen's or Maelstrom's format.
 
-Such a history states how each operation ended, so its further fields are notes. Only the fields of `NAMES`,
-which docs/reference/formats.md lists too, are read as in any other log. A flag of a cas is asked about under
-any name (`leftovers.py`).
+Such a history states how each operation ended, so its extra fields are mere annotations. Only the fields of
+`NAMES`, which docs/reference/formats.md lists too, are interpreted as in any other log. The user is also
+asked about a boolean field of a cas, whatever its name (`leftovers.py`).
 """
 
 from __future__ import annotations
@@ -27,12 +27,15 @@ _PLAIN_NAMES = frozenset(map(plain, NAMES))
 
 
 def is_note(path: str) -> bool:
-    """Return whether a field of a native entry means nothing, unless the user gives it a meaning."""
+    """Return whether an extra field in the native format is ignored unless the user gives it a meaning."""
     return path.partition(".")[0] not in (*NATIVE_FIELDS, "error") and plain(path) not in _PLAIN_NAMES
 
 
 def may_mean_something(history: History) -> bool:
-    """Return whether an unread field is listed, or is a flag of a cas or in a write's result."""
+    """Return whether a native history has an extra field that may affect the verdict.
+
+    That is a field whose name is in `NAMES`, a boolean field of a cas, or a boolean within a result.
+    """
     if "range" in history.functions or ("txn" in history.functions and isinstance(history.values[0], dict)):
         return False  # `etcd_json.py` has read the answers
     return _has_flag_of_cas(history) or any(

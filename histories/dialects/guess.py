@@ -1,4 +1,7 @@
-"""`Guess`: a reading in the making. It begins with what the user has stated, which no step changes."""
+"""`Guess`: the state of guessing what the fields of a log in an unknown format mean.
+
+It begins with what the user has stated in options such as `--map`, which no later step changes.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,10 @@ NEEDED = frozenset({"client", "start", "event", "function", "key", "argument", "
 
 
 class GuessedCall(NamedTuple):
-    """An operation, by the numbers of its records. A whole operation's record is both request and answer."""
+    """One operation of a log, given by the numbers of the records with its request and its answer.
+
+    If the log has a single record for each operation, both numbers are the same.
+    """
 
     function: str
     request: int
@@ -45,7 +51,10 @@ class GuessedCall(NamedTuple):
 
 
 class Contest(NamedTuple):
-    """A field that got a role although others fit it too. `option` is the role's name in `--map`."""
+    """Records that the field `chosen` was given a role in a log, although the `rivals` would fit it too.
+
+    `option` is the role's name in `--map`, such as "result". The user is later asked which field is right.
+    """
 
     option: str
     function: str
@@ -54,7 +63,7 @@ class Contest(NamedTuple):
 
 
 class Guess:
-    """A log with the reading so far, and what the steps have found out on the way."""
+    """A log in an unknown format, with what has been guessed so far about the meaning of its fields."""
 
     def __init__(self, table: Table, names: Names, known_functions: Collection[str]) -> None:
         """Raise `HistoryError` if the user has named a field that the log doesn't have."""
@@ -96,7 +105,10 @@ class Guess:
         self.stated = set(self.reading.roles)
 
     def apply_options_by_function(self) -> None:
-        """Apply `--ignore FUNCTION:FIELD`, and the roles of `OF_WRITES`, over those that were guessed."""
+        """Let the user's options for single kinds of operation override the guessed roles of fields.
+
+        Those are `--ignore FUNCTION:FIELD`, and the `--map` roles for what writes return (`OF_WRITES`).
+        """
         for function in self.calls:
             kind = vocabulary.kind_of(function)
             stated = [
@@ -129,7 +141,10 @@ class Guess:
         self._settled.clear()
 
     def _combined(self, path: str, function: str, stated: str) -> str:
-        """Return a field's role if the user has stated one for its answers. It keeps its other uses."""
+        """Return the role for a field, from the one that the user `stated` and the one that was guessed.
+
+        The user's role is about answers. A field that also holds the request's argument keeps that use.
+        """
         guessed = self.reading.role(path, function)
         if stated == "previous" and vocabulary.kind_of(function) == "delete" and not self.has_events:
             return stated  # a delete needs no argument
@@ -140,14 +155,15 @@ class Guess:
         return "outcome" if stated == "none" and self.tells_failures(path, function) else stated
 
     def tells_failures(self, path: str, function: str) -> bool:
-        """Return whether some word in a field of a function's answers means anything but success."""
+        """Return whether a field marks some operation of the kind `function` as anything but successful."""
         words = self.words_of(path, self.calls[function])
         return any(self.reading.meaning(path, word, function) not in (None, "ok") for word in words)
 
     def _fit_to_log(self) -> Reading:
-        """Find the fields and functions of a stated reading, and return a copy of it that no guess changes.
+        """Match the names in the user's reading file to the log's fields, and return a copy of the result.
 
-        In `Input.Key = "key"`, Key is a field and no function.
+        TOML is ambiguous there: in `Input.Key = "key"`, Key is a nested field and not an operation's name.
+        Later guesses don't change the copy.
         """
         roles = self.reading.roles
         for path, assigned_role in list(roles.items()):
@@ -202,7 +218,10 @@ class Guess:
         return bool(self.reading.fields("event"))
 
     def recognise_native_format(self) -> None:
-        """Set `is_native` and `notes`, once the frame is known."""
+        """Find out whether the log is in splitbrain's own format, and if so which extra fields to ignore.
+
+        This sets `is_native` and `notes`. The fields for client, event and operation must be known by now.
+        """
         frame = [self.reading.fields(role) for role in ("client", "event", "function")]
         self.is_native = (
             frame in ([["process"], ["type"], ["f"]], [["process"], ["type"], []])
@@ -218,7 +237,7 @@ class Guess:
                     self.reading.roles.pop(path, None)  # the frame took it for another time stamp
 
     def _has_values_elsewhere(self) -> bool:
-        """Return whether `value` lacks what writes wrote, what a cas expected or what reads returned."""
+        """Return whether a log keeps arguments or results in other fields than `value`, unlike our format."""
         written = self.asked("value", self.of_kind("write", "insert"))
         compared = self.asked("value", self.of_kind("cas"))
         read = self.answered("value", self.of_kind("read"))
@@ -230,7 +249,7 @@ class Guess:
         )
 
     def is_renamed(self, path: str) -> bool:
-        """Return whether the user has given a meaning to a word of a field by naming both."""
+        """Return whether the user has explained a value of this field with `--rename FIELD:WORD=MEANING`."""
         names = (path, vocabulary.last_name(path))
         return any(f":{name}:" in f":{spelling}" for spelling in self.names.words for name in names)
 
@@ -239,13 +258,16 @@ class Guess:
             self.reading.roles.setdefault(path, {})[function] = role
 
     def fields_of(self, role: str, function: str) -> list[str]:
-        """Return `Reading.fields` for a role that is settled, quickly."""
+        """Return the fields that have a `role`, such as "result", in operations of the kind `function`.
+
+        The answer is cached, so call this only when no further field can get that role.
+        """
         if (role, function) not in self._settled:
             self._settled[role, function] = self.reading.fields(role, function)
         return self._settled[role, function]
 
     def value_of(self, role: str, call: GuessedCall) -> Any:
-        """Return a call's value for a role that is settled: that of the first such field that it has."""
+        """Return an operation's value for a `role`, such as "result", from the first field that has one."""
         number = call.answer if role == "result" else call.request
         if number is None:
             return None
@@ -255,7 +277,10 @@ class Guess:
         return None
 
     def is_free(self, path: str, function: str = ANY) -> bool:
-        """Return whether neither a field nor an object around it has a role for a function."""
+        """Return whether a log's field still has no meaning in operations of the kind `function`.
+
+        A field counts as having one if the object that contains it has.
+        """
         if path in self.stated or path in self.notes or self.reading.role(path, function) is not None:
             return False
         while path := path.rpartition(".")[0]:
@@ -264,7 +289,7 @@ class Guess:
         return True
 
     def free(self, hint: Hint | None = None, function: str = ANY) -> list[str]:
-        """Return the fields without a role that no option names, those that fit a hint best first."""
+        """Return the log's fields that have no meaning yet, those whose names fit `hint` best first."""
         mapped = {path for paths in self.mapped.values() for path in paths}
         paths = [path for path in self.table.paths if path not in mapped and self.is_free(path, function)]
         return sorted(paths, key=hint.rank) if hint else paths
@@ -275,12 +300,12 @@ class Guess:
         return [call for calls in chosen for call in calls]
 
     def asked(self, path: str, calls: Iterable[GuessedCall]) -> list[Any]:
-        """Return a field of the request of each call."""
+        """Return the value that a field has in the request of each of these operations."""
         column = self.table.column(path)
         return [column[call.request] for call in calls]
 
     def answered(self, path: str, calls: Iterable[GuessedCall]) -> list[Any]:
-        """Return a field of the answer of each call; None without an answer."""
+        """Return a field's value in the answer to each of these operations, or None if it has no answer."""
         column = self.table.column(path)
         return [None if call.answer is None else column[call.answer] for call in calls]
 
@@ -299,12 +324,15 @@ class Guess:
         return [path for path in paths if not self.is_sealed(path)]
 
     def words_of(self, path: str, calls: Iterable[GuessedCall]) -> Counter[str]:
-        """Count the words of a field in the answers to some calls."""
+        """Count how often each value, as text, occurs in a field of the answers to these operations."""
         words = self.table.words(path)
         return Counter(words[call.answer] for call in calls if call.answer is not None)
 
     def words_of_found_values(self, path: str, calls: Iterable[GuessedCall]) -> set[str]:
-        """Return the words that a field has in those of some calls that are reads and returned a value."""
+        """Return the values, as text, that a field has in those of the `calls` that read some value.
+
+        Such reads evidently succeeded, so these are the field's words for success.
+        """
         words = self.table.words(path)
         return {
             words[number]
@@ -329,7 +357,7 @@ class Guess:
         ]
 
     def is_sealed(self, path: str) -> bool:
-        """Return whether a field lies inside a value, where its name says nothing about its role."""
+        """Return whether a field is part of a stored value, so that its name is no clue to its meaning."""
         outer = path.rpartition(".")[0]
         is_inside = not vocabulary.VALUES.isdisjoint(map(vocabulary.plain, outer.split(".")))
         holders = (each.rpartition(".")[0] for each in self.reading.fields("function"))
@@ -355,7 +383,7 @@ class Guess:
         return self.stated_reading.meaning(path, word, function)
 
     def mean(self, path: str, word: str, meaning: str, function: str = ANY) -> None:
-        """Enter the meaning of a word, unless the user has stated one."""
+        """Record the outcome, such as "ok", that a `word` in a field stands for, unless the user gave one."""
         meaning = self.stated_meaning(path, word, function) or meaning
         self.reading.outcomes.setdefault(path, {}).setdefault(word, {})[function] = meaning
 

@@ -1,7 +1,7 @@
-"""Finds the fields that each function is given: by their names, or else by their shapes.
+"""Guesses which fields of a log hold each operation's arguments, by their names or else by their values.
 
-If several fields without a telling name fit, the user is asked (`rivals.py`). What reads return later only
-says which of them is shown meanwhile.
+If several fields without a telling name fit, the user is asked (`rivals.py`). Which of them has the values
+that reads return later only decides which one is assumed until then.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ MIN_MATCHES = 3
 
 
 def has_role(guess: Guess, role: str, function: str) -> bool:
-    """Return whether a function uses a field with this role."""
+    """Return whether some operation of the kind `function` has a value in a field with this `role`."""
     look = guess.answered if role == "result" else guess.asked
     paths = guess.reading.fields(role, function)
     return any(each is not None for path in paths for each in look(path, guess.calls[function]))
@@ -85,7 +85,10 @@ def guess_arguments(guess: Guess, function: str, calls: Sequence[GuessedCall]) -
 
 
 def _open_arguments(guess: Guess, path: str, function: str, calls: Sequence[GuessedCall]) -> None:
-    """Give the elements of a list of arguments their own roles, unless the list is one value."""
+    """Give separate roles to the elements of a field such as `"args": ["x", 1]`, here key and value.
+
+    A list that is itself the written value is left whole.
+    """
     is_single = all(not isinstance(each, list) or len(each) == 1 for each in guess.asked(path, calls))
     if _begins_with_key(guess, path):
         del guess.reading.roles[path][function]
@@ -96,7 +99,7 @@ def _open_arguments(guess: Guess, path: str, function: str, calls: Sequence[Gues
 
 
 def _refuse_twins(guess: Guess, chosen: Sequence[str], named: Sequence[str]) -> None:
-    """Don't choose between two fields such as `value` and `Value`."""
+    """Record an error if two fields, such as `value` and `Value`, could equally be the written value."""
     for one, other in product(chosen, named):
         if one != other and vocabulary.plain(one) == vocabulary.plain(other):
             guess.problems.append((0, f"both {one} and {other} could be the value: use --map value=FIELD"))
@@ -149,7 +152,10 @@ def _guess_comparison(guess: Guess, function: str, calls: Sequence[GuessedCall])
 
 
 def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[GuessedCall]) -> list[str]:
-    """Return the field that only a cas uses, and that holds what other calls wrote."""
+    """Guess which field holds the old value that a cas expects. Return it in a list, or [] if unclear.
+
+    It is the field that only a cas uses, and that most often holds values which writes have written.
+    """
     others = guess.of_kind("write", "read", "delete")
     exclusive = [path for path in paths if all(map(is_empty, guess.asked(path, others)))]
     written = _may_have_been_written(guess)
@@ -164,7 +170,10 @@ def _expected_by_data(guess: Guess, paths: Sequence[str], calls: Sequence[Guesse
 
 
 def _may_have_been_written(guess: Guess) -> set[Any]:
-    """Return what writes were given, in the fields that the user has named as their value or left open."""
+    """Return all values that writes may have stored, while it is not yet known which field holds them.
+
+    They are taken from the fields that the user has named as the value, and from those without a role.
+    """
     writes = guess.of_kind("write")
     paths = {*guess.free(), *guess.mapped.get("value", ())}
     for function in {call.function for call in writes}:
@@ -175,7 +184,10 @@ def _may_have_been_written(guess: Guess) -> set[Any]:
 def _note_rivals(
     guess: Guess, option: str, calls: Sequence[GuessedCall], chosen: str, paths: Iterable[str]
 ) -> None:
-    """Note those of some fields that vary, and are no flags."""
+    """Record which other fields could have the role that `chosen` got, so that the user is asked.
+
+    Of the `paths`, only fields whose values vary and are not booleans count.
+    """
     rivals = [
         path
         for path in paths
@@ -214,7 +226,10 @@ def may_be_arguments(guess: Guess, function: str) -> list[str]:
 
 
 def _read_later(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> list[str]:
-    """Return the field of some writes whose values reads return best."""
+    """Guess which field holds the value of some writes: the one whose values reads most often return later.
+
+    Returns that field in a list, or [] if none fits.
+    """
     reads = guess.of_kind("read")
     first_given = {path: _first_given(guess, path, calls) for path in may_be_arguments(guess, function)}
     scores: dict[str, tuple[int, int, int]] = {}

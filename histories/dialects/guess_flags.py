@@ -1,7 +1,7 @@
-"""What a flag or a count says about each function.
+"""Guesses what a boolean field or a count of rows in a log says about the outcome of each kind of operation.
 
 `false` is ambiguous. It may say that a read found nothing, that a cas compared unequal or that no answer
-came, and Go also leaves it in the answers of functions that don't use the flag.
+came. Go also writes it in the answers of operations that don't use the field.
 """
 
 from __future__ import annotations
@@ -62,10 +62,10 @@ def read_flag(guess: Guess, path: str, kind: str) -> None:
 
 
 def _unless_never_logged(guess: Guess, path: str, function: str, meanings: dict[str, str]) -> dict[str, str]:
-    """Don't take a flag that a cas or a lock never has for its refusal, without a question.
+    """Return the `meanings` of a boolean field, after handling a cas or a lock that never has this field.
 
-    Each may have been refused, in a log that leaves out false. But the flag may also be another function's,
-    as it is if this one has a flag of its own.
+    Such operations may all have been refused, in a log that leaves out false, so the user is asked. But if
+    they have a boolean field of their own, this one belongs to other operations, and {} is returned.
     """
     if meanings.get("") != "mismatch" or function in guess.functions_with(path):
         return meanings
@@ -82,7 +82,10 @@ def _unless_never_logged(guess: Guess, path: str, function: str, meanings: dict[
 
 
 def _stated_flag(guess: Guess, path: str, kind: str, function: str) -> dict[str, str]:
-    """Return what the words of a flag that `--map` names mean, and ask about the unclear ones."""
+    """Return the outcome for each value of a boolean field that the user has named, as in `--map found=F`.
+
+    For a value that is unclear, a question to the user is added.
+    """
     own = vocabulary.kind_of(function)
     calls = guess.calls[function]
     if (kind == "found" and own != "read") or (kind == "applied" and own == "read"):
@@ -125,7 +128,7 @@ def _meaning_in_flag(word: str, kind: str) -> str | None:
 
 
 def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Sequence[GuessedCall]) -> bool:
-    """Return whether the reads with one of some words in a field all have an empty result."""
+    """Return whether all reads that have one of the `words` in a field returned an empty result, or -1."""
     own = guess.table.words(path)
     marked = [call for call in calls if call.answer is not None and own[call.answer] in words]
     results = (guess.answered(each, marked) for each in guess.reading.fields("result", calls[0].function))
@@ -133,7 +136,11 @@ def _returns_nothing(guess: Guess, path: str, words: Sequence[str], calls: Seque
 
 
 def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[str, str]:
-    """Return what `false` means for a function in a flag such as `ok`, which Go also uses for "found"."""
+    """Guess what `false` in a field such as `ok` means for one kind of operation, such as "mismatch".
+
+    Go also uses such a field for "found". Returns an outcome for each spelling of false in `no`, or {}
+    if these operations don't use the field.
+    """
     kind = vocabulary.kind_of(function)
     calls = guess.calls[function]
     own_words = guess.words_of(path, calls).keys()
@@ -174,7 +181,7 @@ def _success(guess: Guess, path: str, function: str, no: Sequence[str]) -> dict[
 
 
 def _unexplained(guess: Guess, path: str, no: Sequence[str], others: Sequence[str]) -> set[GuessedCall]:
-    """Return the ended calls whose flag is false, although no other field reports a failure."""
+    """Return the finished operations with false in the field `path`, but no failure in the `others`."""
     words = guess.table.words(path)
     reading = guess.reading
     return {
@@ -190,7 +197,10 @@ def _unexplained(guess: Guess, path: str, no: Sequence[str], others: Sequence[st
 
 
 def read_count(guess: Guess, path: str) -> None:
-    """Read a count of rows. A plain write may change none because its value is there, so it stays open."""
+    """Interpret a field that counts the affected rows: 0 means that a cas failed, or a read found nothing.
+
+    For a plain write it is not interpreted, since a write changes no row if its value is there already.
+    """
     if not set(guess.table.words(path)) <= {"", *NO, *YES} or not guess.known_functions:
         return
     for function, calls in guess.calls.items():

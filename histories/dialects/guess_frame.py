@@ -1,7 +1,7 @@
-"""The first step of a guess: the function, event, times and client of each record.
+"""The first step in guessing a log's format: finds each record's operation, event type, times and client.
 
-A log has either whole operations, each with a start and an end, or events: an invocation, and later a
-completion by the same client. The step ends with `Guess.calls`, which are alike for both.
+A log has either one record for each operation, with a start and an end, or events: an invocation, and later a
+completion by the same client. The step ends by filling `Guess.calls`, which is alike for both.
 """
 
 from __future__ import annotations
@@ -190,7 +190,10 @@ def _names_several(table: Table, path: str) -> bool:
 
 
 def _event_meanings(guess: Guess) -> list[bool | None]:
-    """Enter the words that begin an operation. Return whether each record does; None if it is no event."""
+    """Work out which values of the log's event field mark an invocation, and record that in the guess.
+
+    Return for each record True if it is an invocation, False for a completion, and None if it is skipped.
+    """
     path = guess.reading.fields("event")[0]
     words = guess.table.words(path)
     begins: dict[str, bool | None] = {"": None}

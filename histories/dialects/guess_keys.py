@@ -1,6 +1,7 @@
-"""Finds the parts of the key by names such as `table` or `path`, and asks about other fields that may be one.
+"""Guesses which fields of a log make up the key, by names such as `table` or `path`, and asks about others.
 
-That each value is read where it was written makes no field a key: the sides of a split brain look the same.
+A field is not taken for a key just because each value is read with the same field value as it was written
+with. The name of the node looks like that too in a split brain.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ VERSIONS = frozenset({"version", "revision", "rev", "etag", "generation", "epoch
 
 
 def guess_key(guess: Guess) -> None:
-    """Add the fields that are named like a part of the key, and ask about others."""
+    """Mark the fields whose names suggest it as parts of the key, and ask the user about other candidates."""
     if "key" in guess.mapped:  # the option names the whole key, but a file may leave a part of it open
         return
     reads = guess.of_kind("read")
@@ -106,7 +107,10 @@ def _whether_it_is_a_key(
 
 
 def _may_be_key_despite_its_name(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> bool:
-    """Return whether a log without a key reads several peers or hosts, which are not named like nodes."""
+    """Return whether a field with a name such as `peer` or `host` may be the key, and not a server.
+
+    It may if the log has no other key, and reads have several values in it that don't look like nodes.
+    """
     if guess.is_native or guess.reading.fields("key") or not vocabulary.NODE_OR_KEY.exactly(path):
         return False
     read = {guess.table.words(path)[call.request] for call in reads if guess.value_of("result", call)}
@@ -114,7 +118,10 @@ def _may_be_key_despite_its_name(guess: Guess, path: str, reads: Sequence[Guesse
 
 
 def _whether_it_is_no_key(guess: Guess, path: str, others: Sequence[str]) -> Question:
-    """Return the question about a field that only its name makes a key, and that some reads contradict."""
+    """Return a question to the user on whether a field that was taken for a part of the key really is one.
+
+    It is asked if only the field's name suggested that, and some reads contradict it.
+    """
     name = guess.table.short_name(path)
     option = "+".join([*map(guess.table.short_name, others), name])
     alternative = Alternative(f"{name} is no key", Choice(ignored=(name,)), only_excuses=True)
@@ -143,7 +150,10 @@ def _may_be_key(guess: Guess, path: str, reads: Sequence[GuessedCall], writes: S
 
 
 def _agreement(guess: Guess, path: str, reads: Sequence[GuessedCall]) -> list[bool]:
-    """Return whether each read value was written with the same value of a field."""
+    """Return for each value that was read whether a write of it had the same value in the field `path`.
+
+    If so throughout, the field behaves like a part of the key.
+    """
     reading = guess.reading
     column = guess.table.column(path)
     keys = list(zip(*map(guess.table.words, reading.fields("key")), strict=True)) or [()] * len(column)

@@ -39,7 +39,7 @@ MAX_QUESTIONS = 6
 
 
 def guess_outcomes(guess: Guess) -> None:
-    """Fill in the roles outcome, error and mark, and `Reading.outcomes`."""
+    """Guess which fields of a log tell how each operation ended, and what each of their values means."""
     guess.assign([path for path in guess.free() if path in vocabulary.MARKS], "mark")
     for path in guess.reading.fields("event"):
         _read_statuses(guess, path)
@@ -77,7 +77,7 @@ def _unused(guess: Guess) -> list[str]:
 
 
 def _reports(guess: Guess, path: str) -> bool:
-    """Return whether a field lies in the object that some function answers with."""
+    """Return whether a field has a value in the answer to some kind of operation for which it has no role."""
     calls = (calls for function, calls in guess.calls.items() if guess.is_free(path, function))
     return any(each is not None for function_calls in calls for each in guess.answered(path, function_calls))
 
@@ -170,7 +170,7 @@ def _read_statuses(guess: Guess, path: str) -> None:
 
 
 def _ask_whether_compared(guess: Guess, path: str, word: str) -> None:
-    """`cas_failed` may be the event of any failure, or an answer: the key had another value."""
+    """Add a question on whether a word such as `cas_failed` means any failure, or that the value differed."""
     if not any(guess.stated_meaning(path, word, function) for function in guess.functions_with(path, word)):
         name = guess.table.short_name(path)
         failed, unequal = (Choice(words=((f"{name}:{word}", said),)) for said in ("fail", "mismatch"))
@@ -179,7 +179,7 @@ def _ask_whether_compared(guess: Guess, path: str, word: str) -> None:
 
 
 def _marks_values(guess: Guess, path: str, word: str) -> bool:
-    """Return whether a word stands only in the answers of reads, all of which returned a value."""
+    """Return whether a field has this `word` only in the answers to reads, all of which returned a value."""
     words = guess.table.words(path)
     marked = [
         call
@@ -194,7 +194,10 @@ def _marks_values(guess: Guess, path: str, word: str) -> bool:
 
 
 def _word_of_success(guess: Guess, path: str, known: Mapping[str, str | None]) -> list[str]:
-    """Return the unfamiliar word that all reads with a value have, or else the code 0, or the only word."""
+    """Guess which unfamiliar value of a status field means success. Return it in a list, or [].
+
+    It is the one that all reads with a result have. Failing that it is 0, or the only unfamiliar value.
+    """
     unfamiliar = [word for word, meaning in known.items() if meaning is None]
     if not unfamiliar:
         return []
@@ -217,7 +220,11 @@ def _status(guess: Guess, path: str, word: str) -> str | None:
 
 
 def _enter_by_function(guess: Guess, path: str, words: Sequence[str]) -> None:
-    """Enter what the user has stated for single functions. Only a conditional write can mismatch."""
+    """Record what these values of a status field mean for each kind of operation, where that differs.
+
+    The user's options come first. "Compared unequal" is accepted only for a conditional write, and "not
+    found" also for a read or a delete. For other operations they count as errors.
+    """
     for function, calls in guess.calls.items():
         for word in set(words).intersection(guess.words_of(path, calls)):
             general = guess.reading.meaning(path, word)
@@ -304,7 +311,10 @@ def _ask_of_failed_reads(guess: Guess, path: str, failed_reads: Sequence[tuple[s
 
 
 def _read_for_other_functions(guess: Guess, path: str) -> None:
-    """Apply a field that tells how writes ended to the functions whose result is elsewhere."""
+    """Use a field that tells how writes ended as the outcome of the other kinds of operation too.
+
+    This applies to those for which the field has no role yet, and has familiar values such as "timeout".
+    """
     for function, calls in guess.calls.items():
         words = guess.words_of(path, calls).keys() - {""}
         known = {
@@ -318,7 +328,10 @@ def _read_for_other_functions(guess: Guess, path: str) -> None:
 
 
 def _read_flags_of_comparisons(guess: Guess) -> None:
-    """Find the cas whose result says whether it matched: a flag in any spelling that is no written value."""
+    """Interpret the result of a cas as whether it matched, if it is a boolean in any spelling.
+
+    This is not done if the result, such as 0 or 1, is also a value that was written.
+    """
     for function, calls in guess.calls.items():
         if vocabulary.kind_of(function) == "cas":
             for path in guess.reading.fields("result", function):
@@ -419,7 +432,10 @@ def _says_absent_otherwise(guess: Guess) -> bool:
 
 
 def _distrust(guess: Guess, path: str) -> None:
-    """Question a word that was taken for "no answer came", if reads with it returned a written value."""
+    """Ask the user about a value that was guessed to mean "no answer", if reads with it returned real data.
+
+    If not even the field's name suggests an outcome, that guess is dropped instead.
+    """
     reading = guess.reading
     words = guess.table.words(path)
     suspects = dict[str, str]()
@@ -454,7 +470,10 @@ def _distrust(guess: Guess, path: str) -> None:
 
 
 def _read_renamed(guess: Guess) -> None:
-    """Make each field an outcome for the functions whose words in it the user has given a meaning."""
+    """Treat a field as an outcome if the user has explained some of its values, as with `--rename`.
+
+    Its other values then mean success, unless they look like a timeout.
+    """
     if guess.names.words or guess.names.reading:
         for path in guess.table.paths:
             for function, calls in guess.calls.items():

@@ -1,4 +1,4 @@
-"""Finds the field that each function returns. The arguments are known by then."""
+"""Guesses which field of a log holds each operation's result. The arguments are known by then."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ OFTEN_EMPTY = (
 
 
 def written_values(guess: Guess) -> set[Any]:
-    """Return all that the functions other than reads were given."""
+    """Return the set of all values that occur as arguments of operations other than reads."""
     return {
         each
         for function, calls in guess.calls.items()
@@ -37,7 +37,10 @@ def written_values(guess: Guess) -> set[Any]:
 
 
 def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> list[str]:
-    """Return the field with a function's result. One that also holds its argument is assigned here."""
+    """Guess which field holds the result of one kind of operation. Return it in a list, or [].
+
+    If one field holds both the argument and the result, it gets its role here, and is not returned.
+    """
     if "result" in guess.mapped:
         return []
     free = guess.of_answers([*guess.free(RESULT, function), *_shared_with_cas(guess, function, calls)])
@@ -67,7 +70,10 @@ def result_fields(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> 
 
 
 def _shared_with_cas(guess: Guess, function: str, calls: Sequence[GuessedCall]) -> list[str]:
-    """Return the fields of `--map applied` in which reads have values. That option says nothing of reads."""
+    """Return the fields named in `--map applied` in which reads have other values than booleans.
+
+    That option says nothing about reads, so such a field may still be their result.
+    """
     paths = guess.mapped.get("applied", []) if vocabulary.kind_of(function) == "read" else []
     return [
         path
@@ -86,7 +92,11 @@ def _tells_match(guess: Guess, path: str, calls: Sequence[GuessedCall]) -> bool:
 
 
 def _is_result(guess: Guess, path: str, function: str) -> bool:
-    """Return False for the zero value that Go gives a write, and for a report on a plain write."""
+    """Return whether a field holds real results of one kind of operation.
+
+    It doesn't if it has only the zero values that Go logs for a write, or objects that report on a write of
+    a plain value.
+    """
     kind = vocabulary.kind_of(function)
     calls = guess.calls[function]
     values = [each for each in guess.answered(path, calls) if each is not None]
@@ -130,7 +140,10 @@ def _ranked(
     shared: Sequence[str],
     free: Sequence[str],
 ) -> dict[str, _Rank]:
-    """Return the fields that may be the result of some reads, by their names and by what writes have."""
+    """Return the fields that may hold the result of reads, each with its rank, the likeliest first.
+
+    The rank follows from the field's name, and from what writes have in it.
+    """
     writes = guess.of_kind(*WRITES)[:SAMPLED_WRITES]
 
     def rank(path: str) -> _Rank | None:
@@ -158,9 +171,10 @@ def _ranked(
 
 
 def _result_of_reads(guess: Guess, function: str, ranks: Mapping[str, _Rank]) -> list[str]:
-    """Take the best-named field that has values, and note the others that may be meant.
+    """Choose the field with the result of reads: the best-ranked one that has values. Return it in a list.
 
-    An empty field is among those, since a store may have lost every write.
+    Other candidates are recorded, so that the user is asked. A field that is always empty is a candidate too,
+    since a store may have lost every write.
     """
     calls = guess.calls[function]
     written = written_values(guess)

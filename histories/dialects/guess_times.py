@@ -116,7 +116,7 @@ def _is_interval(table: Table, start: str, end: str) -> bool:
 
 
 def _complete_interval(guess: Guess) -> None:
-    """Find the start or the end that no name gave away."""
+    """Find the field with the start or the end of operations by its values, if no name has revealed it."""
     reading = guess.reading
     start, end, time, duration = (reading.fields(role) for role in ("start", "end", "time", "duration"))
     if not (start and end) and not duration:
@@ -190,7 +190,10 @@ def _keeps_clients_apart(guess: Guess) -> bool:
 
 
 def _settle_duration(guess: Guess) -> None:
-    """Make sure that a duration can be added to the time stamp beside it."""
+    """Find the unit of a log's duration field, so that it can be added to the time stamp of its record.
+
+    If the duration has a known unit but the time stamp has none, record an error for the user.
+    """
     reading = guess.reading
     stamps = reading.fields("start") + reading.fields("end")
     duration = reading.fields("duration")[0]
@@ -256,7 +259,10 @@ def starts_and_ends(table: Table, reading: Reading) -> tuple[list[Any], list[Any
 
 
 def intervals(table: Table, reading: Reading) -> list[Span | None]:
-    """Return when each record's operation ran. It never ends without an end, and is None without a start."""
+    """Return the start and the end of each record's operation.
+
+    The end is infinity if it is missing or before the start. A record without a start gives None.
+    """
     return [
         (start, end if type(end) in NUMBER and end >= start else inf) if type(start) in NUMBER else None
         for start, end in zip(*starts_and_ends(table, reading), strict=True)

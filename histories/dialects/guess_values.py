@@ -1,6 +1,7 @@
-"""The second step of a guess: the key, the argument and the result of each function.
+"""The second step in guessing a log's format: finds the key, argument and result of each kind of operation.
 
-Names come first, and then shapes. Where both leave several readings, the user is asked (`rivals.py`).
+The names of fields are tried first, and then their values. If several choices remain, the user is asked
+(`rivals.py`).
 """
 
 from __future__ import annotations
@@ -46,9 +47,9 @@ def guess_values(guess: Guess) -> None:
 
 
 def _name_codes(guess: Guess) -> None:
-    """Ask for the names of functions that are numbers or flags, as Go's enums are.
+    """Ask the user to name the operations that a log gives as numbers or booleans, as Go's enums are.
 
-    Their effects only suggest names: an append that loses the old value looks just like a put.
+    Their effects can only suggest names, since an append that loses the old value looks just like a put.
     """
     codes = [name for name in guess.calls if name.lstrip("-").isdigit() or name in ("true", "false")]
     if not codes:
@@ -72,7 +73,10 @@ def _name_codes(guess: Guess) -> None:
 
 
 def _codes_by_data(guess: Guess, codes: Sequence[str]) -> dict[str, str]:
-    """Name the codes of a key-value store. A queue looks alike, but returns no value twice."""
+    """Guess which key-value operation each numeric code stands for, from its arguments and results.
+
+    Returns {} unless the log looks like a key-value store. A queue looks alike, but returns no value twice.
+    """
     arguments = value_fields(guess, ANY)[:1] + [each for each in guess.free(NEW) if NEW.fits(each)][:1]
     results = [path for path in guess.of_answers(guess.free(RESULT)) if RESULT.fits(path)]
     results = [
@@ -148,7 +152,10 @@ def _name_what_is_missing(guess: Guess) -> None:
 
 
 def _reads_lists(guess: Guess) -> bool:
-    """Return whether the additions go to a built-in set. Those of a counter may have no argument."""
+    """Return whether reads return lists of plain values, so that `add` adds to a set and not to a counter.
+
+    It matters because an addition to a counter may have no argument.
+    """
     results = (guess.value_of("result", read) for read in guess.of_kind("read"))
     return bool(guess.known_functions) and any(
         isinstance(result, list) and result and not isinstance(result[0], list | dict) for result in results

@@ -1,21 +1,22 @@
-"""What a guessed reading leaves unexplained. No verdict is given while anything is.
+"""Finds the fields of a log that guessing has left unexplained. No verdict is given while there are any.
 
-A field is explained if it has a role, or if it can't bear on the verdict:
+A field is explained if it has a role, such as the key or the result, or if it can't affect the verdict:
 
 - it is the same throughout, or its name says who answered, when or how fast (`vocabulary.is_harmless`);
 - it is a time between the start and the end of each operation;
 - it numbers the operations, repeats a field that has a role, or is a revision that never goes back;
-- it has one word for all successful operations, and others only in timeouts or as a failure's message.
+- it has one value for all successful operations, and others only in timeouts or as a failure's message.
 
-How a field correlates with the results is not weighed. That mistakes a store's bug for a harmless field, or a
-refusal for a bug, as soon as a log is written in a style that nobody has thought of.
+How a field correlates with the results is not considered. That would mistake a store's bug for a harmless
+field, or a refusal for a bug, as soon as a log is written in a style that nobody has thought of.
 
-Each other field gets a `Question` with `is_required` set, which only the user can settle. Errors get an
-ordinary one, which withholds a pass if it wouldn't hold with those errors as refusals.
+Each other field gets a `Question` with `is_required` set, which only the user can settle. An error message
+gets an ordinary question, which withholds a pass only if the pass would not hold with those errors as
+refusals.
 
-A file in the native format is asked only about the fields that are no notes (`further_fields.py`).
-But in every format, a flag that only the completions of a cas have, and that takes both values, may say
-whether it matched. It gets a required question unless it has been read as an outcome.
+In the native format, most extra fields are ignored without a question (`further_fields.py`). But in every
+format, a boolean field that only the completions of a cas have, and that takes both values, may say whether
+the cas matched. It gets a required question unless it has been read as an outcome.
 """
 
 from __future__ import annotations
@@ -95,7 +96,10 @@ def _ask_about_unexplained(guess: Guess, leftovers: _Leftovers) -> None:
 
 
 def _contradictions(guess: Guess) -> Iterator[Question]:
-    """Yield a question for each word of a further field that would overrule the type of a native entry."""
+    """Yield a question for each value of an extra field that would overrule an entry's `type`.
+
+    This is for the native format, where `type` already says how an operation ended.
+    """
     for path, words in guess.reading.outcomes.items():
         name = guess.table.short_name(path)
         if path not in ("type", *guess.stated):
@@ -113,7 +117,10 @@ def _contradictions(guess: Guess) -> Iterator[Question]:
 
 
 def _set_reports_aside(guess: Guess) -> None:
-    """Take the role `result` from a write's answers unless they are echoes, which models expect there."""
+    """Stop treating a field as the result of writes, unless it mostly repeats the written value.
+
+    The built-in models expect a write to return its own value.
+    """
     if not guess.known_functions or not {"watch", "poll"}.isdisjoint(guess.calls):
         return  # a watch's events carry the revisions that writes return
     for function, calls in guess.calls.items():
@@ -218,7 +225,10 @@ class _Leftovers:
         return vocabulary.is_serial_number(path) and len(numbers) == len(calls)
 
     def _advances_with_time(self, path: str) -> bool:
-        """Return whether no answer's number is less than an earlier one of its key, and a write's is more."""
+        """Return whether a field behaves like a revision number of each key.
+
+        It never falls below that of an operation that ended earlier, and a write's number is higher.
+        """
         guess = self._guess
         events = []
         keys = [self._table.words(each) for each in self._reading.fields("key")]
@@ -287,7 +297,10 @@ class _Leftovers:
         return [words[call.request] for call in calls], answers
 
     def _is_label(self, path: str, word: str, function: str) -> bool:
-        """Return whether the one word that a function's successful calls have in a field is no refusal."""
+        """Return whether a value that all successful operations of one kind share in a field is harmless.
+
+        It is harmless if it can't mean a refusal, as with "ok" or "put done".
+        """
         parts = vocabulary.parts(word)
         if not word or vocabulary.meaning_of_status(word) in ("ok", "invoke"):
             return True
@@ -304,7 +317,10 @@ class _Leftovers:
         return self._guess.words_of_found_values(path, chain.from_iterable(self._answered.values()))
 
     def _says_no_more(self, path: str, call: GuessedCall) -> bool:
-        """Return whether a field can't change an outcome: the call timed out, or it says why that failed."""
+        """Return whether a field can't change what is known of an operation's outcome.
+
+        That is so if the operation timed out, or if it failed and the field only gives the reason.
+        """
         meaning, _, word = self._outcomes.decisive(call.answer, call.function)
         if meaning == "fail" and call.answer is not None:
             is_reason = vocabulary.MESSAGE.fits(path)
@@ -313,7 +329,10 @@ class _Leftovers:
         return meaning == "info" or bool(vocabulary.LOST_ANSWER.search(word))
 
     def _has_unread_words(self, path: str, function: str) -> bool:
-        """Return whether a field has a guessed role, under which different answers all count as success."""
+        """Return whether a field with a guessed role has differing values that all count as success.
+
+        The difference may mean something that the guess has missed.
+        """
         guess = self._guess
         role = self._reading.role(path, function)
         if role not in ("outcome", "result") or vocabulary.kind_of(function) == "read":
@@ -362,7 +381,10 @@ class _Leftovers:
         return questions_about_levels(self._guess, self._answered)
 
     def flags_of_comparisons(self) -> Iterator[Question]:
-        """Yield a question for each flag of a cas alone whose two values are read alike."""
+        """Yield a question for each boolean field that only a cas has, and whose value is ignored so far.
+
+        It may say whether the cas matched.
+        """
         guess = self._guess
         functions = [function for function in guess.calls if vocabulary.kind_of(function) == "cas"]
         calls = [call for function in functions for call in self._answered[function]]
@@ -382,7 +404,7 @@ class _Leftovers:
                     yield Question(path, Choice(ignored=(name,)), (matched, refused), is_required=True)
 
     def _is_read_as_flag(self, path: str, function: str) -> bool:
-        """Return whether the user, the reading or the user's model settles what a flag says."""
+        """Return whether a boolean field is accounted for: by the user, by its role, or by a user's model."""
         guess = self._guess
         if path in guess.stated or guess.is_renamed(path):
             return True
@@ -392,7 +414,7 @@ class _Leftovers:
         return is_passed_on or not self._has_no_role(path, function)
 
     def unread_flags(self) -> Iterator[Question]:
-        """Yield a question for each field of a native log that is no note, and says no to some writes."""
+        """Yield a question for each unexplained boolean field in a native log that is false for a write."""
         guess = self._guess
         for function, calls in self._answered.items():
             if vocabulary.kind_of(function) != "read":

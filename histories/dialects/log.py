@@ -1,4 +1,4 @@
-"""`Log`: the records of a log with their guessed reading, from which its history is made."""
+"""`Log`: a log in an unknown format, with a guess of what its fields mean, from which a history is made."""
 
 from __future__ import annotations
 
@@ -36,7 +36,10 @@ if TYPE_CHECKING:
 
 
 class Log:
-    """A log as it is read under some names. `data_types` and `keyed` are those of `read_history`."""
+    """A log's records, and what its fields are taken to mean under the user's `--map` and `--rename` options.
+
+    `data_types` and `keyed` are those of `read_history`.
+    """
 
     def __init__(
         self,
@@ -77,7 +80,10 @@ class Log:
             account_for_stated(guess)
 
     def _still_open(self, questions: Iterable[Question]) -> list[Question]:
-        """Return the questions that the options leave open, with each answer once, unless it was given."""
+        """Return the questions about the log's fields that the user's options have not answered yet.
+
+        Duplicate answers are removed, and so are those that the options already settle.
+        """
         found = []
         for question in questions:
             answers: dict[Choice, Alternative] = {}
@@ -133,7 +139,7 @@ class Log:
         return any(isinstance(each, str | dict) and each for each in self.table.column(path))
 
     def choosing(self, choice: Choice) -> Log:
-        """Return the log as it is read with the options of a choice too."""
+        """Return this log interpreted anew, with the options of `choice` added to the user's."""
         return self.with_names(self.names.choosing(choice))
 
     def with_names(self, names: Names) -> Log:

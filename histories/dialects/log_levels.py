@@ -33,7 +33,10 @@ ALARMING = re.compile(r"(?i)warn|err|fail|fatal|crit|severe|panic|alert|emerg|ex
 
 
 def questions_about_levels(guess: Guess, answered: Mapping[str, Sequence[GuessedCall]]) -> Iterator[Question]:
-    """Yield a question for each level field that sets some of the `answered` calls apart."""
+    """Yield a question for each log-level field in which some operations have a level such as ERROR.
+
+    It asks whether those operations failed.
+    """
     for path in guess.table.paths:
         if not _is_level(path) or not guess.is_free(path):  # a free field has no role yet
             continue
@@ -82,7 +85,10 @@ def _is_alarming(word: str, usual: str) -> bool:
 def _alarming_calls(
     guess: Guess, path: str, answered: Mapping[str, Sequence[GuessedCall]]
 ) -> dict[str, list[GuessedCall]]:
-    """Return the calls without another outcome, by their alarming level."""
+    """Return the operations that were logged at a level such as ERROR, grouped by that level.
+
+    Operations for which another field tells the outcome are left out.
+    """
     words = guess.table.words(path)
     usual = _usual(words)
     by_level: dict[str, list[GuessedCall]] = {}

@@ -64,12 +64,14 @@ PREDICATES = {
 def offers(
     guess: Guess, path: str, functions: Sequence[str], calls: Sequence[GuessedCall], successes: set[str]
 ) -> list[Alternative]:
-    """Return the meanings that a field may have in some functions.
+    """Return the meanings to suggest to the user for a log's field that is not understood.
 
-    `calls` are those whose outcome it could change, and `successes` its words in reads that found a value.
+    `calls` are the operations whose outcome the field could change. `successes` are its values in the reads
+    that found something.
 
-    The offers come in this order: a counter's total, a stored value, an outcome word by word, the client, and
-    the time. If none of the last three fits, a field that looks like a status is offered as the outcome.
+    The suggestions come in this order: a counter's total, a stored value, an outcome for each single value,
+    the client, and the time. If none of the last three fits, a field that looks like a status is suggested as
+    the outcome.
 
     For example, `lamp` is not understood in this log (times left out):
 
@@ -77,9 +79,9 @@ def offers(
         {"client": 2, "op": "put", "value": 2, "lamp": "amber"}
         {"client": 1, "op": "get", "value": 1, "lamp": "green"}
 
-    A successful read has "green", so only "amber" is in doubt. The offers are "a put with lamp amber was
-    refused" and "a put with lamp amber may or may not have happened". If a longer log had four such words,
-    the only offer would be "lamp tells how an operation ended".
+    A successful read has "green", so only "amber" is in doubt. The suggestions are "a put with lamp amber was
+    refused" and "a put with lamp amber may or may not have happened". If a longer log had four such values,
+    the only suggestion would be "lamp tells how an operation ended".
     """
     as_total = list(_as_total(guess, path, functions))
     as_value = list(_as_stored_value(guess, path, functions))
@@ -120,7 +122,7 @@ def _looks_like_status(guess: Guess, path: str, successes: set[str]) -> bool:
 
 
 def _as_client_or_time(guess: Guess, path: str) -> Iterator[Alternative]:
-    """Yield the roles of the client and of the time, where they fit a field."""
+    """Yield the suggestions that an unexplained field is the client or the time, if its values fit that."""
     name = guess.table.short_name(path)
     if _may_be_client(guess, path):
         yield Alternative(f"{name} is the client", Choice(fields=((CLIENT_IN_MAP, name),)))
@@ -139,7 +141,10 @@ def ignoring(guess: Guess, path: str, functions: Iterable[str]) -> Choice:
 
 
 def _as_total(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
-    """Yield the roles that would check the numbers that additions answer with."""
+    """Yield the suggestions that an integer field in the answer to an addition is the counter's total.
+
+    One says that it is the total after the addition, and the other before it.
+    """
     name = guess.table.short_name(path)
     for function in functions:
         types = {type(answer) for answer in guess.answered(path, guess.calls[function]) if answer is not None}
@@ -183,7 +188,7 @@ def questions_about_empty_previous(guess: Guess) -> Iterator[Question]:
 
 
 def _writes_that_alone_leave_empty(guess: Guess, path: str) -> list[str]:
-    """Return the writes that answer only with a zero value in a field, provided that another one fills it."""
+    """Return the kinds of write whose answers never have a value in a field, although another kind's do."""
     functions = _writes_that_answer_with(guess, path)
     filling = [function for function in functions if any(guess.answered(path, guess.calls[function]))]
     if not filling:
@@ -207,7 +212,10 @@ def _question_about_empty_previous(guess: Guess, path: str, function: str) -> Qu
 
 
 def _as_stored_value(guess: Guess, path: str, functions: Sequence[str]) -> Iterator[Alternative]:
-    """Yield the roles that would check a field of answers as the value that a function found."""
+    """Yield the suggestions that an unexplained field of answers is the value that an operation found.
+
+    For a read that is its result, and for a write, a delete or a cas the key's previous value.
+    """
     if _is_named_like_no_value(path) or not guess.of_answers([path]):
         return
     name = guess.table.short_name(path)
@@ -239,7 +247,7 @@ def _is_named_like_no_value(path: str) -> bool:
 
 
 def _shapes(values: Iterable[Any]) -> set[str]:
-    """Return which of integers, words of an outcome and other values there are among some `tokens`."""
+    """Return which sorts occur among some values: "integer", "outcome" (such as "ok") and "other"."""
     return {
         "integer" if word.lstrip("-").isdigit() else "outcome" if vocabulary.is_status(word) else "other"
         for word in map(str, values)
@@ -276,7 +284,10 @@ def _may_be_client(guess: Guess, path: str) -> bool:
 def _meanings_of_words(
     guess: Guess, path: str, calls: Sequence[GuessedCall], successes: set[str]
 ) -> Iterator[Alternative]:
-    """Yield what each word of a field with few words may say about the calls that have it."""
+    """Yield suggestions for what each value of an unexplained field may say, such as that a write failed.
+
+    Nothing is suggested if the field has too many different values.
+    """
     groups = _group_by_kind_and_word(guess, path, calls)
     used = {word for _, word in groups}
     doubtful = _doubtful_words(used, successes)
@@ -317,7 +328,10 @@ def _doubtful_words(used: set[str], successes: set[str]) -> set[str]:
 
 
 def _in_order_of_offers(groups: Groups) -> list[tuple[str, str]]:
-    """Return the rarest groups first, since failures are rare. A true flag of a cas comes last."""
+    """Sort pairs of an operation's kind and a field's value into the order in which to ask about them.
+
+    The rarest come first, since failures are rare. A true value of a cas comes last.
+    """
 
     def rank(group: tuple[str, str]) -> tuple[bool, int, str, str]:
         kind, word = group
@@ -376,7 +390,10 @@ def refusals_of(guess: Guess, function: str) -> tuple[str, ...]:
 
 
 def denials(guess: Guess, path: str, word: str, calls: Sequence[GuessedCall]) -> Iterator[Alternative]:
-    """Yield each reading in which a word of a field says no to some calls, for the calls that it fits."""
+    """Yield a suggestion for each way in which a field's value may be a negative answer to these operations.
+
+    For example, they may have been refused, or have found no value.
+    """
     refusals = {function: refusals_of(guess, function) for function in {call.function for call in calls}}
     for meaning in PREDICATES:
         if fitting := [call for call in calls if meaning in refusals[call.function]]:
@@ -386,7 +403,10 @@ def denials(guess: Guess, path: str, word: str, calls: Sequence[GuessedCall]) ->
 def alternative_for(
     guess: Guess, path: str, word: str, meaning: str, calls: Sequence[GuessedCall]
 ) -> Alternative:
-    """Return the reading in which a word of a field has a meaning for the functions of some calls."""
+    """Return the suggestion that a `word` in a field means an outcome, such as "fail", for these operations.
+
+    It has a sentence for the user, and the options that would read the log in that way.
+    """
     name = guess.table.short_name(path)
     functions = sorted({call.function for call in calls})
     having = {"": f"without {name}", ANY: f"with {name}"}.get(word, f"with {name} {word}")

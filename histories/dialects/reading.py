@@ -65,7 +65,10 @@ MEANINGS = {
 
 @dataclass
 class Reading:
-    """The meaning of a log's fields and words. Functions are named as `functions` translates them."""
+    """How to interpret a log: the role of each field, such as key or result, and what its values mean.
+
+    A function is a kind of operation, such as "put". It is named as it is after the renaming in `functions`.
+    """
 
     roles: dict[str, dict[str, str]] = field(default_factory=dict)
     """By field and function, one of `ROLES`."""
@@ -117,7 +120,7 @@ def _for(by_function: Mapping[str, str], function: str) -> str | None:
 
 
 class Choice(NamedTuple):
-    """A change to a reading, as the options `--map`, `--rename` and `--ignore` state it."""
+    """A change to how a log is interpreted, in the form of the options `--map`, `--rename` and `--ignore`."""
 
     fields: tuple[tuple[str, str], ...] = ()
     words: tuple[tuple[str, str], ...] = ()
@@ -143,7 +146,10 @@ class Choice(NamedTuple):
 
 
 class Alternative(NamedTuple):
-    """Another reading. `words` completes a sentence that begins with "If"."""
+    """Another way to interpret a log's field, which is suggested to the user.
+
+    `words` describes it, and completes a sentence that begins with "If".
+    """
 
     words: str
     choice: Choice
@@ -154,7 +160,7 @@ class Alternative(NamedTuple):
 
 
 class Question(NamedTuple):
-    """A field that may mean something else than the reading says."""
+    """A question to the user about a log's field, which may mean something else than was guessed."""
 
     path: str
     assumed: Choice

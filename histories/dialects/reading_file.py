@@ -208,7 +208,10 @@ def _is_part_of_value(log: Log, path: str, function: str) -> bool:
 
 
 def _roles_to_show(log: Log, path: str) -> Mapping[str, str]:
-    """Return the role of a field in each function that has it, or its roles as they are if one is for all."""
+    """Return a field's role in each kind of operation, as `--show-reading` prints it.
+
+    If the field has a role for all operations, its roles are returned as they are.
+    """
     roles = log.reading.roles.get(path)
     if roles and ANY in roles:
         return roles
@@ -246,7 +249,7 @@ def _sample(value: object) -> str:
 
 
 def _describe_edit(choice: Choice) -> str:
-    """Say which word of this file does what an option would."""
+    """Return what to write in the TOML file instead of giving an option, such as `the role "result"`."""
     if choice.fields:
         option = choice.fields[-1][0]
         role = ROLES_OF_OPTIONS.get(option, ROLES_OF_OTHER_OPTIONS.get(option, option))

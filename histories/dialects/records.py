@@ -91,7 +91,10 @@ def _are_arguments(values: list[Any]) -> bool:
 
 
 def word_of(value: Any) -> str:
-    """Return a value as the word by which a reading lists it."""
+    """Return a field's value as text, in the form in which its meaning is looked up.
+
+    None gives "", and booleans in any letter case give "true" or "false".
+    """
     if type(value) is str:
         return FLAG_WORDS.get(value.lower(), value) if len(value) <= len("false") else value
     if value is None or type(value) is int:
@@ -113,7 +116,7 @@ def is_empty(value: Any) -> bool:
 
 
 def token(value: Any) -> Any:
-    """Return a hashable stand-in for a value, the same for a number and its text."""
+    """Return a hashable form of a value for comparisons, in which a number and its text are equal."""
     return value if type(value) is str else str(value) if type(value) is int else identity(value)
 
 
@@ -126,7 +129,7 @@ def leaves(value: Any) -> Iterator[Any]:
 
 
 def tokens(values: Iterable[Any]) -> set[Any]:
-    """Return the stand-ins of the values, and of the elements of lists, that are not empty."""
+    """Return the set of non-empty values, and elements of lists, in a form in which 1 and "1" are equal."""
     return {
         token(leaf) for each in values for leaf in leaves(each) if not is_empty(leaf) and leaf is not True
     }

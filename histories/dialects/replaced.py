@@ -32,7 +32,11 @@ ANSWERS_OF = "answers of"
 def with_checked_answers(
     entries: Iterable[Entry], roles: Mapping[str, Mapping[str, Sequence[str]]], remarks: list[str]
 ) -> Iterator[Entry]:
-    """Yield the entries with those operations changed. `roles` has the fields by function and role."""
+    """Yield a history's entries, with the writes that return a previous value or a total made checkable.
+
+    For example, a write of v that returned the old value o becomes the cas [o, v]. `roles` has the log's
+    fields by operation name and role. Remarks for the user are appended to `remarks`.
+    """
     every = list(entries)
     said = dict[str, None]()
     answered = list(_answered(every))
@@ -98,9 +102,10 @@ def _exchange(
 
 
 def _compare(comparisons: Sequence[_Answered], *, has_flag: bool) -> int | None:
-    """Make each cas that compared unequal observe what it found. Return a line that contradicts itself.
+    """Rewrite each cas that found another value than it expected as a cas from that value to itself.
 
-    If no field tells whether a cas matched, the value that it found does.
+    The model then checks the value that it found. If no field tells whether a cas matched, that value does.
+    Return the first line at which the outcome of a cas contradicts the value that it found, or None.
     """
     pairs = [
         each for each in comparisons if isinstance(pair := each.invocation["value"], list) and len(pair) == 2

@@ -1,7 +1,7 @@
-"""Asks about the records that a guess takes for no operations, if they may be a part of one.
+"""Asks the user about the records of a log that were skipped, but may belong to an operation.
 
 A skipped record is harmless if it lies between an invocation and its completion, as a note on a retry does,
-or if it names neither a function nor a key. It is not if it is the last that was heard of an operation.
+or if it names neither an operation nor a key. It is not harmless if it is the last record of an operation.
 """
 
 from __future__ import annotations
@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 
 def ask_about_skipped(guess: Guess) -> None:
-    """Add a question for each word that made such a record be skipped, and for a state in a header."""
+    """Add a question for each kind of skipped record that may belong to an operation.
+
+    Also ask about any field whose name suggests that it holds the initial or the final state.
+    """
     if guess.is_native:
         return
     ended: dict[tuple[str, str], set[str]] = {}
@@ -51,7 +54,11 @@ def ask_about_skipped(guess: Guess) -> None:
 
 
 def _suspects(guess: Guess) -> Iterator[tuple[str, str, GuessedCall | None]]:
-    """Yield the field and the word of each such record, with the operation that it may end."""
+    """Yield each skipped record of a log that may belong to an operation.
+
+    Each is given as the field and the value for which it was skipped, and the operation that it may complete,
+    or None.
+    """
     table, reading = guess.table, guess.reading
     meanings = {
         each for words in reading.outcomes.values() for word in words.values() for each in word.values()

@@ -1,4 +1,7 @@
-"""Names what the user has stated and the log doesn't have. It may be misspelt, or be meant for other logs."""
+"""Warns of options that name a field or a value which the log doesn't have.
+
+The name may be misspelt, or the option may be meant for other logs.
+"""
 
 from __future__ import annotations
 
@@ -67,9 +70,10 @@ def _lacking_functions(guess: Guess) -> list[str]:
 
 
 def _lacking_outcomes(guess: Guess) -> Iterator[str]:
-    """Yield the words and functions of `[outcomes]` that the log lacks, if they may stand for ones it has.
+    """Yield the values and operation names under `[outcomes]` in the user's file that may be misspelt.
 
-    A reading lists 404 although a good run has none. That needs no remark while it lists all that do occur.
+    These are the ones that the log lacks, but only if the log has others that the file doesn't list. A file
+    may well list 404 although a good run has none.
     """
     for path, stated in guess.stated_reading.outcomes.items():
         words = set(guess.table.words(path)) - {""}
@@ -82,7 +86,7 @@ def _lacking_outcomes(guess: Guess) -> Iterator[str]:
 
 
 def _misspelt_fields(guess: Guess, names: Sequence[str]) -> list[str]:
-    """Return the names that no field or function has, if a field that is not among them has a similar one."""
+    """Return the `names` that the log doesn't have, but that resemble one of its other fields."""
     others = set(map(guess.table.short_name, guess.table.paths)).difference(names)
     lacking = (name for name in names if not guess.table.called(name) and name not in guess.calls)
     return [name for name in lacking if get_close_matches(name, others, cutoff=MIN_SIMILARITY)]

@@ -1,6 +1,6 @@
-"""Turns the records of a log into native entries, as a reading says.
+"""Turns the records of a foreign log into entries of the native format, once the fields' meanings are known.
 
-An event becomes one entry, and a whole operation becomes an invocation and a completion.
+A record of an event becomes one entry. A record of a whole operation becomes an invocation and a completion.
 Fields without a role stay with their operation as `unread`.
 """
 
@@ -53,11 +53,14 @@ class Outcomes:
         self._known: dict[tuple[str, ...], tuple[StatedMeaning, ...]] = {}
 
     def decisive(self, number: int | None, function: str) -> StatedMeaning:
-        """Return the meaning of a record, and the field and the word that gave it."""
+        """Return a record's outcome, such as "ok", with the field and the value that decided it.
+
+        If `number` is None, the operation has no answer, and the outcome is "info".
+        """
         return ("info", "", "") if number is None else self.by_field(number, function)[0]
 
     def by_field(self, number: int, function: str) -> tuple[StatedMeaning, ...]:
-        """Return what each field of a record says, beginning with what holds."""
+        """Return the outcome that each field of a record states, the one that takes priority first."""
         words = (function, *(column[number] for column in self._columns.values()))
         if words not in self._known:
             outcome_words = [
@@ -121,7 +124,10 @@ class Translation:
         self.has_units = bool(stamps) and all(path in reading.units for path in stamps)
 
     def _size(self, role: str) -> int:
-        """Return the nanoseconds of a role's unit; 1 unless all time stamps have one."""
+        """Return how many nanoseconds one unit of a time field is, given its `role`, such as "start".
+
+        Returns 1 if no time stamp of the log has a known unit.
+        """
         stamps = [path for each in ("start", "end", "time") for path in self._reading.fields(each)]
         known = [self._reading.units[path] for path in stamps if path in self._reading.units]
         field_units = [self._reading.units.get(path) for path in self._reading.fields(role)]
@@ -155,7 +161,7 @@ class Translation:
             )
 
     def _goes_with_cas(self, row: Row) -> bool:
-        """Return whether a row is one of a plain key-value store, whose history may get a further cas."""
+        """Return whether a row is a plain key-value operation, so that its model also supports a cas."""
         if vocabulary.plain(row.function) == "append":  # see `read_returned_strings`
             return not row.fields.get("result") or is_acknowledgement(row.fields["result"])
         is_plain = vocabulary.kind_of(row.function) in ("read", "write", "cas", "delete")
@@ -327,7 +333,10 @@ class Translation:
         self.remarks += ends.remarks()
 
     def _begun(self, row: Row) -> tuple[str, Any]:
-        """Return the function and the argument of an operation, with its condition."""
+        """Return the name and the argument with which a row's operation is invoked in the native format.
+
+        A condition becomes part of the argument. For example, a put-if-absent becomes a cas from null.
+        """
         record = self._table.records[row.number]
         role_fields = self._layout(row.function).fields
         value = row.fields.get("value")
@@ -482,7 +491,10 @@ def _object(record: LogRecord, path: str | None) -> Any:
 
 
 def _unread(record: LogRecord, layout: _Layout, part: str) -> dict[Field, Any]:
-    """Return the fields without a role. Those beside the request and the answer count as `part`."""
+    """Return the fields of a record that have no role, with their values, to keep with the operation.
+
+    Unless `part` is "entry", the record's top-level fields count as belonging to the request.
+    """
     fields = record.fields
     unread = {}
     for field in layout.unread:
@@ -535,7 +547,10 @@ _WHOLES = (
 
 
 def whole_objects(table: Table) -> list[str | None]:
-    """Return the request and the answer that a user's model gets whole, where they hold more than a value."""
+    """Return the log's fields with the whole request and the whole answer, for a user's own model.
+
+    Each is None unless it is an object that holds more than a value.
+    """
     return [_richer_object(table, names, hints) for names, hints in _WHOLES]
 
 

@@ -1,7 +1,7 @@
-"""Names the answers of a log that have a role in its reading, and yet don't reach the model.
+"""Tells the user about results in a log that were recognised, but that the model doesn't get to check.
 
-It compares each record with the completion that was made of it, so it also covers an answer that a later rule
-of the translation may drop.
+It compares each record with the completion that was made of it, so it notices a result that any rule of the
+translation has dropped.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 class UncheckedAnswers:
-    """Collects the first such answer of each function and field."""
+    """Collects remarks on results that the model doesn't check, one for each kind of operation and field."""
 
     def __init__(self, table: Table, reading: Reading) -> None:
         self._table = table
@@ -34,7 +34,10 @@ class UncheckedAnswers:
     def note(
         self, row: Row, fields: Mapping[str, Sequence[str]], meaning: str, completion: Mapping[str, Any]
     ) -> None:
-        """Look at an operation that was answered. `fields` are those of its function, by role."""
+        """Add a remark if a log's row has a result that is missing from the `completion` made of it.
+
+        `fields` maps each role, such as "result", to the fields that have it in this kind of operation.
+        """
         record = self._table.records[row.number]
         name = vocabulary.with_article(row.function or "operation")
         is_used = row.is_read or ANSWERS_OF in completion or completion.get("applied") is False
@@ -49,7 +52,10 @@ class UncheckedAnswers:
     def _dropped(
         self, row: Row, fields: Mapping[str, Sequence[str]], completion: Mapping[str, Any]
     ) -> Iterator[str]:
-        """Yield the fields whose values are neither passed on, nor outcomes, nor echoes of the request."""
+        """Yield the result fields of a row whose values the model doesn't get.
+
+        A value that only tells the outcome, or repeats the request, doesn't count.
+        """
         paths = [*fields["previous"], *fields["total"], *fields["result"]]
         is_passed_on = completion.get("value") is not None and not fields["version"]
         if is_passed_on and len(paths) == 1:

@@ -218,7 +218,10 @@ class _Parser:
         self._add(value)
 
     def _is_in_value(self) -> bool:
-        """Return whether the form that just ended may be part of a value, and not of an error or the like."""
+        """Return whether the EDN form that just ended may affect the verdict.
+
+        It can't if it is part of an entry's `:error`, or of an entry of the nemesis.
+        """
         if not self._of_entries or not self._stack:
             return True
         fields = self._items if len(self._stack) == 1 else self._stack[1].items

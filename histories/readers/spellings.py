@@ -49,7 +49,7 @@ def _usual(value: Any) -> str:
 
 
 def _distinct(value: Any) -> Any:
-    """Return a value as a key of a dict, where True would be 1."""
+    """Return a value in a form that can be a dictionary key without True being confused with 1."""
     return _usual(value) if type(value) is bool else value
 
 
@@ -108,9 +108,10 @@ def _by_value(rows: Iterable[Row], field: str) -> dict[Any, list[str]]:
 
 
 def _as_strings(rows: Sequence[Row], fields: Sequence[str], strings: dict[Any, set[str]]) -> None:
-    """Replace each of these spellings by its text. The usual spelling stays a number, and so differs too.
+    """Turn numbers and booleans back into the text of their cells, for the spellings listed in `strings`.
 
-    Quotes are dropped, unless two spellings would then be one: `1.10` and `"1.10"` must stay apart.
+    The usual spelling stays a number, and so differs from them too. Quotes are dropped, unless two spellings
+    would then be equal: `1.10` and `"1.10"` must stay apart.
     """
     for row in rows:
         for name in fields:
