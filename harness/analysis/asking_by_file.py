@@ -1,12 +1,14 @@
-"""Turns a question about several fields of a log into one file to confirm.
+"""Writes a file in which the user can confirm what several fields of another tool's log mean.
 
-`check` guesses a reading of a foreign log: what each of its fields means. If the verdict depends on a
-doubtful field, its reason is a question. That lists offers, the command-line options that would settle it.
+`check` guesses what each field of such a log means. That guess is called a reading. If the verdict depends on
+a doubtful field, the verdict's reason is a question to the user. The question lists offers, which are the
+command-line options that would answer it.
 
-The offers for several fields make a long list, in which no offer shows what a field holds. So the command
-writes the reading beside the log, with sample values, and names that file instead. It never overwrites a
-file, which may hold somebody's answers. The list stays where no file can be written, and in the Python API,
-which writes nothing unasked. `--json` keeps the offers too, for programs that answer with options.
+For several fields that list is long, and it doesn't show what the fields contain. So the command writes the
+reading to a file beside the log, with sample values, and the question names that file instead. An existing
+file is never overwritten, because it may hold somebody's answers. The question keeps its list if no file can
+be written, and in the Python API, which writes no files unless asked to. `--json` also keeps the offers, for
+programs that answer with options.
 """
 
 from __future__ import annotations
@@ -34,7 +36,10 @@ MAX_FILES = 9
 
 
 def ask_by_file(verdict: Verdict, path: Path) -> Verdict:
-    """Return a verdict whose question names a reading file, if it is about several fields."""
+    """If the verdict asks about several fields of a log, write a file for `--reading` beside the log.
+
+    Return the verdict, with that file named in its question in place of the list of options.
+    """
     if verdict.history is None or not verdict.checks:
         return verdict
     # The question is the reason of the first check, which the verdict's own reason quotes.
@@ -45,7 +50,11 @@ def ask_by_file(verdict: Verdict, path: Path) -> Verdict:
 
 
 def question_with_file(question: str, offers: Sequence[Offer], history: History, path: Path) -> str:
-    """Write the reading of a log, and name it in a question instead of the offers."""
+    """Write the guessed meaning of a log's fields to a file, and return `question` naming that file.
+
+    The file's name replaces the list of `offers`. The question is returned unchanged if it is about only one
+    field, or if no file can be written.
+    """
     log = history.log
     if log is None or ALL_THAT_APPLY not in question or not offers or not path.is_file():
         return question
@@ -67,9 +76,9 @@ def question_with_file(question: str, offers: Sequence[Offer], history: History,
 
 
 def _write_beside(log: Path, text: str) -> Path | None:
-    """Write `LOG.reading.toml`, or else `LOG.reading-2.toml` and so on. Return it, or None if that fails.
+    """Write `text` to `LOG.reading.toml`, or to `LOG.reading-2.toml` and so on if that name is taken.
 
-    A file that has this very text already is used again.
+    Return the file's path, or None if none could be written. A file that already has this text is reused.
     """
     content = f"{text}\n".encode(errors="replace")
     for number in range(1, MAX_FILES + 1):

@@ -163,7 +163,7 @@ def _size(path: Path) -> int:
 
 
 class _Checks(NamedTuple):
-    """The job of the workers."""
+    """The job that the worker processes run: checking the files of `batch`, each given by its index."""
 
     batch: Batch
     options: CheckOptions

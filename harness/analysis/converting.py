@@ -1,4 +1,7 @@
-"""What `convert` asks before it writes. The new file states as a fact whatever was guessed about the old."""
+"""Finds what `convert` must ask or tell the user before it rewrites a history in another format.
+
+The questions matter because the new file states as a fact whatever was only guessed about the old one.
+"""
 
 from __future__ import annotations
 
@@ -25,7 +28,10 @@ if TYPE_CHECKING:
 
 
 def question_before_converting(history: History, options: CheckOptions) -> tuple[str, Sequence[Offer]] | None:
-    """Return what `check` would ask about the reading of a file, if anything, and what it offers."""
+    """Return the question that `check` would ask about a file's fields, and the options that answer it.
+
+    Return None if there is no such question.
+    """
     questions = open_questions(history, options)
     if required := [each for each in questions if each.is_required]:
         return asking(history, required)
@@ -41,7 +47,7 @@ def question_before_converting(history: History, options: CheckOptions) -> tuple
 
 
 def what_is_left_out(history: History) -> list[str]:
-    """Return a sentence for the fields that the new file lacks, and one for its initial values."""
+    """Return sentences on what a converted history loses: its unread fields and its initial values."""
     sentences = name_unread(history, "were left out")
     values = [
         json.dumps(value) if key is None else f"{name_of_key(key)}={json.dumps(value)}"

@@ -104,7 +104,7 @@ def _guess(history: History, options: CheckOptions, budget: Budget) -> str:
 
 
 def _how_to_read(history: History) -> str:
-    """Return the sentences on what may help if the operations of a foreign log fit no model."""
+    """Return advice for a log of another tool whose operations fit no model, or "" for other histories."""
     if history.log is None:
         return ""
     transfers = (operation.value for operation in history if operation.f == "transfer")
@@ -115,7 +115,11 @@ def _how_to_read(history: History) -> str:
 
 
 def _refuse_misnamed(history: History, models: Sequence[type[Model]], mismatch: ModelMismatch) -> None:
-    """Blame the function that is unknown under any name. `mismatch` would blame a synonym such as `Put`."""
+    """Raise `UsageError` for an operation whose function is not known to `models`, even as a synonym.
+
+    This gives a better message than `mismatch`, which could blame a mere synonym such as `Put`. If there is
+    no such operation, nothing is raised.
+    """
     name = obstacle(history.functions, [each.functions for each in models])
     place = next((each.place for each in history if each.f == name), None) if name else None
     if name is None or place is None:

@@ -1,4 +1,4 @@
-"""Where and when the violation of a history's file showed: its nodes, times and faults, in any format.
+"""Finds the nodes, times and faults that were involved in a violation in a history file of any format.
 
 The result has the form of a run's context (`judging/context.py`). A folder or a log of Jepsen or Maelstrom
 adds these fields:
@@ -47,7 +47,7 @@ USUAL_FIELDS = frozenset({"index", "time", "type", "process", "f", "value", "key
 
 
 class HistoryFile:
-    """A history with what its file, and the store around that, add to it."""
+    """A history, with the extra facts that its file and the Jepsen or Maelstrom folder around it give."""
 
     def __init__(self, history: History) -> None:
         source = Path(history.source)
@@ -63,7 +63,10 @@ class HistoryFile:
         """The history, with dates in nanoseconds, and with the times of `jepsen.log` if it had none."""
 
     def nodes(self, indices: Sequence[int]) -> tuple[list[str], bool]:
-        """Return the node of some operations ("" if it is not known), and whether they were derived."""
+        """Return the node of each operation in `indices` ("" if unknown), and whether they were inferred.
+
+        If the history names no nodes, they are inferred from the process numbers, as Jepsen assigns them.
+        """
         named = named_nodes(self.history, self.path, indices)
         cluster = self.cluster
         if any(named) or cluster is None or not (cluster.nodes and cluster.concurrency):
@@ -79,7 +82,10 @@ def _cluster(path: Path, its_format: str) -> Cluster | None:
 
 
 def placed(verdict: Verdict) -> Verdict:
-    """Return the verdict on a file with the context of its violations. Any other stays as it is."""
+    """Return the verdict on a file with the nodes, times and faults of its violations added as context.
+
+    A verdict that has no violation, or that already has a context, is returned unchanged.
+    """
     if verdict.context is not None or verdict.history is None or not verdict.violations:
         return verdict
     file = HistoryFile(verdict.history)
@@ -117,14 +123,18 @@ def placed(verdict: Verdict) -> Verdict:
 
 
 def _on_the_clock(history: History, second: float | None) -> float | None:
-    """Count a time from the history's origin. None: it is missing, or its unit is not known."""
+    """Convert a time to seconds since the history began. Return None if it or its unit is unknown."""
     if second is None or second >= round(LAST / SECOND) - 1 or has_ticks(history):
         return None
     return round(second - origin_of(history) / SECOND, 6)
 
 
 def _quotes(file: HistoryFile, positions: Sequence[int]) -> dict[int, list[str]]:
-    """Return the lines of some operations, if their reading was guessed or the lines say more."""
+    """Return the file's lines for the operations at `positions`, if they are worth quoting.
+
+    They are worth quoting if the meaning of their fields was guessed, or if they say more than the parsed
+    operations do.
+    """
     if not file.is_of_jepsen:
         return quoted(file.history, positions)
     lines = native_lines(replace(file.history, source=str(file.path)), positions)
@@ -133,7 +143,10 @@ def _quotes(file: HistoryFile, positions: Sequence[int]) -> dict[int, list[str]]
 
 
 def _with_logged_times(history: History, cluster: Cluster) -> History | None:
-    """Give a history without times, such as `history.txt`, those of the log, if that has the same events."""
+    """Return a history that has no times, such as `history.txt`, with the times from Jepsen's log.
+
+    Return None if the history already has times, or if the log does not have the same events.
+    """
     from ..support.log_lines import DAY_SECONDS
 
     if not cluster.logged or history[0].time is not None:
@@ -162,7 +175,10 @@ def _with_logged_times(history: History, cluster: Cluster) -> History | None:
 
 
 def _wall_clock(history: History, cluster: Cluster) -> float | None:
-    """Return when the history's clock began. Older logs tell it only by the time of the first operation."""
+    """Return the second of the day at which the history's clock began, or None if it is unknown.
+
+    For older logs this can be derived only from the time at which the first operation was logged.
+    """
     first = history[0]
     if first.time is not None and (logged := cluster.logged.get(str(first.process))):
         return logged[0] - (first.time - origin_of(history)) / SECOND
@@ -195,7 +211,10 @@ def _kind(name: str) -> str:
 
 
 def _cut_links(value: Any) -> set[tuple[str, str]]:
-    """Read a partition's map from each node to those whose packets it drops. It was once logged as text."""
+    """Return the links that a Jepsen partition cuts, as pairs of sender and receiver.
+
+    `value` maps each node to the nodes whose packets it drops. Older versions of Jepsen logged it as text.
+    """
     match value:
         case ["isolated", dict(grudge)]:
             lists = {
@@ -209,7 +228,7 @@ def _cut_links(value: Any) -> set[tuple[str, str]]:
 
 
 def _in_common(history: History, faults: Sequence[Mapping[str, Any]], cluster: Cluster | None) -> str:
-    """Count the stale reads of the whole history, and say where they were."""
+    """Return sentences on how many reads are stale and on which nodes, or "" if fewer than two are."""
     from ..judging.stale_reads import stale_reads
 
     reads = list(stale_reads(history))

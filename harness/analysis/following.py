@@ -1,10 +1,12 @@
 """`check --follow`: checks a history while another process still writes it.
 
 Lines are read as they come and checked about once a second, in constant memory
-(`checkers/linearizability/online.py`). The first violation, the end of a pipe or an interrupt ends it.
+(`checkers/linearizability/online.py`). Checking stops at the first violation, at the end of a pipe, or on an
+interrupt.
 
-The first `HEAD_LINES` lines are also kept. If it ends within them, the verdict is that of `check` on them.
-Beyond them the stream decides, and answers unknown for whatever only `check` could decide.
+The first `HEAD_LINES` lines are also kept in memory. If checking stops within those lines, the verdict is the
+one that `check` gives for them. After them, the streaming checker gives the verdict. It answers unknown in
+the cases that only `check` could decide.
 """
 
 from __future__ import annotations
@@ -51,7 +53,9 @@ WITHOUT_FOLLOW = "check the file without --follow"
 
 
 def follow(path: Path, options: CheckOptions, check: Check) -> Verdict:
-    """Check a growing file until a violation, its end or an interrupt. `check` gets the first lines.
+    """Check a growing file until a violation, its end or an interrupt, and return the verdict.
+
+    The function `check` is used to check the first `HEAD_LINES` lines as an ordinary history.
 
     Raises:
         UsageError: the file can't be read, is not in our own format, or needs another option.
@@ -66,7 +70,7 @@ def follow(path: Path, options: CheckOptions, check: Check) -> Verdict:
 
 
 def _initial(options: CheckOptions) -> Any:
-    """Return the initial value of every key.
+    """Return the one initial value that `--initial` gives to all keys, or `UNSET` without that option.
 
     Raises:
         UsageError: it depends on the history, which is not there yet.
@@ -80,7 +84,7 @@ def _initial(options: CheckOptions) -> Any:
 
 
 class _Following:
-    """A file that is being read, and the stream that its lines go to."""
+    """Reads a growing history file, and feeds its lines to the streaming linearizability checker."""
 
     def __init__(self, path: Path, options: CheckOptions, check: Check) -> None:
         self._check_head = check
@@ -97,7 +101,7 @@ class _Following:
         self._is_reversed = False
 
     def verdict(self) -> Verdict:
-        """Read to the end, and return the verdict on what was there."""
+        """Read the file until a violation or the end of input, and return the verdict on the lines read."""
         began = monotonic()
         violation = self._until_violation()
         head = self._check_head(self._head, self._options)

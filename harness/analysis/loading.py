@@ -78,7 +78,7 @@ def read_together(paths: Sequence[Path], options: CheckOptions) -> History:
 
 
 def load_log(path: Path, options: CheckOptions) -> Log:
-    """Return the records of a file with their reading, which may be incomplete."""
+    """Return a log file's records, with the meaning of their fields as far as it could be determined."""
     return read_log(
         path,
         options.file_format,
@@ -170,7 +170,7 @@ def names_in(options: CheckOptions) -> Names:
 
 
 def _data_types(options: CheckOptions) -> list[tuple[str, ...]]:
-    """Return the function names of each built-in model that the history may be about."""
+    """Return the function names of each built-in model that the options allow for the history."""
     from splitbrain.checkers import models
     from splitbrain.checkers.models.catalog import SEQUENTIAL
 

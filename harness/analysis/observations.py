@@ -74,7 +74,7 @@ def remark_on_failed_end(history: History) -> str:
 
 
 def require_observations(valid: CheckResult, history: History, model: Model) -> tuple[CheckResult, list[str]]:
-    """Return the verdict on a history without a violation, and remarks about what was not tested."""
+    """Return the result `valid`, made unknown if the history tested nothing, and remarks on its gaps."""
     never = remark_on_failed_kinds(history)
     if not history.versions and not any(_observes(history, index) for index in _with_status(history, OK)):
         if len(history) == 1 or (not never and _is_jepsens_counter(history, model)):
@@ -95,7 +95,7 @@ def require_observations(valid: CheckResult, history: History, model: Model) -> 
 
 
 def unjudged_results(history: History, model: Model) -> dict[str, str]:
-    """Return a remark for each function whose results say something that the model doesn't look at."""
+    """Return a remark for each function that returned results which the model ignores, by function name."""
     remarks: dict[str, str] = {}
     for number, name in enumerate(history.functions):
         if name in model.ignores_results:
@@ -107,9 +107,10 @@ def unjudged_results(history: History, model: Model) -> dict[str, str]:
 
 
 def echoed_results(history: History) -> list[str]:
-    """Return a remark for each write whose results, in a field of their own, only repeat its arguments.
+    """Return a remark for each write function whose separate result field only repeats its argument.
 
-    The models take such a result for an echo. But two adds of 1 that both return 1 may be a lost update.
+    The models assume that such a result is just an echo. But two adds of 1 that both return 1 may be a lost
+    update.
     """
     if history.log is None:
         return []
@@ -134,7 +135,7 @@ def _has_field_for_result(reading: Reading, name: str) -> bool:
 
 
 def _has_no_total_to_compare(history: History, model: Model, valid: CheckResult) -> bool:
-    """Return whether each bank was read just once, which only tells what it began with."""
+    """Return whether each bank has an unknown opening total and was read only once, which proves nothing."""
     proof = valid.certificate
     if model.name not in (*BANKS, "bank-total") or proof is None:
         return False
@@ -159,7 +160,10 @@ def _reads_of_the_past(history: History) -> str:
 
 
 def _is_jepsens_counter(history: History, model: Model) -> bool:
-    """Without reads, a set is guessed to be a counter too. But a set's test adds no element twice."""
+    """Return whether a history without reads comes from Jepsen's counter test, and not from its set test.
+
+    Without reads, a set is guessed to be a counter too. But the set test never adds the same element twice.
+    """
     return (
         model.name == "counter"
         and is_from_jepsen(history)
@@ -230,7 +234,7 @@ def _is_never_changed(history: History, initial: Any) -> bool:
 
 
 def error_of_most(history: History) -> list[str]:
-    """Return the remark that a run gets if most of its operations ended with an error."""
+    """Return remarks on the clients' errors, as for a run, if most operations ended with an error."""
     if 2 * len(history.errors) <= len(history):
         return []
     from ..judging.remarks.client_errors import many_errors

@@ -41,7 +41,7 @@ CHOICES: Mapping[str, tuple[str, ...]] = {
 
 
 class CommonKeywords(TypedDict, total=False):
-    """The options of `splitbrain.check` for which no assertion of `splitbrain.testing` has an argument."""
+    """The options of `splitbrain.check` for which no `splitbrain.testing` assertion has its own argument."""
 
     format: Format | None
     order: Literal["lines", "time", "clocks"] | None
@@ -62,7 +62,7 @@ class CommonKeywords(TypedDict, total=False):
 
 
 class UntimedKeywords(CommonKeywords, total=False):
-    """The options of `splitbrain.check` but for its `timeout`."""
+    """All the options of `splitbrain.check` except `timeout`."""
 
     initial: Any
     consistency: str | None
@@ -202,7 +202,7 @@ def _validate(name: str, value: Any) -> None:
 
 
 def load_reading(path: Path) -> str:
-    """Return the text of a reading's file.
+    """Return the text of the file that `--reading` names, which says what each field of a log means.
 
     Raises:
         UsageError: the file can't be read, or holds no reading.
@@ -258,7 +258,7 @@ def parse_initial(text: str) -> Initial:
 
 
 def recall(path: Path, options: CheckOptions) -> CheckOptions:
-    """Fill in the options that are remembered for a file's folder. Those that were given come first.
+    """Return `options` plus those that `--remember` saved in the file's folder. Given options win.
 
     Raises:
         UsageError: the file of remembered options is damaged.

@@ -1,4 +1,4 @@
-"""The steps from a history to its verdict: load, choose the model, decide, look again, conclude."""
+"""Takes a history to its verdict: loads it, picks the model, checks it, and tries other interpretations."""
 
 from __future__ import annotations
 
@@ -158,7 +158,7 @@ def _check_history(history: History, options: CheckOptions, budget: Budget, *, o
 
 
 def case_of(history: History, options: CheckOptions, budget: Budget) -> HistoryToDecide:
-    """Return another reading of a history with the model and the defaults that it would get."""
+    """Return a history ready to be checked, with the model and the default options that it would get."""
     _, model = choose_model(history, options, budget)
     return _with_defaults(HistoryToDecide(history_for(model, history), model, options, budget))[0]
 
@@ -227,7 +227,10 @@ def _with_empty_strings(case: HistoryToDecide) -> tuple[HistoryToDecide, list[st
 
 
 def _completed(result: CheckResult, case: HistoryToDecide) -> CheckResult:
-    """Add advice to an unknown verdict, and to a certificate the options and guesses that it rests on."""
+    """Return the result with advice added if it is unknown, or else with a fuller certificate.
+
+    The certificate gets the options and the guesses with which the history was read.
+    """
     if result.valid == "unknown":
         return replace(result, reason=f"{result.reason} {_advice(result, case)}".rstrip())
     log = case.history.log

@@ -1,9 +1,9 @@
-"""Several files that hold one run, such as one for each client.
+"""Checks several files as the history of one run, for example when each client wrote its own file.
 
-`--together` orders the events by their field `time`, or `start` and `end`. Entries without those get the date
-that the logger has put before them. So do the entries of a single file, if its dates go back. The verdict's
-positions count the events of all files in that order. Without `--together`, files that look like one run get
-that advice wherever it would change their verdict.
+`--together` orders the events by their field `time`, or by `start` and `end`. An entry without those fields
+gets the date that the logger wrote at the start of its line. That date is also used for a single file whose
+dates go backwards. Positions in the verdict count the events of all files in that order. If files look like
+one run and `--together` would change their verdict, the user is advised to use it.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ class OneRun:
         self._options = options
 
     def doubting(self, verdict: Verdict) -> Verdict:
-        """Return the verdict on one file, or an unknown one with the advice to check all together."""
+        """Return the verdict on one file, made unknown if the files should be checked with `--together`."""
         if verdict.error or not self._is_in_doubt(verdict):
             return verdict
         reason = (
@@ -109,7 +109,7 @@ class OneRun:
 
 
 def _clients_of(history: History) -> set[object]:
-    """Return the clients of a file. It is one client's if it names none, and its operations don't overlap."""
+    """Return the clients in a file. If it names none and no operations overlap, it counts as one client."""
     if history.log is not None and not history.log.reading.fields("client"):
         answered = [each for each in history if each.status == "ok"]
         if all(history.end_time[one.index] <= history.time[other.index] for one, other in pairwise(answered)):

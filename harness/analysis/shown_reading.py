@@ -1,4 +1,4 @@
-"""`check --show-reading`: the reading of a log as a TOML file, with one operation as it was understood."""
+"""`check --show-reading`: prints as TOML what each field of a log is taken to mean, with an example."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ MAX_CHARS = 300
 
 
 def shown_reading(path: Path, options: CheckOptions) -> tuple[str, HistoryError | None]:
-    """Return the text, and the error if the log can't be read that way.
+    """Return the output of `--show-reading` for a log, and the error if the log can't be read that way.
 
     Raises:
         HistoryError: the file has no records at all.
@@ -43,7 +43,10 @@ def shown_reading(path: Path, options: CheckOptions) -> tuple[str, HistoryError 
 
 
 def reading_text(log: Log, history: History | None, path: Path) -> str:
-    """Return the reading of the log in a file. `history` is None if it can't be read that way."""
+    """Return the TOML text that says what each field of the log means, for use with `--reading`.
+
+    `history` is None if the log can't be read with those meanings.
+    """
     heading = f"How {path} is read. Correct what is wrong, and pass this file to --reading."
     if history is None:
         return format_reading(log, [heading])
@@ -53,7 +56,11 @@ def reading_text(log: Log, history: History | None, path: Path) -> str:
 
 
 def _example(log: Log, history: History) -> list[str]:
-    """Describe the first successful operation with a result of its own, or else the first of all."""
+    """Return lines that show how one operation of the log was understood.
+
+    The operation is the first successful one whose result differs from its argument, or else the first of
+    all.
+    """
     telling = (
         index
         for index, status in enumerate(history.status)

@@ -1,10 +1,11 @@
-"""The checks that a Jepsen or Maelstrom store asks for: each consistency level it names, and a bank's total.
+"""Runs the checks that a Jepsen or Maelstrom test folder names: consistency levels, and a bank's total.
 
-Levels are only partially ordered, so no single one stands for a list. Each is a check of its own, unless
-another level in the list implies it. Options given by the caller replace what the store says.
+Consistency levels are only partially ordered, so one level can't stand for a whole list. Each level is
+checked separately, unless another level in the list implies it. Options given by the caller override what the
+folder says.
 
-The workload and the level come from `jepsen.log`, `test.jepsen` or the folder's name, or from the checker
-that `results.edn` shows. So does what Elle was told to assume about keys.
+The workload, the levels and Elle's assumptions about keys come from `jepsen.log`, `test.jepsen` or the
+folder's name, or from the checker that `results.edn` shows.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ WORST_FIRST = (False, "unknown", True)
 
 
 def check_claims(case: HistoryToDecide, check: Callable[[HistoryToDecide], CheckResult]) -> list[CheckResult]:
-    """Run `check` on everything that the history's store names. The worst result comes first."""
+    """Run `check` for each claim in the history's Jepsen folder. Return the results, worst first."""
     tested = case.history.tested
     options = case.options
     assert tested is not None
@@ -50,7 +51,7 @@ def check_claims(case: HistoryToDecide, check: Callable[[HistoryToDecide], Check
 
 
 def _assuming(case: HistoryToDecide, assumed_by_store: tuple[str, ...]) -> HistoryToDecide:
-    """Return the case with the store's assumptions added to the caller's."""
+    """Return `case` with the assumptions from the Jepsen test's folder added to the caller's."""
     assumptions = list(assumed_by_store)
     if case.options.assume:
         assumptions.insert(0, case.options.assume)
@@ -70,7 +71,10 @@ def _check_total(
 def _check_level(
     case: HistoryToDecide, name: str, check: Callable[[HistoryToDecide], CheckResult]
 ) -> CheckResult:
-    """Check one level. If we don't have it, that is no mistake of the caller's, so the result is unknown."""
+    """Check one consistency level that a Jepsen test names. If it is unsupported, the result is unknown.
+
+    That is not a usage error, because the caller did not ask for the level.
+    """
     try:
         return check(case.at_level(name))
     except UsageError as error:

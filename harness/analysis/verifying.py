@@ -107,7 +107,7 @@ def verify(
 
 
 def _naming_reading(found: Verification, loaded: History, reading: object) -> Verification:
-    """Add what the fields of a log were taken to mean, and the options that were stated."""
+    """Return `found` with sentences on what the log's fields were taken to mean, and under which options."""
     if loaded.log is not None:  # the proof was checked under this reading, whichever the certificate names
         meanings = ", ".join(f"{name} as {each}" for name, each in loaded.log.reading.summary().items())
         found = replace(found, reason=f"{found.reason} The proof rests on reading {meanings}.")
@@ -117,9 +117,10 @@ def _naming_reading(found: Verification, loaded: History, reading: object) -> Ve
 def _against_time(
     found: Verification, proof: Mapping[str, Any], history: History, budget: Budget
 ) -> Verification:
-    """Refuse a proof by the order of lines where the time stamps contradict that order and show a violation.
+    """Reject a certificate that follows the order of lines, if the time stamps show a violation.
 
-    A search decides this, but it can only refuse a certificate, and never makes one hold.
+    Otherwise return `found`. This needs a search, but the search can only reject a certificate. It never
+    makes one hold.
     """
     if not needs_time_order(history):
         return found
@@ -189,7 +190,7 @@ def _named(assumption: str, value: Any) -> str:
 
 
 def _recorded(run: RunDirectory) -> dict[str, Any]:
-    """Return what a run's history is checked with; what its record does not state is the default."""
+    """Return the model and assumptions that a run was checked with. Unrecorded ones have their defaults."""
     from ..spec.record import read_record
 
     record = read_record(run)
@@ -263,7 +264,7 @@ def _size(history: Path) -> int:
 
 
 def _history(source: HistorySource, proof: Mapping[str, Any], max_memory: int | None) -> History:
-    """Read a history as the certificate says. A run's history has only one reading."""
+    """Load a history with the options in the certificate. For a run, only the option `keyed` is used."""
     path = path_of(source)
     options = of_certificate({"keyed": proof.get("keyed")} if path is not None and is_run(path) else proof)
     try:

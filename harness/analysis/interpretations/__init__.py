@@ -1,4 +1,4 @@
-"""What else a history file may mean. Another meaning can turn a verdict into an unknown one.
+"""Tries other interpretations of a history file, and makes a verdict unknown if it depends on one.
 
     engine.py             `Alternative`, and the one loop that tries alternatives and withdraws a verdict
     false_violations.py   the alternatives to an invalid verdict; `table.py` lists most of them

@@ -1,4 +1,4 @@
-"""Tries what else a file may mean, and withdraws a verdict that depends on it.
+"""Tries other interpretations of a history file, and withdraws a verdict that depends on one.
 
 1. An alternative needs evidence in the data, and never questions what the caller has stated.
 2. INVALID is withdrawn if the history is proved valid under an alternative.
@@ -42,7 +42,7 @@ Source: TypeAlias = "Callable[[CheckResult, HistoryToDecide], Iterable[Alternati
 
 
 class Alternative(NamedTuple):
-    """Another meaning of a file, for which its data give evidence."""
+    """Another interpretation of a history file, for which there is evidence in the file's data."""
 
     reason: str
     """What the user is told if the verdict depends on this alternative."""
@@ -63,7 +63,10 @@ class Alternative(NamedTuple):
 
 
 def reconsider(first: CheckResult, case: HistoryToDecide, source: Source) -> tuple[CheckResult, list[str]]:
-    """Return the verdict on a case once the alternatives of a source have been tried, and remarks."""
+    """Check `case` under each other interpretation that `source` yields. Return a result and remarks.
+
+    The result becomes unknown if one of the interpretations would reverse `first`, the original result.
+    """
     case = case._replace(budget=share_of(case.budget, first))
     survivors = _Survivors(first)
     remarks = list[str]()
@@ -106,9 +109,10 @@ def _reverses(first: CheckResult, second: CheckResult, alternative: Alternative)
 
 
 def _under(alternative: Alternative) -> CheckResult | None:
-    """Return the first result of the alternative's cases that is not valid, or else a valid one.
+    """Check a history under another interpretation, and return the first result that is not valid.
 
-    None means that the file, read this way, does not fit the model or the level.
+    If all of the alternative's cases are valid, return a valid result. Return None if the file, read this
+    way, does not fit the model or the consistency level.
     """
     result = CheckResult(
         "",
@@ -129,7 +133,7 @@ def _under(alternative: Alternative) -> CheckResult | None:
 
 
 def share_of(budget: Budget, first: CheckResult) -> Budget:
-    """Return the budget for the alternatives of one source."""
+    """Return the time and memory budget for trying other interpretations after the check `first`."""
 
     def clock() -> float:
         return math.inf if budget.ended else time.process_time()
@@ -145,7 +149,7 @@ def _blamed(result: CheckResult) -> int | None:
 
 
 class _Survivors:
-    """Says what is left of a violation under the alternatives that did not explain it away."""
+    """Keeps track of the violation that remains when other interpretations don't make a history valid."""
 
     def __init__(self, first: CheckResult) -> None:
         self._first = self.result = first

@@ -1,7 +1,8 @@
-"""Names the user's options on which a verdict rests: those that remove a violation, and those that make one.
+"""Finds the user's options that reverse a verdict, by removing a violation or by creating one.
 
-An offered option is quickly pasted, and may be untrue. So the file is decided again without the options, in
-the share of time that any alternative gets. The verdict stays as it is.
+A user can paste a suggested option without checking that it is true of the log. So the file is checked again
+without the options, with the same time limit as for any other interpretation. The result is only a remark,
+and the verdict does not change.
 """
 
 from __future__ import annotations
@@ -38,7 +39,7 @@ MAX_QUOTED = 8
 
 
 class _Option(NamedTuple):
-    """An option as it is typed, with its field of `CheckOptions` and what it adds there."""
+    """A command-line option as typed (`flags`), the `CheckOptions` field it sets, and the items it adds."""
 
     flags: str
     name: str

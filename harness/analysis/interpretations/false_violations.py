@@ -1,4 +1,7 @@
-"""The alternatives to an invalid verdict: the rows of `table.py`, combined with another initial state."""
+"""Proposes other interpretations of a history file under which its violation might not be real.
+
+They are the interpretations in `table.py`, alone or combined with another initial state.
+"""
 
 from __future__ import annotations
 
@@ -37,7 +40,7 @@ TOTAL_QUEUE = (
 
 
 def in_a_file(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
-    """Yield the alternatives for a history that another tool has written."""
+    """Yield other interpretations that might make an invalid history from another tool valid."""
     history, model = case.history, case.model
     is_guessed = not case.options.states_model and not (history.tested and history.tested.model)
     # A field that was not understood is the likelier cause of a poor fit, and is asked about anyway.
@@ -52,7 +55,11 @@ def in_a_file(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternati
 
 
 def of_the_table(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
-    """Yield each set of the table's changes, the small ones first, then its proposals that stand alone."""
+    """Yield the interpretations from `table.py` that might make an invalid history valid.
+
+    Every combination of the proposals that change the history comes first, the smallest combinations first.
+    The proposals that can't be combined follow.
+    """
     proposals = list(_proposals(invalid, case))
     changes = [each for each in proposals if each.change is not None]
     for count in range(len(changes) + 1):
@@ -83,7 +90,11 @@ def _proposals(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Proposal
 def _changed(
     invalid: CheckResult, case: HistoryToDecide, chosen: Sequence[Proposal]
 ) -> Iterator[Alternative]:
-    """Yield some changes together: with the stated initial state, then with the one that reads show."""
+    """Yield the interpretations that apply all the `chosen` changes to the history.
+
+    The first keeps the stated initial state. The second has the initial state that the reads suggest, if
+    there is one.
+    """
     try:
         for proposal in chosen:
             assert proposal.change is not None
@@ -112,16 +123,20 @@ def _named(invalid: CheckResult, case: HistoryToDecide, chosen: Sequence[Proposa
 
 
 def _may_be_of_values(invalid: CheckResult) -> bool:
-    """Return whether a read of a value that was never written may be the cause.
+    """Return whether the violation may be caused by a read of a value that was never written.
 
-    Known anomalies spare us parsing a million transactions in search of such values.
+    If the anomalies that were found rule this out, there is no need to search what may be a million
+    transactions for such values.
     """
     anomalies = {each.evidence.get("anomaly") for each in invalid.violations}
     return not anomalies or None in anomalies or not anomalies.isdisjoint(UNWRITTEN_VALUE_ANOMALIES)
 
 
 def _of_jepsens_checkers(invalid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
-    """Yield remarks for users who know the history as one that passes, by a more lenient checker."""
+    """Yield interpretations that imitate Jepsen's more lenient checkers, which may pass this history.
+
+    They only add a remark for users who have seen the history pass there. The verdict does not change.
+    """
     options = case.options
     lenient = replace(case.options, nil_reads="any")
     is_for_knossos = case.model.name in REGISTERS and options.consistency not in OF_REGISTERS

@@ -1,9 +1,9 @@
-"""The alternatives that come from the open fields of a log, and the question that settles them.
+"""Tests whether a verdict depends on log fields whose meaning is uncertain, and asks the user if so.
 
-The reader lists the other readings of a log (`histories/dialects/leftovers.py`). While a field is
-unexplained, there is no verdict. Any other question withholds a verdict only if an answer would reverse it,
-which is tried by reading the log again with the very options that the verdict would advise. An unknown
-verdict names every open field at once.
+The log's parser lists the other possible meanings of the fields (`histories/dialects/leftovers.py`). While a
+field has no known meaning at all, the verdict is unknown. Any other doubt makes the verdict unknown only if
+one of the possible answers would reverse it. That is tested by reading the log again with exactly the options
+that the verdict would suggest. An unknown verdict names all uncertain fields at once.
 """
 
 from __future__ import annotations
@@ -60,9 +60,10 @@ class _Advice:
 def try_other_readings(
     result: CheckResult, case: HistoryToDecide, stated: CheckOptions, prepare: Prepare
 ) -> tuple[CheckResult, list[str]]:
-    """Return the verdict, which is unknown if it depends on an open field, and remarks.
+    """Return `result`, made unknown if it depends on a field of uncertain meaning, and a list of remarks.
 
-    `stated` are the caller's options, and `prepare` makes a case of another reading's history.
+    `stated` are the caller's options. `prepare` makes a history that was read in another way ready to be
+    checked.
     """
     log = case.history.log
     remarks = name_unread(case.history)
@@ -81,7 +82,10 @@ def try_other_readings(
 
 
 def open_questions(history: History, stated: CheckOptions, unchecked: Sequence[str] = ()) -> list[Question]:
-    """Return all that a file leaves open. `unchecked` are the functions whose results the model ignores."""
+    """Return all the questions about what a file's fields mean that the options don't answer.
+
+    `unchecked` are the functions whose results the model ignores.
+    """
     log = history.log
     questions = []
     if log is not None:
@@ -93,12 +97,12 @@ def open_questions(history: History, stated: CheckOptions, unchecked: Sequence[s
 
 
 def _unchecked_functions(case: HistoryToDecide) -> list[str]:
-    """Return the functions whose results a model that nobody chose doesn't look at."""
+    """Return the functions whose results the model ignores, or [] if the user chose the model."""
     return [] if case.options.states_model else list(unjudged_results(case.history, case.model))
 
 
 def _unexplained(result: CheckResult, history: History, questions: Sequence[Question]) -> CheckResult:
-    """Return a verdict that is withheld because of fields or words without a meaning."""
+    """Return an unknown result that asks what the log's unexplained fields or words mean."""
     required = [each for each in questions if each.is_required]
     others = [each for each in questions if not each.is_required and result.valid is not False]
     what = _not_understood(history, required)
@@ -114,7 +118,10 @@ def _unexplained(result: CheckResult, history: History, questions: Sequence[Ques
 
 
 def asking(history: History, required: Sequence[Question]) -> tuple[str, Sequence[Offer]]:
-    """Return the required questions as they are asked without a verdict, and the answers that they offer."""
+    """Return a message that asks the `required` questions about a log, and the options that answer them.
+
+    This form of the message is for when no check has been run, so it mentions no verdict.
+    """
     advice = _advice(required, ())
     return f"In {history.source}, {_not_understood(history, required)}. {advice}", advice.offers
 
@@ -156,7 +163,10 @@ def _other_readings(
 
 
 def _combinations(questions: Sequence[Question], result: CheckResult) -> Iterator[Sequence[Answer]]:
-    """Yield each answer alone. A violation may have several causes, so then combine them too."""
+    """Yield the sets of answers to try: each answer alone, then combinations if the result is invalid.
+
+    Combinations are needed because a violation may have several causes.
+    """
     for question in questions:
         for alternative in question.alternatives:
             if result.valid is False or not alternative.only_excuses:
@@ -179,22 +189,22 @@ def _combinations(questions: Sequence[Question], result: CheckResult) -> Iterato
 
 
 def _subject(answer: Answer) -> object:
-    """Return what an answer gives a meaning to. Answers with one subject exclude each other."""
+    """Return the fields and words that an answer explains. Two answers for the same ones conflict."""
     return answer.choice.fields, *(spelling for spelling, _ in answer.choice.words)
 
 
 def _question(result: CheckResult, words: str, advice: _Advice) -> str:
-    """Return the reason of a withheld verdict. `words` name the answers that would change it."""
+    """Return the reason for a verdict that was made unknown. `words` name the answers that change it."""
     if result.valid is True:
         return f"The history shows no violation, but it may have one if {words}. {advice}"
     return f"The history has a violation, unless {words}. {advice} As it was read: {result.reason}"
 
 
 def _advice(questions: Sequence[Question], reversing: Sequence[Answer]) -> _Advice:
-    """Offer every answer to each question.
+    """Return sentences that suggest the command-line options for every answer to each question.
 
-    An answer's options say nothing of another field. Otherwise a user who knows one field would confirm our
-    guess of the other, and could get a wrong verdict.
+    The options for one answer say nothing about any other field. Otherwise a user who knows one field would
+    also confirm our guess about the other, and could get a wrong verdict.
     """
     questions = [each for each in questions if not each.is_remote or set(each.alternatives) & set(reversing)]
     offered: dict[Choice, dict[Choice, str]] = {}

@@ -1,4 +1,4 @@
-"""The alternatives to a valid verdict: signs that the file or the guessed model could hide a violation."""
+"""Proposes other interpretations of a valid history, if its file or guessed model may hide a violation."""
 
 from __future__ import annotations
 
@@ -26,7 +26,10 @@ ABSENT = r"not.?(found|exist)|no.?such|no.?key|no.?rows|missing|absent|KeyError|
 
 
 def in_any_history(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
-    """Yield the alternatives that also the history of a run can have, although it records how it is read."""
+    """Yield the reasons to doubt a valid verdict that apply to any history, even that of our own run.
+
+    These are a guessed model that checks little, and time stamps that contradict the order of the lines.
+    """
     yield from _narrow_guess(valid, case)
     if case.options.order is None and needs_time_order(case.history):
         with suppress(HistoryError):  # the time stamps contradict themselves
@@ -39,7 +42,7 @@ def in_any_history(valid: CheckResult, case: HistoryToDecide) -> Iterator[Altern
 
 
 def in_a_file(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
-    """Yield the alternatives for a history that another tool has written."""
+    """Yield other interpretations that might reveal a violation in a valid history from another tool."""
     yield from in_any_history(valid, case)
     for doubt in (each for each in case.history.notes if isinstance(each, Doubt)):
         yield Alternative(f"The history shows no violation, but {doubt}.")
@@ -47,7 +50,7 @@ def in_a_file(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative
 
 
 def by_time_stamps(case: HistoryToDecide) -> HistoryToDecide:
-    """Return a case in the order of its time stamps.
+    """Return `case` with its history reordered by time stamps.
 
     Raises:
         HistoryError: they contradict themselves.
@@ -58,7 +61,7 @@ def by_time_stamps(case: HistoryToDecide) -> HistoryToDecide:
 
 
 def _narrow_guess(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alternative]:
-    """Doubt a model that nobody named, if programs that claim more may log the same shapes."""
+    """Yield a doubt about a guessed model if systems with stronger guarantees log the same operations."""
     model = case.model
     tested = case.history.tested
     is_named = case.options.states_model or (tested is not None and tested.model == model.name)
@@ -71,7 +74,7 @@ def _narrow_guess(valid: CheckResult, case: HistoryToDecide) -> Iterator[Alterna
 
 
 def _failed_reads(case: HistoryToDecide) -> Iterator[Alternative]:
-    """Doubt the failures of reads whose error may say that the key has no value."""
+    """Yield an interpretation in which reads that failed with an error like "not found" returned null."""
     history = case.history
     if not history.errors or case.options.null is not None:
         return

@@ -39,13 +39,13 @@ _CELL_WRITES = frozenset({"w", "write"})
 
 
 class InitialState(NamedTuple):
-    """The default initial value, and per-key exceptions. Cells of transactions count as keys."""
+    """The default initial value, and per-key exceptions. The objects in transactions count as keys."""
 
     initial: Any
     initials: tuple[tuple[Any, Any], ...] = ()
 
     def states(self, history: History, model: Model) -> InitialState:
-        """Convert to the model's representation. Transactional models have one state for all cells."""
+        """Return this state in the model's own form. A transactional model has one state for all keys."""
         if not _has_cells(model) or (isinstance(self.initial, dict) and not self.initials):
             return self
         if self.initial is None:
@@ -83,7 +83,7 @@ def stated_state(history: History, model: Model, options: CheckOptions, budget: 
 
 
 def _known_key(history: History, named: Any) -> Any:
-    """Return the key of the history that a name stands for: itself, or its value as JSON.
+    """Return the key of the history that `named` refers to, either literally or when parsed as JSON.
 
     In a history of transactions, the keys are those that the transactions act on.
     """
@@ -141,7 +141,7 @@ def shown_state(
 
 
 def _shown(columns: Normalised, model: Model) -> list[_Shown] | None:
-    """Return the initial values that keys show; None if a key shows two."""
+    """Return the initial value that the reads reveal for each key, or None if they reveal two for one key."""
     shown = []
     for calls in columns.keys:
         values = list(_shown_by(calls, columns.kinds, model))
@@ -196,7 +196,7 @@ def _first_of_each_kind(positions: Sequence[int], kinds: Sequence[int]) -> list[
 
 
 class _Asked:
-    """The values of all attempted writes, regardless of outcome."""
+    """The values that clients tried to write, whether or not the writes succeeded."""
 
     def __init__(self, history: History) -> None:
         self._first: dict[Hashable, int] = {}
@@ -250,7 +250,7 @@ def _of_queues(history: History, *, keyed: bool) -> InitialState | None:
 
 
 def _of_cells(history: History) -> InitialState | None:
-    """Infer initial cells of transactions: the values that were read before they were written."""
+    """Infer the initial values of the keys in transactions, from values read before they were written."""
     written: dict[Hashable, int] = {}
     repeats = False
     for invoke, value in zip(history.invoke, history.values, strict=True):
@@ -277,7 +277,7 @@ def _of_cells(history: History) -> InitialState | None:
 
 
 def _reads_of_cells(history: History) -> Iterator[_Shown]:
-    """Yield what transactions read from cells that they had not written themselves."""
+    """Yield each read in a transaction of a key that the same transaction had not written before."""
     for complete, result in zip(history.complete, history.results, strict=True):
         own = set()
         for f, cell, value in result or ():

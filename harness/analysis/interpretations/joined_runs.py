@@ -56,7 +56,7 @@ def _new_clocks(history: History) -> list[int]:
 
 
 def _pauses(history: History) -> list[int]:
-    """Return the operations that follow a pause longer than all operations together."""
+    """Return the operations that follow a pause that is longer than all the time spent on operations."""
     gaps = filled(len(history), 0)
     latest = idle_times(history.time, history.end_time, history.status, gaps)
     longest = places_in_order(gaps)[::-1][: len(history) // MIN_RUN_OPERATIONS]

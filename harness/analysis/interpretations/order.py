@@ -74,7 +74,7 @@ def needs_time_order(history: History) -> bool:
 
 
 def are_joined_logs(history: History) -> bool:
-    """Return whether the lines seem to be one client's log behind another's, and no time stamps say more.
+    """Return whether a history without time stamps seems to be the clients' logs, concatenated.
 
     If clients took turns at random, each of the N! / (n1! n2! ...) orders of their operations would be as
     likely, and only p! of them let each of the p clients finish before the next one begins. A client that
@@ -168,7 +168,7 @@ def clocks_differ(history: History, initial: Collection[Any]) -> bool:
 
 
 def by_several_clocks(history: History) -> History:
-    """Return the history with one operation before another only where that is certain on any clock.
+    """Return the history with one operation before another only if clock skew can't explain the order.
 
     Every completion is moved later, so a client's own operations may overlap. Each gets a process of its own.
 

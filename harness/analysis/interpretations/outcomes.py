@@ -21,7 +21,7 @@ INDEFINITE_ERROR = re.compile(
 
 
 def lost_answers(history: History) -> list[int]:
-    """Return the operations that are logged as failed with such an error."""
+    """Return the operations logged as `fail` whose error, such as a timeout, leaves the outcome unknown."""
     return [
         index
         for index, error in sorted(history.errors.items())
@@ -30,7 +30,7 @@ def lost_answers(history: History) -> list[int]:
 
 
 def as_unknown(history: History) -> History:
-    """Return the history with an unknown outcome for these operations."""
+    """Return the history with `info` in place of `fail` for timeouts and other indefinite errors."""
     status = array("q", history.status)
     for index in lost_answers(history):
         status[index] = INFO

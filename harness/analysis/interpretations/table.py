@@ -95,10 +95,11 @@ MAX_KEYS_NAMED = 3
 
 
 class Proposal(NamedTuple):
-    """Another reading for which the file has evidence.
+    """Another interpretation of a history file, for which the file has evidence.
 
-    One with `flags` changes the history and combines with others of its kind; `words` completes "The history
-    is valid if". One without stands alone: all its `cases` must be valid, and `words` is the whole message.
+    A proposal with `flags` changes the history, and can be combined with other such proposals. Its `words`
+    complete the sentence "The history is valid if". A proposal without `flags` is tried alone. It explains
+    the violation if all its `cases` are valid, and its `words` are the whole message.
     """
 
     words: str
@@ -110,7 +111,7 @@ class Proposal(NamedTuple):
 
 
 class Interpretation(NamedTuple):
-    """A row of the table. It is not tried once the caller has stated its `option`."""
+    """One way in which a history file may have been misread. It is not tried if the user set `option`."""
 
     option: str
     propose: Callable[[HistoryToDecide], Proposal | None]
@@ -219,7 +220,7 @@ def _timeouts(case: HistoryToDecide) -> Proposal | None:
 
 
 def _named_locks(case: HistoryToDecide) -> Proposal | None:
-    """Propose that the values of locks, which no model of a lock looks at, are their names."""
+    """Propose that the value of each lock operation names its lock. The lock models ignore that value."""
     history = case.history
     names = case.history.values
     if set(case.model.functions) != {"acquire", "release"} or case.options.keyed != "auto" or history.tested:
@@ -275,7 +276,7 @@ def _was_acquired_twice(history: History) -> bool:
 def _was_overtaken(history: History) -> bool:
     """Return whether an element left a queue after one that was enqueued later.
 
-    Without that, an element that was skipped and never came out is lost, in a queue that keeps its order.
+    If none did, the queue keeps its order, and an element that was skipped and never dequeued is lost.
     """
     enqueued: dict[Any, int] = {}
     for index, value in enumerate(history.values):

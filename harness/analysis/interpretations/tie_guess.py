@@ -51,7 +51,10 @@ def guess_ranks(case: HistoryToDecide, proof: Mapping[str, Any]) -> Mapping[int,
 
 
 def _linearization_edges(case: HistoryToDecide, proof: Mapping[str, Any]) -> Iterator[tuple[int, int]]:
-    """Yield the order of each key's linearization, but none among the reads between two changes."""
+    """Yield pairs of operations, earlier and later, that follow a linearization of each key.
+
+    Reads that lie between the same two writes are not ordered among themselves.
+    """
     model, initial = case.model.starting(proof["initial"])
     options = {name: proof[name] for name in ("keyed", "nil_reads", "failed_cas")}
     columns = normalise(case.history, model, initial, budget=case.budget, **options)
@@ -76,9 +79,10 @@ def _linearization_edges(case: HistoryToDecide, proof: Mapping[str, Any]) -> Ite
 
 
 class _Greedy:
-    """A depth-first search of one key that keeps each client's order, and prefers the order of completions.
+    """A depth-first search for a linearization of one key that keeps each client's own order.
 
-    Of the calls that never returned it takes only those of the known linearization, which `followers` gives.
+    It tries calls in the order in which they completed. A call that never returned is used only if it is in
+    the linearization that is already known, which `followers` gives.
     """
 
     def __init__(
@@ -127,7 +131,7 @@ class _Greedy:
         return max(path, longest, key=len)
 
     def _advance(self, waiting: tuple[int, ...], begun: int) -> tuple[tuple[int, ...], int]:
-        """Add the calls that were invoked before any waiting one returned."""
+        """Return `waiting` plus the calls invoked before any waiting call returned, and the new `begun`."""
         calls = self._calls
         order = self._order
         deadline = min((calls.returns[call] for call in waiting), default=FOREVER)

@@ -1,11 +1,14 @@
 """Breaks ties between time stamps, so that a valid history also keeps each client's own order.
 
-A history is read with all operations of a tie overlapping (`histories/time_order.py`). A violation found that
-way is real. But the history is valid only if it is under some tie break: an order of each tie's handoffs.
+Events with equal time stamps form a tie. A history is first read as if all operations in a tie overlapped
+(`histories/time_order.py`). A violation found that way is real. But the history is valid only if it is valid
+for some way to break the ties. Breaking a tie means ordering its handoffs, the points at which a client ends
+one operation and begins its next.
 
-There are too many to try. So `tie_guess.py` suggests one, and the checker decides it. If that fails, two
-relaxations can prove that all fail: only one client's order is kept; or the ties that the witness touches are
-broken in every way, and the others overlap. Such a proof has no certificate, which knows one order of events.
+There are too many orders to try them all. So `tie_guess.py` suggests one, and the checker decides it. If that
+order is invalid, two weaker checks can prove that every order is. One keeps only a single client's order. The
+other breaks the ties that the witness touches in every way, and lets the other ties overlap. Such a proof has
+no certificate, because a certificate describes only one order of events.
 """
 
 from __future__ import annotations
@@ -42,7 +45,10 @@ UNDECIDED = (
 
 
 def keep_client_order(valid: CheckResult, case: HistoryToDecide) -> tuple[CheckResult, History]:
-    """Return the verdict on a history that is valid while ties overlap, and the history that shows it."""
+    """Recheck a history that is valid if equal time stamps overlap, now keeping each client's own order.
+
+    Return the result, and the version of the history that the result refers to.
+    """
     history = case.history
     tied = ties(case.history)
 
@@ -101,7 +107,7 @@ def _tie_breaks(tied: Sequence[tuple[int, Sequence[Handoff]]]) -> Iterator[dict[
 
 
 def _orders(handoffs: Sequence[Handoff]) -> Iterator[list[Handoff]]:
-    """Yield each order of the handoffs that preserves every client's own order."""
+    """Yield each order of the clients' steps at one time stamp that keeps every client's own order."""
     if not handoffs:
         yield []
         return

@@ -108,10 +108,10 @@ def as_numbers(history: History) -> History:
 
 
 def null_word(history: History) -> str | None:
-    """Return the text, or -1 or a queue's 0, that was read but never written, if there is exactly one.
+    """Return the one value that was read but never written and may mean "no value", or else None.
 
-    Whether it stands for "no value" shows when the history is checked again: it must come only where nothing
-    is stored.
+    It can be a string, -1, or 0 in a queue. Checking the history again shows whether it really means that,
+    because it must then appear only where nothing is stored.
     """
     # A register that reads 0 more likely began with it.
     is_queue = history.log is not None and not {"dequeue", "pop", "poll"}.isdisjoint(history.functions)
@@ -136,7 +136,7 @@ def null_word(history: History) -> str | None:
 
 
 def with_null(history: History, word: str) -> History:
-    """Return the history with null for each value that is this word, and each read with it as its error."""
+    """Return the history with null in place of `word`. A read whose error is `word` now returns null."""
     reads = {number for number, name in enumerate(history.functions) if name in READS}
     absent = [
         index
@@ -193,7 +193,7 @@ def spells_null_as_empty_string(history: History) -> bool:
 
 
 def unwritten_values(history: History) -> tuple[set[Any], bool]:
-    """Return the values that were read and never written, frozen, and whether any written one was read."""
+    """Return the values read but never written, made hashable, and whether any written value was read."""
     read = {
         freeze(each)
         for _, found in _accesses(history)
@@ -209,7 +209,10 @@ def unwritten_values(history: History) -> tuple[set[Any], bool]:
 
 
 def begins_with_written_values(history: History) -> bool:
-    """Return whether one of the first reads returns what was written before, which spares a whole pass."""
+    """Return whether one of the first reads returns a value written before it.
+
+    This quick test can save a pass over the whole history.
+    """
     written = set[Any]()
     for wrote, found in islice(_accesses(history), FIRST_OPERATIONS):
         written.update(map(freeze, wrote if isinstance(wrote, list) else [wrote]))
