@@ -135,7 +135,7 @@ def _user_files(root: Path) -> dict[str, bytes]:
 
 
 def _imports(extra: Path) -> bytes:
-    """Return the module that lets a node import what this process can, but for its standard library."""
+    """Return the source of a module that gives a node this process's import path, except for the stdlib."""
     standard = Path(sysconfig.get_path("stdlib")).resolve()
     paths = [Path(each).resolve() for each in sys.path]
     import_paths = [

@@ -127,12 +127,15 @@ def main() -> None:
 
 
 def numbered_folder() -> Path:
-    """Return the folder for orders that name none. Earlier releases used it on remote hosts too."""
+    """Return the default folder for splitbrain's files on this host, named after the numeric user ID.
+
+    It is used if the controller names none. Earlier releases used it on remote hosts too.
+    """
     return Path(f"/var/tmp/splitbrain-{os.getuid()}")  # noqa: S108  `make_private` checks it
 
 
 def expire(folder: Path) -> None:
-    """Delete what no run has used for a while."""
+    """Delete the cached archives, uploaded files and copies of Python that no run has used for a while."""
     for kept in (*folder.glob(f"{ARCHIVE}*"), *folder.glob(f"{CACHE}/*"), *brought_pythons(folder)):
         with suppress(FileNotFoundError):  # uploads don't take the lock
             if kept.stat().st_mtime < time.time() - ARCHIVE_TTL_SECONDS:
@@ -140,7 +143,10 @@ def expire(folder: Path) -> None:
 
 
 def brought_pythons(folder: Path) -> set[Path]:
-    """Return the Pythons in our folder, and those beside the running one if our folder forbids programs."""
+    """Return the copies of Python that splitbrain has uploaded to this host.
+
+    They are in `folder`, or beside the running Python if programs can't be executed from that folder.
+    """
     running = Path(sys.prefix)
     places = {folder, running.parent} if running.name.startswith(PYTHON) else {folder}
     return {python for place in places for python in place.glob(f"{PYTHON}*")}
@@ -189,7 +195,10 @@ def return_to_login(user: int, group: int, groups: list[int], environment: dict[
 
 
 def set_capabilities(*, inherited: bool, capabilities: tuple[int, ...] = CAPABILITIES) -> None:
-    """Have some capabilities and no others. If they are `inherited`, so has what this thread executes."""
+    """Set this thread's Linux capabilities to exactly `capabilities`.
+
+    With `inherited`, the programs that it executes get them too.
+    """
     mask = sum(1 << capability for capability in capabilities)
     header = (ctypes.c_uint32 * 2)(CAPABILITY_VERSION, 0)
     # Effective, permitted and inheritable: for the first 32 capabilities, and then for the others.
@@ -210,7 +219,7 @@ def call_libc(name: str, *arguments: object) -> None:
 
 
 def give_up(_signal: int, _frame: object) -> None:
-    """Time out the wait for the controller."""
+    """A signal handler that raises `TimeoutError` when the controller has sent nothing for too long."""
     raise TimeoutError(errno.ETIMEDOUT, "timed out", "the connection")
 
 
@@ -238,13 +247,16 @@ def make_private(folder: Path) -> None:
 
 
 def let_others_pass(folder: Path) -> None:
-    """Let a server's user reach its files in our folder, unless that would expose any that aren't ours."""
+    """Let other users pass through splitbrain's folder, so that a server's user can reach its files.
+
+    This is not done if the folder also has files that are not splitbrain's.
+    """
     if all(entry.name.startswith("splitbrain-") for entry in folder.iterdir()):
         folder.chmod(folder.stat().st_mode | stat.S_IXGRP | stat.S_IXOTH)
 
 
 def enter(folder: Path) -> FileIO:
-    """Return the lock of our folder, which is made again if it was cleaned up meanwhile."""
+    """Create and lock splitbrain's folder, and return the lock. Retry if another run deletes it meanwhile."""
     for _ in range(LOCK_RETRIES):
         with suppress(FileNotFoundError):
             make_private(folder)
@@ -263,7 +275,10 @@ def lock(folder: Path) -> FileIO:
 
 
 def claim(run: Path, mode: str) -> None:
-    """Lock a run's folder until this process, whatever it executes, and its forks have ended."""
+    """Mark a run's folder as in use, by a lock that lasts until this process and its forks have ended.
+
+    The lock also survives `exec`.
+    """
     owner = os.open(run / OWNER, os.O_WRONLY | os.O_CREAT, 0o600)
     os.write(owner, mode.encode())
     fcntl.flock(owner, fcntl.LOCK_EX)
@@ -271,7 +286,7 @@ def claim(run: Path, mode: str) -> None:
 
 
 def read(archive: Path, digest: str) -> bytes:
-    """Return the archive if it is there and whole, or else nothing."""
+    """Return the contents of the cached archive if they match `digest`, and otherwise b""."""
     with suppress(FileNotFoundError):
         content = archive.read_bytes()
         if hashlib.sha256(content).hexdigest() == digest:

@@ -52,7 +52,10 @@ class _Family:
             self.branches.pop(event.child, None)  # its ID has gone to a stranger
 
     def is_child_of_program(self, pid: int) -> bool:
-        """Leave out the program itself, and what a launcher runs beside it, such as a health check."""
+        """Return whether a process was started by the node's program, as a worker is.
+
+        The program itself doesn't count, nor does what its launcher runs beside it, such as a health check.
+        """
         program = self.node.program_pid(self.incarnation)
         if program == self.incarnation.pid:
             return True
@@ -77,7 +80,7 @@ class Children:
         self._families[node.name] = _Family(node, incarnation)
 
     def ended(self, node: NodeProcess) -> None:
-        """Report what is left to say of a node's incarnation."""
+        """Report any remaining crashes of a node's child processes, after the node's process has ended."""
         self._read_events()
         family = self._families.pop(node.name)
         for pid, status in family.incarnation.crashes.items():

@@ -165,7 +165,10 @@ class NodeDevices:
         return self._faulty_disk().order("fail_call", error=error)
 
     def spoil(self, how: str, seed: int, pattern: str | None = None) -> dict[str, Any]:
-        """Flip a bit in a file of a dead node, truncate one, or delete them all; count by lines."""
+        """Damage the data of a dead node: flip a bit in a file, truncate a file, or delete all files.
+
+        Return the number of `records` (lines) that there were, and how many of them were `spoiled`.
+        """
         self.tell_disk("sync")  # or a later power cut would undo writes on top of the damage
         folder = self.real_folder
         paths = [path for path in sorted(folder.rglob("*")) if path.is_file() and path.name != PENDING]

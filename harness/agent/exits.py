@@ -74,13 +74,13 @@ def without_colours(text: str) -> str:
 
 
 def last_sentence(lines: Sequence[str]) -> int | None:
-    """Return the place of the last line that a program wrote in words, above any stack."""
+    """Return the index of the last line of a log that is not part of a stack trace, or None."""
     end_of_log = next((at for at, line in enumerate(lines) if line.startswith(BACKTRACE)), len(lines))
     return next((at for at in reversed(range(end_of_log)) if not _OF_A_STACK.match(lines[at])), None)
 
 
 def begins_with_cause(lines: Sequence[str]) -> bool:
-    """Return whether an excerpt says most at its beginning. Any other log does so at its end."""
+    """Return whether the reason for a node's exit is at the start of a log excerpt, and not at its end."""
     return is_cause(lines[0]) or last_sentence(lines) == 0
 
 
@@ -128,7 +128,10 @@ def _words_among(lines: Sequence[str]) -> int:
 
 
 def _until_shutdown(lines: list[str]) -> list[str]:
-    """Cut off what follows closely on a fatal error's traceback: shutting down often fails as well."""
+    """Cut a log off after a fatal Python traceback, if only a few lines follow it.
+
+    Those lines come from shutting down, which often fails as well and would hide the first error.
+    """
     fatal = [
         at for at in range(1, len(lines)) if lines[at] == PYTHON_TRACEBACK and _FATAL.search(lines[at - 1])
     ]
@@ -151,7 +154,7 @@ def reason(log: str) -> str:
 
 
 def is_crash(status: str, log: str) -> bool:
-    """Tell from an exit status in words and an excerpt whether the exit can't have been deliberate."""
+    """Return whether a node's exit status and log show a crash, such as a segfault, and not a clean stop."""
     return is_fatal_signal(status, log) or bool(_CRASH.search(log))
 
 

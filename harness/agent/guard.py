@@ -56,7 +56,7 @@ class Guard:
             os.write(self._tell, b"%d\n" % group)
 
     def renew(self, leases: int = 1) -> None:
-        """Let the run go on for so many leases from now."""
+        """Postpone the time at which the watchdog ends the run, to `leases` lease periods from now."""
         self.changed(-leases)
 
     def close(self) -> None:

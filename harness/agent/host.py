@@ -163,7 +163,10 @@ class HostAgent(Supervisor):
 
 
 def identity(folder: Path) -> tuple[str, str]:
-    """Return what identifies a host under any name (its boot and network), and the folder of our files."""
+    """Return two IDs that are the same under any host name: one for this machine, and one for `folder`.
+
+    The machine's ID consists of its boot ID and its network namespace.
+    """
     with suppress(OSError):
         network = Path("/proc/self/ns/net").stat()
         place = folder.stat()

@@ -19,7 +19,10 @@ class LackError(OSError):
 
 @contextmanager
 def providing(capabilities: Collection[str]) -> Iterator[None]:
-    """Let an `OSError` in the block say that these are lacking, unless an inner block has named fewer."""
+    """Turn an `OSError` in the block into a `LackError` that says that this host lacks `capabilities`.
+
+    A `LackError` from an inner block passes unchanged.
+    """
     try:
         yield
     except LackError:

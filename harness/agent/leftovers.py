@@ -159,7 +159,10 @@ def _former_folders(run: Path) -> list[Path]:
 
 
 def end(run: Path) -> None:
-    """Clean up a run. Without `CLOSED`, also delete the archive: the controller may never return."""
+    """Clean up after a run on this host.
+
+    If the run was not closed in order, also delete the cached archive, since the controller may never return.
+    """
     in_order = (run / CLOSED).exists()
     undo(run)
     if not in_order:
@@ -167,7 +170,7 @@ def end(run: Path) -> None:
 
 
 def forget(folder: Path, *, with_uploads: bool = False) -> None:
-    """Delete the archive that the next run would find, and an empty folder, unless a run is going on."""
+    """Delete the agent's cached archive, and its folder if that is then empty, unless a run is going on."""
     with suppress(OSError), lock(folder):  # another one may have done it
         if not any(folder.glob(f"{RUN}*")):
             if with_uploads:
@@ -181,7 +184,7 @@ def forget(folder: Path, *, with_uploads: bool = False) -> None:
 
 
 def _arguments(pid: int) -> list[bytes]:
-    """Return a command line, without the loader by which a Python that was brought along starts."""
+    """Return a process's command line, without the dynamic loader through which an uploaded Python starts."""
     words = _words(pid, "cmdline")
     return words[5:] if words[3:4] == [b"--argv0"] else words
 

@@ -187,7 +187,7 @@ class NodeProcess:
         incarnation.failure = f"{self.name} was not ready within {self.launch['startup']:.0f} s of its start."
 
     def came_up(self) -> None:
-        """Take note that it is up. Raises LaunchError if that shows that it can't be tested."""
+        """A hook that is called when the node is up. It may raise `LaunchError` if it can't be tested."""
 
     def failed_start(self, status: str, log: str, error: str) -> dict[str, Any]:  # noqa: ARG002  for subclasses
         """Return the message that tells the controller of an exit before the run."""
@@ -195,7 +195,10 @@ class NodeProcess:
         return {"refused": {"sentence": sentence, "blame": "harness"}}
 
     def breach(self, status: str, error: str) -> str:  # noqa: ARG002  for subclasses
-        """Return why an exit shows that the run tests nothing, and so is no crash; usually ""."""
+        """Return a reason to abort the run instead of counting the node's exit as a crash; usually "".
+
+        Subclasses return one if the exit shows that the run tests nothing, as with an unsupported workload.
+        """
         return ""
 
     def left_behind(self) -> dict[str, Path]:
@@ -219,7 +222,10 @@ class NodeProcess:
         return incarnation
 
     def save_folder(self, incarnation: Incarnation) -> dict[str, Any]:  # noqa: ARG002  for servers
-        """Save what a strike left of the node's data, if anybody could use that, and return the evidence."""
+        """A hook to archive the node's data after a kill or a power cut. By default it does nothing.
+
+        It returns fields for the outcome of that action.
+        """
         return {}
 
     def report_end(self, **how: Any) -> None:
@@ -227,7 +233,10 @@ class NodeProcess:
         self._site.tell({"ended": {"node": self.name, "had_bad_disk": self.devices.had_bad_disk, **how}})
 
     def account_of(self, incarnation: Incarnation, status: int) -> tuple[str, str, str]:
-        """Return how an incarnation ended, the end of its log, and any cause outside it and the harness."""
+        """Return three texts on a node's exit: how it ended, the end of its log, and any outside cause.
+
+        An outside cause is an error of the host, or a signal that splitbrain did not send.
+        """
         log = self.log_end(incarnation)
         code = os.waitstatus_to_exitcode(status)
         number = -code if code < 0 else code - 128  # a node that is asked to end exits with 128 + the signal

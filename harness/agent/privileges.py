@@ -34,7 +34,7 @@ def withhold() -> None:
 
 
 def give_up() -> None:
-    """Drop the capabilities in a fork, which has them because it has not started a program."""
+    """Drop the Linux capabilities of a forked child, which keeps the agent's since it has not called exec."""
     if PRIVILEGED in os.environ and os.geteuid() != 0:
         set_capabilities(inherited=False, capabilities=())
 

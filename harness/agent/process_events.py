@@ -127,7 +127,10 @@ def _subscribe() -> socket.socket:
 
 
 def _prove(events: socket.socket) -> None:
-    """Fork, and raise OSError unless that is reported by the right ID. A refused request gets no answer."""
+    """Test that the kernel really reports forks on this socket, by forking once. Raises OSError if not.
+
+    The test is needed because the kernel doesn't answer a subscription that it refuses.
+    """
     child = os.fork()
     if not child:
         os._exit(0)

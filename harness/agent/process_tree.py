@@ -71,7 +71,10 @@ def parent_of(pid: int) -> int | None:
 
 
 def has_had_children(pid: int) -> bool:
-    """Return whether a process has a child, or has reaped one: it is then charged its page faults."""
+    """Return whether a process has a child, or once had one.
+
+    A child that was reaped still shows in its parent's count of children's page faults.
+    """
     fields = _stat(Path(f"/proc/{pid}"))
     if fields and int(fields[2].split()[REAPED_PAGE_FAULTS]):
         return True

@@ -96,7 +96,7 @@ class Clock:
         self._write()
 
     def watch(self) -> Mapping[str, str]:
-        """Have a process record that it reads these clocks; return what its environment needs for that."""
+        """Make a process record when it reads this fake clock. Return the environment for that."""
         self.watched = True
         self._readings.write_bytes(bytes(EVIDENCE_WORDS * WHICH.size))
         self.set(1.0, 0.0, time.monotonic_ns())
@@ -120,14 +120,14 @@ class Clock:
 
 
 class SkippedClock:
-    """The controller's side of a watched `Clock`, by which it skips idle time (`sleepers.c`)."""
+    """The controller's handle on a server's fake clock, by which it skips idle time (`sleepers.c`)."""
 
     def __init__(self, path: Path) -> None:
         self._clock = _words_of(path)
         self._evidence = _words_of(_evidence_file(path))
 
     def set_skipping(self, *, is_on: bool) -> None:
-        """Have waits look at the clock often, or seldom again."""
+        """Tell the server's timed waits to check the clock often while time is being skipped, or rarely."""
         self._clock[MODE] = BEING_SKIPPED if is_on else SKIPPABLE
 
     def skip_to(self, skipped: int, stamped_from: int) -> None:
@@ -148,13 +148,16 @@ class SkippedClock:
 
     @property
     def obstacle(self) -> str:
-        """What the library has met that skipping would not reach, if anything."""
+        """Why idle time can't be skipped for this server, as a phrase for the user, or "" if it can."""
         if self._clock[MARKS_USED] == MAX_MARKS:
             return "the times of files can follow no further skips"
         return OBSTACLES[self._evidence[OBSTACLE]]
 
     def room(self, true_now: int) -> int:
-        """Return how much time may be skipped before a wait has to end. None may while one is due."""
+        """Return how many nanoseconds can be skipped before one of the server's timed waits has to end.
+
+        This is 0 if a wait is already due.
+        """
         now = true_now + self._clock[SKIPPED]
         room = sys.maxsize
         for _, due, slack, _, _ in self._slots(true_now):
@@ -164,7 +167,7 @@ class SkippedClock:
         return room
 
     def sleepers(self, true_now: int) -> dict[int, str]:
-        """Return the threads that have announced a deadline, each with any doubt about its clock."""
+        """Return the server's threads that are in a timed wait, each with any doubt about its clock."""
         return {thread: DOUBTS[doubt] for _, _, _, thread, doubt in self._slots(true_now)}
 
     def _slots(self, true_now: int) -> Iterator[tuple[int, ...]]:
@@ -231,7 +234,7 @@ class Clocks:
             )
 
     def clock(self, node: str) -> Clock:
-        """Return the clocks of a node, which are true so far."""
+        """Create and return a fake clock for a node, which shows the true time until it is set."""
         self._files.append(clock_file(self._folder, node))
         return Clock(self._files[-1], may_skip=self._may_skip)
 

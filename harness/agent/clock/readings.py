@@ -83,7 +83,7 @@ class ClockReadings:
         self._done(ticket, {"rate": rate, "offset": offset})
 
     def died(self, node: NodeProcess) -> None:
-        """Wait no longer for a node that is dead."""
+        """Report a dead node's pending clock changes as done, since it can no longer confirm them."""
         for ticket in [ticket for ticket, setting in self._open.items() if setting.node is node]:
             self._as_set(ticket)
 

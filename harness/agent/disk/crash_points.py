@@ -83,7 +83,7 @@ class Point(NamedTuple):
 
     @property
     def effect(self) -> str:
-        """Its name in a trigger."""
+        """The name by which a trigger refers to this disk call, such as `fsync wal/*.log`."""
         return f"{self.kind} {self.pattern}"
 
 
@@ -126,7 +126,7 @@ class Patterns:
         return bool(_HEXADECIMAL.fullmatch(name)) and len(self._hashes[folder, len(name)]) >= RANDOM_NAMES
 
     def again(self, earlier: str) -> str:
-        """Return a pattern that `of` has given, as general as it is now known to be."""
+        """Update a file pattern that `of` returned earlier, with `*` for names since found to be random."""
         pattern = ""
         for name in earlier.split("/"):
             general = "*" if self._is_hash(pattern, name) else self._random.get((pattern, name), name)
@@ -156,7 +156,10 @@ def without_numbers(name: str) -> str:
 
 @dataclass
 class DiskTrigger:
-    """An armed trigger (`Arm` in backends/base.py). `wanted` and the times are set for `ANY_POINT`."""
+    """A fault's trigger that waits for a call on this disk (`Arm` in backends/base.py).
+
+    `wanted` and the times are set only if the disk itself chooses the call (`ANY_POINT`).
+    """
 
     trigger: str
     effect: str
@@ -178,7 +181,10 @@ class DiskTrigger:
 
     @property
     def sort(self) -> tuple[bool, str]:
-        """What makes a strike at the same point another experiment: whether it fails the call, and when."""
+        """Whether this trigger makes the disk call fail, and whether it fires "before" or "after" the call.
+
+        Faults at the same call that differ in this are counted as different experiments.
+        """
         return bool(self.where.get("failing")), self.where.get("phase", "before")
 
 
@@ -300,7 +306,7 @@ class CrashPoints:
         return previous
 
     def aim(self, trigger: DiskTrigger, now: float) -> None:
-        """Draw the point at which an `ANY_POINT` trigger fires, and how long to wait for it."""
+        """Choose the disk call for a trigger that names none (`ANY_POINT`), and how long to wait for it."""
         random = self._random
         within = min(MAX_WAIT_SECONDS, trigger.where.get("within", MAX_WAIT_SECONDS))
         recovery = trigger.where.get("recovery", False)
@@ -369,7 +375,10 @@ class CrashPoints:
         return self._strikes_at(trigger, point, now)
 
     def _strikes_at(self, trigger: DiskTrigger, point: Point, now: float) -> bool:
-        """Return whether a trigger that leaves the choice to the disk fires at this point."""
+        """Return whether a trigger that names no particular disk call should fire at this one.
+
+        Besides the call that was chosen for it, it favours rare calls at which no fault was tried yet.
+        """
         recovery = trigger.where.get("recovery", False)
         if trigger.insists and trigger.wanted is not None and now < trigger.latest:
             return point.effect == trigger.wanted.effect

@@ -111,7 +111,7 @@ class FaultyDisk:
         return {"failed": failed}
 
     def arm(self, **fields: Any) -> None:
-        """Freeze at a crash point."""
+        """Set a trigger that freezes the disk at a matching call, so that a fault can hit at that point."""
         trigger = self._triggers[fields["trigger"]] = DiskTrigger(**fields, restarted=self._points.is_down)
         if trigger.effect == ANY_POINT:
             now = time.monotonic()
@@ -159,7 +159,10 @@ class FaultyDisk:
         self._points.ready(time.monotonic())
 
     def installed(self) -> None:
-        """Make the node's set-up durable. The calls of its installer are no crash points of the server."""
+        """Make all files durable after the node's set-up, and forget the disk calls seen so far.
+
+        Those calls were the installer's, so no fault should wait for the server to make them.
+        """
         self._files.sync_all()
         self._points.seen.clear()
 
@@ -210,7 +213,10 @@ class FaultyDisk:
         return (lambda: None) if body is None else partial(self._channel.reply, request, body)
 
     def _write_back(self, request: FuseRequest) -> None:
-        """Take a page of a memory mapping. The program has written it already, so it can't be held."""
+        """Handle the kernel's writeback of a memory-mapped page.
+
+        Unlike other writes it can't be held back, since the program has already changed the page.
+        """
         if request.node == self._hidden.node:
             self.detector.page_written()
             self._last_syncfs = time.monotonic()
@@ -297,7 +303,7 @@ class FaultyDisk:
         self._loop.after(trigger.where.get("stall", STALL_SECONDS), partial(self._emit, event))
 
     def _give_up(self, trigger: DiskTrigger) -> None:
-        """Fire a trigger without a crash point, because the server is idle."""
+        """Fire a trigger although its disk call has not come, because the server has been idle too long."""
         if self._triggers.get(trigger.trigger) is trigger:
             del self._triggers[trigger.trigger]
             self._emit({"triggered": {"trigger": trigger.trigger, "effect": "", "where": {}}})

@@ -81,9 +81,10 @@ class FileSystem:
         ext4: bool = False,
         spare: Sequence[str] = (),
     ) -> dict[str, Any]:
-        """Lose part of what is not durable, and return the evidence. With `names` that includes names.
+        """Simulate a power cut: undo a random part of the unsynced changes, and return what was lost.
 
-        With `loses_all`, nothing of it survives by chance.
+        With `names`, creations, renames and deletions can be undone too. With `loses_all`, no unsynced change
+        survives by chance.
 
         With `ext4`, whatever that file system would have written is durable. So are the files whose path or
         name matches a pattern of `spare`. A pattern that begins with `!` is an exception to those before it.

@@ -53,7 +53,7 @@ class Inode:
 
     @property
     def link(self) -> str:
-        """A path for immediate use, which reaches it whether or not it has a name."""
+        """A path in /proc/self/fd that reaches this file even if it is deleted. Use it at once."""
         return f"/proc/self/fd/{self.descriptor}"
 
     @property
@@ -82,13 +82,16 @@ class Inode:
             self.hold_open()
 
     def hold_open(self) -> None:
-        """Keep it open until it is next found by a name."""
+        """Keep this file's descriptor open until the file is next looked up by a name."""
         self._descriptor = self.descriptor
         self._names = []
         self._recent.discard(self)
 
     def exists(self) -> bool:
-        """Return False if it was closed, and a fault has taken its names. Its number may be another's."""
+        """Return False if this file's descriptor was closed, and a fault has since removed all its names.
+
+        Its inode number may then belong to another file.
+        """
         try:
             self.stat()
         except OSError as error:
@@ -162,12 +165,12 @@ class Inodes:
         return inode
 
     def remember(self, inode: Inode) -> None:
-        """Count a lookup: the kernel may use the node until it has forgotten them all."""
+        """Count one FUSE lookup of an inode. The kernel may use the inode until it has forgotten all."""
         inode.lookups += 1
         self._by_node[inode.node] = inode
 
     def forget(self, inode: Inode, lookups: int) -> None:
-        """Take back lookups."""
+        """Handle FUSE's FORGET: subtract from an inode's lookup count, and drop the inode at zero."""
         inode.lookups -= lookups
         if inode.lookups <= 0 and inode is not self._root:
             del self._by_node[inode.node]

@@ -1,4 +1,4 @@
-"""Tells which range of a file a sync is about. FUSE sends the same request for all three kinds.
+"""Works out which bytes of a file a sync covers. FUSE sends the same request for fsync, msync and O_DSYNC.
 
 The sync of an `O_DSYNC` write is the next request of the thread that wrote. That of `msync` comes from a
 thread which is in that system call. Where in doubt the whole file is synced, which never blames a correct

@@ -21,7 +21,10 @@ HIDDEN_NAME = ".splitbrain-syncfs"
 
 
 class SyncDetector:
-    """Starts the helper. `on_readable` has to be called when `descriptor` is readable."""
+    """Detects a server's sync(2) and syncfs(2) calls, through a helper process that keeps one page dirty.
+
+    Call `on_readable` whenever `descriptor` is readable.
+    """
 
     def __init__(self, folder: Path) -> None:
         orders, self._orders = os.pipe()
@@ -36,7 +39,7 @@ class SyncDetector:
         os.close(answers)
 
     def arm(self) -> bool:
-        """Have the page made dirty, unless it is; return whether it is already."""
+        """Ask the helper to dirty the page whose writeback reveals a sync(2). Return if it is dirty now."""
         if not self.armed and not self._arming:
             self._arming = True
             self._written = False
@@ -44,7 +47,7 @@ class SyncDetector:
         return self.armed
 
     def on_readable(self) -> None:
-        """Take the helper's answer. Raises OSError if it has ended."""
+        """Read the helper's confirmation that it has dirtied its page. Raises OSError if it has ended."""
         if not os.read(self.descriptor, 1):
             raise OSError("the process that detects syncfs has ended")
         # A sync between the helper's write and its answer has cleaned the page again.

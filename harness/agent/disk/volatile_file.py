@@ -232,7 +232,10 @@ class VolatileFile:
         return Cut(unsynced, kept, age, ext4)
 
     def _draw_prefix(self, random: Random) -> int | None:
-        """Draw how many changes survive in order. None means that all are lost, and that none is torn."""
+        """Choose at random how many of the file's unsynced changes, oldest first, survive a power cut.
+
+        None means that all are lost, and that no part of a write survives either.
+        """
         choices: list[int | None] = [None] * LOSE_ALL_WEIGHT
         choices += [random.randint(0, len(self._log)) for _ in range(ANY_PREFIX_WEIGHT)]
         if truncations := [number for number, change in enumerate(self._log, 1) if _shrinks(change)]:
@@ -240,7 +243,10 @@ class VolatileFile:
         return random.choice(choices)
 
     def _describe_loss(self, prefix: int) -> tuple[float, str]:
-        """Return `Cut.age` and `Cut.ext4` for a power cut that keeps so many changes."""
+        """Describe the oldest change that is lost if only the first `prefix` survive a power cut.
+
+        Return its age in seconds, and why ext4 would have kept it, or "" if it would not.
+        """
         # If all survive in order, a torn sector of any of them may still be lost, so the first is a bound.
         oldest_lost = prefix if prefix < len(self._log) else 0
         age = time.monotonic() - self._times[oldest_lost] if self._times else 0.0
@@ -251,7 +257,10 @@ class VolatileFile:
         return age, ""
 
     def _tear_append(self, prefix: int, random: Random) -> int:
-        """Split the append that follows the prefix at a sector, and return the prefix with its first part."""
+        """Let a power cut keep a part of the first lost append, up to a random sector boundary.
+
+        `prefix` is the number of changes that survive. Return the new number, which includes that part.
+        """
         change = self._log[prefix] if prefix < len(self._log) else None
         if not isinstance(change, Write):
             return prefix
@@ -265,7 +274,7 @@ class VolatileFile:
         return prefix + 1
 
     def _undo(self, prefix: int, reorder: Random | None) -> int:
-        """Undo the changes after the prefix, and return how many written bytes are left.
+        """Undo the unsynced changes after the first `prefix`, and return how many written bytes survive.
 
         With `reorder`, chance decides about each overwritten sector instead.
         """

@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 
 @dataclass
 class DelayedLink:
-    """The packets from one node that wait, in order, each with its arrival and its share of the jitter."""
+    """The packets from one node that are being delayed, in order.
+
+    Each is kept with its time of arrival, and the random fraction of the jitter that it gets.
+    """
 
     policy: LinkPolicy = NO_POLICY
     waiting: deque[tuple[Packet, int, float]] = field(default_factory=deque)

@@ -64,7 +64,10 @@ class Rule(NamedTuple):
 
 
 def sparing_ssh() -> list[Rule]:
-    """Return the rules that keep our login open. It may come from or through a peer's host."""
+    """Return firewall rules that let splitbrain's own SSH connection pass during a partition.
+
+    They are needed because that connection may come from, or through, the host of another node.
+    """
     port = os.environ.get("SSH_CONNECTION", "").rpartition(" ")[2]
     if not port:
         return []
@@ -203,7 +206,10 @@ class Iptables(Firewall):
         self._before = before
 
     def _plan_to_delete_new_table(self, family: str) -> None:
-        """As a front end of nftables, iptables creates its table on first use and never deletes it."""
+        """If our iptables table doesn't exist yet, record that it is to be deleted after the run.
+
+        As a front end of nftables, iptables creates a table on first use and never deletes it.
+        """
         with suppress(OSError):  # without `nft`, nobody sees that table
             if f"table {family} {self._table}" not in run(["nft", "list", "tables"]).splitlines():
                 self._journal.add([DELETE_IF_EMPTY, family, self._table])

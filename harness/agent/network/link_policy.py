@@ -230,9 +230,10 @@ class LinkState:
         self._bytes = 0
 
     def admit(self, sink: Sink, line: bytes, now: int) -> Striker | None:
-        """Take one whole line (with its newline) towards `sink`; `take` hands it out when it is due.
+        """Accept one message, a whole line, for `sink`, and apply the link's faults to it.
 
-        If the line is struck, return the striker. A caller that has a connection for the line resets it.
+        `take` hands it out when it is due. If a fault such as `lost-reply` drops it, that fault's `Striker`
+        is returned, and the caller should reset the message's connection.
         """
         self.lines += 1
         policy = self.policy
@@ -260,7 +261,10 @@ class LinkState:
         heapq.heappush(self._late, (back, next(self._numbers), sink, line))
 
     def _take_back(self, now: int, until: float) -> None:
-        """Let the lines that were set aside until some time go on. A cut drops them only now."""
+        """Put back into the queue the reordered or duplicated messages that are due by `until`.
+
+        If the link is cut at that moment, they are dropped.
+        """
         while self._late and self._late[0][0] <= until:
             *_, sink, line = heapq.heappop(self._late)
             if CLIENTS not in (self.source, self.destination):  # two nodes have one connection at a time
@@ -302,7 +306,7 @@ class LinkState:
         return min(times, default=None)
 
     def _leaves(self, entry: _Waiting) -> int:
-        """Return when the head of the queue has crossed: a throttled line takes its length over the rate."""
+        """Return when a queued message is delivered. A rate limit adds the time to send its bytes."""
         rate = self.policy.rate
         if rate is None:
             return entry.ready
@@ -330,7 +334,7 @@ class LinkState:
 
 
 def lift_all(links: Iterable[LinkState], fault: str, now: int) -> dict[str, Any]:
-    """Remove a fault's policies from these links, and return the evidence of its strikes."""
+    """End a fault on these links, and return a report of the connections that it has broken."""
     lifted = [striker for link in links if link.lift(fault, now) for striker in link.strikers.lift(fault)]
     return evidence_of(lifted, now)
 

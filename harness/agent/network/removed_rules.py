@@ -18,7 +18,7 @@ ENDED_EARLY = "lapsed"
 
 
 class RemovedRules:
-    """The faults that are laid on the host of these nodes."""
+    """Tracks, for each active network fault on a host, whether another program has removed its rules."""
 
     def __init__(self, nodes: Iterable[str]) -> None:
         self._nodes = ", ".join(nodes)
@@ -33,7 +33,7 @@ class RemovedRules:
             lost.add(rules)
 
     def lifted(self, fault: str) -> dict[str, list[str]]:
-        """Return what to add to the outcome of a fault's end."""
+        """Forget a fault that is ending. If its rules went missing, return an outcome that says so."""
         lost = self._lost.pop(fault, None)
         if not lost:
             return {}

@@ -64,7 +64,7 @@ class ServerLinks(Links):
         self._delayed = {peer: DelayedLink() for peer in addresses}
 
     def config(self, node: str) -> dict[str, Any]:
-        """Return where probes go and arrive."""
+        """Return the addresses and ports at which this node and its peers exchange test packets."""
         peers = {peer: [host, port] for peer, (host, _, port) in self._addresses.items()}
         return {"host": EVERYWHERE, "ports": self._addresses[node][1:], "peers": peers}
 
@@ -89,7 +89,7 @@ class ServerLinks(Links):
             raise LackError(why, NEED_THE_QUEUE) from None
 
     def open_tap(self, tell: Callable[[dict[str, Any]], None]) -> None:
-        """Show the controller all that is said to our node, and its replies. Raises OSError if it can't."""
+        """Begin to report this server's requests and replies to the controller. May raise OSError."""
 
         def receive(packet: Packet) -> None:
             assert self._tap is not None
@@ -136,7 +136,7 @@ class ServerLinks(Links):
                 self._strikes.strikers.lay(fault, link, policy.strikes)
 
     def lift(self, fault: str) -> dict[str, Any]:
-        """Remove a fault's policies. Return its strikes, and the packets of servers and clients it hit."""
+        """End a network fault. Return how many packets it affected, and which connections it broke."""
         links = self._faults.pop(fault, None)
         if links is None or self._firewall is None:
             return {}
@@ -192,7 +192,10 @@ class ServerLinks(Links):
                 self._queue.firewall.replace(rules)
 
     def _rules(self, of_link: Callable[[tuple[str, str], Rule], Iterable[Rule]]) -> Iterator[Rule]:
-        """Yield the rules of all links. `of_link` gets a link, and a rule that matches its packets."""
+        """Yield the firewall rules for all links of this node, to peers and to clients.
+
+        `of_link` returns the rules for one link, given that link and a rule that matches its packets.
+        """
         yield from sparing_ssh()
         for host, peer in self._peers.items():
             if self._node == self._neighbours[0]:

@@ -1,11 +1,11 @@
-"""Decides which messages of a link `lost-reply` and `connection-reset` strike. Sans-IO.
+"""Decides which messages the faults `lost-reply` and `connection-reset` drop. It does no I/O.
 
-Real servers, reference systems and the simulator share these rules. Each of them says what a message is (a
-TCP segment or a protocol line), and carries the strike out.
+To strike a message is to drop it and break its connection. Real servers, reference systems and the simulator
+share these rules. Each of them defines what a message is (a TCP segment or a protocol line), and drops it.
 
-A strike first pauses, so that the program can reconnect, and then counts messages. A pause alone would
-favour the first reply after an idle time. The replies that matter, such as that to a commit, come last in a
-burst.
+After each strike there is a pause, so that the program can reconnect. Then a random number of messages is let
+through. A pause alone would favour the first reply after an idle time, whereas the replies that matter, such
+as that to a commit, come last in a burst.
 """
 
 from __future__ import annotations
@@ -46,7 +46,10 @@ class Strikes:
 
 
 class Striker:
-    """The strikes of one fault on one directed link. `at_end` resets the connections that it left silent."""
+    """Chooses the messages that one fault, such as `lost-reply`, drops on one directed link.
+
+    `at_end` has functions that reset, when the fault ends, the connections that it left hanging silently.
+    """
 
     def __init__(self, link: tuple[str, str], rule: Strikes) -> None:
         self.silent = rule.silent
@@ -60,7 +63,7 @@ class Striker:
         self._to_skip = rule.skip
 
     def strikes(self, now: int, *, is_reply: bool, port: int | None, request_bytes: int | None) -> bool:
-        """Decide on one message, and record it if it is struck."""
+        """Return whether to drop this message and break its connection, and record it if so."""
         rule = self._rule
         is_wanted = (is_reply or not rule.replies_only) and rule.request_bytes in (None, request_bytes)
         if not is_wanted or now < self._paused_until or self.count == rule.limit:
@@ -80,13 +83,16 @@ class Striker:
 
 
 class Strikers:
-    """The strikers of all faults on some links. Times are nanoseconds of the caller's clock."""
+    """The active faults that drop single messages and break their connections, by link.
+
+    Times are nanoseconds of the caller's clock.
+    """
 
     def __init__(self) -> None:
         self._on: dict[tuple[str, str], dict[str, Striker]] = {}
 
     def lay(self, fault: str, link: tuple[str, str], rule: Strikes | None) -> None:
-        """Begin a fault's strikes on a link, if its policy has any."""
+        """Begin to drop single messages on a link for a fault, if its policy asks for that."""
         if rule is not None:
             self._on.setdefault(link, {})[fault] = Striker(link, rule)
 
@@ -99,14 +105,14 @@ class Strikers:
         port: int | None = None,
         request_bytes: int | None = None,
     ) -> Striker | None:
-        """Return the striker that takes this message, or None if it passes."""
+        """Return the `Striker` of the fault that drops this message, or None if the message passes."""
         for striker in self._on.get(link, {}).values():
             if striker.strikes(now, is_reply=is_reply, port=port, request_bytes=request_bytes):
                 return striker
         return None
 
     def lift(self, fault: str) -> list[Striker]:
-        """End a fault's strikes, and return its strikers."""
+        """End a fault that drops single messages, reset what it left hanging, and return its `Striker`s."""
         lifted = [strikers.pop(fault) for strikers in self._on.values() if fault in strikers]
         for striker in lifted:
             for reset in striker.at_end:
@@ -115,9 +121,10 @@ class Strikers:
 
 
 def evidence_of(lifted: list[Striker], now: int | None = None) -> dict[str, Any]:
-    """Return how many `strikes` there were, and each one as `struck`; nothing for a fault that has none.
+    """Return a report of the connections that a fault broke: their number `strikes`, and the list `struck`.
 
-    With `now`, times count back from it. Whoever has the run's clock then dates them with `dated`.
+    It is {} for a fault of another kind. With `now`, the times are relative to that moment. A caller that has
+    the run's clock then converts them with `dated`.
     """
     if not lifted:
         return {}
@@ -126,7 +133,7 @@ def evidence_of(lifted: list[Striker], now: int | None = None) -> dict[str, Any]
 
 
 def dated(outcome: dict[str, Any], now: int) -> dict[str, Any]:
-    """Return an action's outcome with `now` added to the times of its strikes, if it has any."""
+    """Return an action's outcome, with `now` added to the time of each broken connection that it lists."""
     if "struck" not in outcome:
         return outcome
     return {**outcome, "struck": [{**strike, "time": strike["time"] + now} for strike in outcome["struck"]]}

@@ -118,7 +118,10 @@ class Tap:
             direction.has_ended = True
 
     def pump(self) -> None:
-        """Ask about what has arrived. The segments of one write have mostly come together by now."""
+        """Send newly arrived data to the controller, which decides whether it may pass.
+
+        By now, the TCP segments of one write have usually all arrived.
+        """
         for tapped in list(self._by_number.values()):
             for is_reply in (False, True):
                 self._ask(tapped, is_reply=is_reply)
@@ -145,7 +148,7 @@ class Tap:
         self._tell({"untapped": {"node": self._node, "connection": tapped.number}})
 
     def answer(self, connection: int, *, is_reply: bool, passes: bool) -> None:
-        """Let the data that was asked about go on, or else drop it and reset the connection."""
+        """Apply the controller's decision on held data: pass it on, or drop it and reset the connection."""
         tapped = self._by_number[connection]
         direction = tapped.directions[is_reply]
         segments, direction.asked = direction.asked, []

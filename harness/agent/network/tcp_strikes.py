@@ -26,7 +26,7 @@ LISTEN = "0A"
 
 
 class TcpStrikes:
-    """The strikes on the connections that `node` accepts.
+    """Drops chosen TCP segments and resets their connections, among the connections that `node` accepts.
 
     Raises:
         OSError: this user can't send raw packets.
@@ -42,7 +42,7 @@ class TcpStrikes:
         self._silenced: set[Connection] = set()
 
     def catch_up(self) -> None:
-        """Learn which ports accept connections. Segments are seen only while a fault is on."""
+        """Read from /proc which ports are listening, since packets are watched only during a fault."""
         self._requests.clear()
         for table in ("tcp", "tcp6"):  # a socket of IPv6 can accept IPv4 too
             with suppress(FileNotFoundError):
@@ -50,7 +50,10 @@ class TcpStrikes:
                 self._listening |= {int(row[1].split(":")[1], 16) for row in sockets if row[3] == LISTEN}
 
     def passes(self, packet: Packet, peer: str, now: int) -> bool:
-        """Watch a packet between our node and `peer`. Strike if it is time to, and return if it may pass."""
+        """Return whether a packet between this node and `peer` may pass.
+
+        If a fault chooses to drop it, its connection is broken too.
+        """
         segment = segment_in(packet)
         if segment is None:
             return True

@@ -129,7 +129,10 @@ def _disciplines(device: str) -> list[dict[str, Any]]:
 
 
 def _lock_devices() -> socket.socket:
-    """Take a name that all users of this host's network share, and that the kernel frees with its owner."""
+    """Take a lock that keeps other runs from using `tc` on this host, or raise OSError.
+
+    The lock is an abstract Unix socket, which all users share and the kernel frees when its owner dies.
+    """
     lock = socket.socket(socket.AF_UNIX)
     try:
         lock.bind("\0splitbrain-traffic-control")

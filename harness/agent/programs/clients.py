@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 
 class _Port(ClientPort):
-    """Programs get no hostile clients, and Maelstrom's tests connect hundreds of clients at once."""
+    """A client port without a limit on connections.
+
+    Maelstrom's tests connect hundreds of clients at once, and programs get no hostile clients.
+    """
 
     max_connections = max_without_hello = sys.maxsize
 

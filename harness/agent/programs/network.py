@@ -81,7 +81,10 @@ class Network(Links):
         self.ids = itertools.count()
 
     def span(self, relay: Relay, names: Sequence[str]) -> None:
-        """Reach the nodes of other hosts through a relay, which passes to `relayed` what they send."""
+        """Use `relay` for messages to those of the nodes `names` that run on other hosts.
+
+        Messages from those nodes arrive in `relayed`.
+        """
         self._relay = relay
         self._elsewhere = set(names).difference(self.nodes)
         self._services_at = names[0] if names[0] in self._elsewhere else ""

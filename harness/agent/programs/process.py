@@ -222,7 +222,11 @@ class ProgramProcess(NodeProcess):
         self.complaint = self.complaint or f"{sentence} {advice}".strip()
 
     def failed_start(self, status: str, log: str, error: str) -> dict[str, Any]:
-        """Refuse a program that fails at `init`. One that fails later is made for another workload."""
+        """Return the message for the controller about a program that ended before the run began.
+
+        Failing at `init` is the user's mistake. Failing at a later request means that the program doesn't
+        support this workload.
+        """
         waiting = self.conversation.awaited if self.last_pid else None
         before = f" before it answered `{waiting}`" if waiting else ""
         sentence = self.complaint or error or f"{self.name} ended with {status}{before}."
@@ -231,7 +235,10 @@ class ProgramProcess(NodeProcess):
         return {"aborted": {"sentence": f"{sentence} {UNSUPPORTED}", "log": log}}
 
     def breach(self, status: str, error: str) -> str:
-        """Return how it broke the protocol, or which request it died of without ever having served it."""
+        """Return why the program's exit aborts the run instead of counting as a crash, or "".
+
+        Either it broke Maelstrom's protocol, or it died of a type of request that no node has ever served.
+        """
         if self.complaint or error or not self.unserved:
             return self.complaint
         return (

@@ -61,7 +61,7 @@ class Account:
 
     @property
     def is_another_user(self) -> bool:
-        """Whether the agent's private files are closed to it."""
+        """Whether the server runs as a different user than the agent, and can't read its private files."""
         return self._ids is not None and not self._mapped
 
     def may_enter(self, folder: Path) -> bool:

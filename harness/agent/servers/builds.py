@@ -55,7 +55,10 @@ def _identity(build: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def _own_variables(server: Mapping[str, Any]) -> dict[str, str]:
-    """Return the defaults. A server inherits nothing else: our environment may have ETCD_* or proxies."""
+    """Return a server's default environment variables.
+
+    It inherits no others, since splitbrain's own environment may have ETCD_* or proxy settings.
+    """
     return {"LANG": "C.UTF-8", "HOME": server["home"], "TMPDIR": server["home"]}
 
 
@@ -129,7 +132,7 @@ def _version_order(folder: str) -> str:
 
 
 def named_program(given: Path, usual: str) -> Path:
-    """Return the program that `--program` names: itself, or the adapter's usual one in a folder."""
+    """Return the executable that `--program` names: that file, or the `usual` program in that folder."""
     name = Path(usual).name
     for each in (given, given / name, given / "bin" / name, given / "sbin" / name):
         if os.path.isfile(each) and os.access(each, os.X_OK):  # noqa: PTH113  unlike Path's, it never raises

@@ -119,7 +119,7 @@ class Container:
     # Files
 
     def _overlay(self, lower: Path, name: str) -> Path:
-        """Return a folder that shows `lower`, and takes all writes in its stead."""
+        """Return a writable view of the folder `lower` that leaves it unchanged: an overlay, or a copy."""
         layer = self._place / "layers" / name
         upper, work, merged, copy = (layer / part for part in ("upper", "work", "merged", "copy"))
         if not layer.exists():
@@ -262,7 +262,10 @@ def _is_in_user_namespace() -> bool:
 
 
 def _is_ours_to_give(capability: str) -> bool:
-    """Return whether we have a capability that a machine which is itself a container often lacks."""
+    """Return whether this process can grant a Linux capability to a container.
+
+    Only those few are checked that are often missing when the machine is itself a container.
+    """
     number = {"AUDIT_WRITE": 29, "IPC_LOCK": 14, "NET_RAW": 13, "SYS_NICE": 23}.get(capability)
     status = Path("/proc/self/status").read_text(encoding="utf-8")
     return number is None or bool(int(status.partition("CapBnd:")[2].split()[0], 16) >> number & 1)

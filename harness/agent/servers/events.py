@@ -107,7 +107,7 @@ class Events:
             self._record(file, self._torn(file))
 
     def _look(self) -> bool:
-        """Take in what is new, and return whether there is more."""
+        """Read new lines from the server's event files, and return whether more is waiting to be read."""
         now = self._now()
         with suppress(OSError):
             # The server may have deleted the file, and begun another.
@@ -197,7 +197,7 @@ def _has_no_writer(file: _File) -> bool:
 
 
 def event_of(line: bytes) -> tuple[str, dict[str, Any]] | None:
-    """Return the kind and the fields of a line's note. None is for a line that says nothing."""
+    """Parse a line of a server's event file into a note's kind and fields, or None if there is none."""
     text = line.decode("utf-8-sig", errors="replace").strip()
     if not text:
         return None
@@ -259,6 +259,9 @@ def _assertion(said: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _bad(why: str, line: bytes, *, may_hide: bool = False) -> tuple[str, dict[str, Any]]:
-    """Return the note of a bad line. `hides` tells the properties whether it may have been meant for them."""
+    """Return the note for a line of a server's event file that can't be read.
+
+    Its field `hides` says whether the line may have been an assertion or the event of a job.
+    """
     hides = [word for word in ("assert", "job-") if may_hide or word.encode() in line]
     return BAD_EVENT, {"why": why, "text": line[:QUOTED_BYTES].decode(errors="replace"), "hides": hides}

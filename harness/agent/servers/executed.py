@@ -113,7 +113,10 @@ class Executed:
         return self._imported[key]
 
     def _counts(self, file: Path) -> bool:
-        """Decide by the path alone: a call on the node's faulty disk may hang."""
+        """Return whether a file counts as part of the server's program: it is outside the node's folder.
+
+        Only the path is looked at, since a call on the node's faulty disk may hang.
+        """
         return not file.is_relative_to(self._node_folder)
 
     def _digest(self, source: Path) -> str:

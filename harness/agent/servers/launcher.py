@@ -296,7 +296,10 @@ class Launcher:
             self._loop.after(PORT_POLL_SECONDS, partial(self._await_port, last_attempt))
 
     def _await_health(self, started: float) -> None:
-        """Check when Docker would. An earlier check could pass on a server that only runs during set-up."""
+        """Schedule the container's next health check, with Docker's timing, until one passes.
+
+        An earlier check could pass on a temporary server that only runs during set-up.
+        """
         health = self._config["container"]["health"]
 
         def check() -> None:
@@ -325,7 +328,10 @@ class Launcher:
         self._pipe.write({"ready": {"client": self._config["port"], "peer": self._config["ports"][1]}})
 
     def _terminate(self) -> None:
-        """Ask the server to stop, once. Its end is then reported, and this process waits to be killed."""
+        """Send the server its stop signal, at most once.
+
+        Its exit is then reported to the agent, and the launcher waits to be killed.
+        """
         if self._child is None or self._child.returncode is not None:
             self._pipe.write({"terminated": self._termination or "exit status 0"})
             return

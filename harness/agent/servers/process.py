@@ -187,7 +187,10 @@ class ServerProcess(NodeProcess):
         return launcher.main
 
     def _server_ended(self, code: int | None) -> None:
-        """Report a server whose launcher stays: a job that finished, or one that was asked to stop."""
+        """Report the exit of a server whose launcher process is still running.
+
+        That happens when a one-off job finishes, or when the server was asked to stop.
+        """
         assert self.incarnation is not None
         log = self.log_end(self.incarnation)
         if code is None:
@@ -243,7 +246,7 @@ class ServerProcess(NodeProcess):
         self._site.tell({"program": report})
 
     def _advice_on_uploads(self, log: str) -> str:
-        """Return what a server that did not come up may have missed in its bundle."""
+        """Return a hint on which files may not have been uploaded, for a server that did not come up."""
         if not self._site.bundle:
             return ""
         named = (
@@ -334,7 +337,7 @@ class ServerProcess(NodeProcess):
         return incarnation
 
     def save_folder(self, incarnation: Incarnation) -> dict[str, Any]:
-        """Save the data folder after a strike, and return the evidence."""
+        """Archive the data folder as a kill or a power cut left it, and return the path as `saved`."""
         if "container" in self.launch or not self._struck.save(incarnation.pid):  # volumes may hold secrets
             return {}
         return {"saved": f"{STRUCK}/{incarnation.pid}.tar"}
@@ -383,7 +386,10 @@ class ServerProcess(NodeProcess):
             launchers.append(self._run_beside(command, ran))
 
     def _run_beside(self, command: Sequence[str], ran: Callable[[dict[str, Any]], None]) -> JsonPipe:
-        """Run a command as the server would be run. Closing the returned pipe kills what is left of it."""
+        """Run a command with the server's user and environment, and call `ran` with its outcome.
+
+        Closing the returned pipe kills any processes that the command has left.
+        """
         (its_input, write) = os.pipe()
         (read, its_output) = os.pipe()
         process = subprocess.Popen(self._command, stdin=its_input, stdout=its_output, process_group=0)  # noqa: S603  our own archive
@@ -403,7 +409,10 @@ class ServerProcess(NodeProcess):
         self.terminate(lambda outcome: done({"build": build, **outcome}), wait=True)
 
     def terminate(self, done: Callable[[dict[str, Any]], None], *, wait: bool) -> None:
-        """Ask a running server to stop. With `wait`, call `done` only when it has, or was killed for it."""
+        """Send a running server its stop signal, and call `done`.
+
+        With `wait`, `done` is called only when the server has exited, or its grace period has run out.
+        """
         incarnation = self.incarnation
         if incarnation is None or incarnation.stopped or incarnation.ready is None:
             done({})

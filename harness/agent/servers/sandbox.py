@@ -35,7 +35,7 @@ class Sandbox:
         self.environment = {"PATH": DEFAULT_PATH} | {name: value for name, _, value in pairs}
 
     def path(self) -> str:
-        """Return its PATH, and then the folder of its own command: an image may have nothing but that."""
+        """Return the image's PATH, with the folder of its entry point added, since that may be all it has."""
         first = [*(self._config.get("Entrypoint") or ()), *(self._config.get("Cmd") or ()), "."][0]
         folder = PurePosixPath("/", self._config.get("WorkingDir") or "", first).parent
         return f"{self.environment['PATH']}:{folder}" if "/" in first else self.environment["PATH"]
@@ -135,6 +135,9 @@ def _problem(command: Sequence[str]) -> str:
 def in_sandbox(
     prefix: Sequence[str], command: Sequence[str], environment: Mapping[str, str], cwd: str
 ) -> list[str]:
-    """Return the command that runs another in a sandbox, whose variables bubblewrap itself must not get."""
+    """Return the bubblewrap command that runs `command` in a sandbox.
+
+    The `environment` is passed as arguments, so that it doesn't affect bubblewrap itself.
+    """
     variables = [word for name, value in environment.items() for word in ("--setenv", name, value)]
     return [*prefix, "--chdir", cwd, *variables, "--", *command]

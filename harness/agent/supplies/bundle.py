@@ -68,7 +68,7 @@ class HostBundle:
         copies: Sequence[BundledFile],
         links: Sequence[tuple[str, str]] = (),
     ) -> list[str]:
-        """Fill the bundle as far as the cache can, and return the digests of the other files.
+        """Fill the run's folder of uploaded files from this host's cache, and return the missing digests.
 
         Each of the `copies` is taken from the same path on this host if it is equal, and else left out.
         `links` has the path and the target of each symbolic link. No other path leads through one.
@@ -112,7 +112,7 @@ class HostBundle:
         return differing
 
     def _copy(self, source: Path, file: BundledFile) -> bool:
-        """Put a file into the bundle, and return True, if `source` has its contents."""
+        """Copy `source` into the run's folder as `file` if its digest matches, and return whether it did."""
         if not os.access(source, os.R_OK):
             return False
         target = Path(f"{self.place}{file.path}")

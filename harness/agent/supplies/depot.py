@@ -72,9 +72,10 @@ class Depot:
     def look(
         self, programs: Sequence[str], path: Sequence[str], copies: Mapping[str, Sequence[str]]
     ) -> dict[str, Any]:
-        """Say which programs or files are missing. `path` is the adapter's.
+        """Describe this host for the controller, including which of the needed `programs` it lacks.
 
-        `copies` has folders, each with some files. If the host has one of those, the folder is listed.
+        `path` has the adapter's folders to search. `copies` maps folders to some of their files. If the host
+        has one of those files, the sizes of all files in that folder are reported.
         """
         installed = os.pathsep.join(folder for folder in os.get_exec_path() if PYTHON not in folder)
         folders = os.pathsep.join([search_path(path, installed, glob.glob), *SBIN])
@@ -105,9 +106,9 @@ class Depot:
         return {}
 
     def mount(self, projects: Sequence[str], mountable: Sequence[str]) -> dict[str, Any]:
-        """Show the bundle at the paths of the `mountable` projects, and say for which that worked.
+        """Mount the uploaded files at the original paths of the `mountable` projects. Say which succeeded.
 
-        Of each other project that this host has a copy of, list the files that differ from the uploaded ones.
+        For each other project that this host has a copy of, list the files that differ from the uploaded.
         """
         bundle = self._bundle
         mounted = mount_projects(
