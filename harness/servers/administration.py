@@ -65,10 +65,10 @@ class Administrator:
     def _maintain(
         self, order: Mapping[str, Any], node: ServerNode, stop: Event, outcome: Future[dict[str, Any]]
     ) -> None:
-        """Call a task once, or repeatedly.
+        """Call an adapter's maintenance method until it succeeds, and repeat it if the order has `every`.
 
-        If it has succeeded nowhere by `stop`, it gets a little longer. That time begins only when no other
-        fault keeps its node stopped, and a node that has exited by itself gets none.
+        If it has succeeded on no node when `stop` is set, it gets a grace period. That period begins only
+        when no other fault keeps its node stopped, and a node that has exited by itself gets none.
         """
         task = self._adapter.maintenance_tasks[order["task"]]
         fault = order["fault"]

@@ -16,7 +16,10 @@ READS = ("read", "final-read")
 
 
 def fitted_workloads(system: type, listed: Any) -> Any:
-    """Return an adapter's `workloads`, with the bank that its methods fit. Their form is checked later."""
+    """Return an adapter's list of workloads, with `plain-bank` for `bank` if it reads single accounts only.
+
+    A malformed list is returned unchanged, and is reported later.
+    """
     is_plain = callable(getattr(system, BALANCE, None)) and not _reads_several_accounts(system)
     if not (is_plain and isinstance(listed, list | tuple)):
         return listed
@@ -35,7 +38,10 @@ def _reads_several_accounts(system: type) -> bool:
 
 
 def bank_method(system: type, f: str) -> str:
-    """Return the name of the method for an operation of a bank, unless `plain_bank_` names its own."""
+    """Return the name of the adapter's method for the operation `f` of the workload `plain-bank`.
+
+    It is used if the adapter has no method for it with the prefix `plain_bank_`.
+    """
     if f in READS and callable(getattr(system, BALANCE, None)):
         return BALANCE
     name = "read" if f in READS else f.replace("-", "_")

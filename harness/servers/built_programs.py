@@ -52,7 +52,7 @@ class BuiltPrograms:
         self._digest = cache(_digest)
 
     def objection(self, programs: Sequence[ServerProgram]) -> str:
-        """Return why the run is no test of the code here, and what to do, or else ""."""
+        """Return a sentence with advice if some node ran another program than the one built here, or ""."""
         asked = [program for program in programs if self._has_to_run_the_build(program)]
         for program in programs:
             for name, digest in program.executed.items():

@@ -107,7 +107,7 @@ class SessionPool:
             Thread(target=self._serve, args=(node.decode(), descriptors[0]), daemon=True).start()
 
     def administer(self, orders: Iterable[bytes]) -> None:
-        """Form each role, and carry out each administrative action, on a thread of its own."""
+        """Handle the controller's requests, such as to set a cluster up, each slow one in its own thread."""
         for order in map(json.loads, orders):
             if "set_up" in order:
                 self._may_set_up.set()
@@ -179,7 +179,10 @@ class SessionPool:
     # Before the run.
 
     def _form(self, roles: Sequence[str]) -> None:
-        """Wait until the nodes of a role, or of the clients' roles, serve, as their methods say."""
+        """Set up the nodes of some roles with the adapter's `form`, and wait until they serve.
+
+        The result is sent to the controller as `formed` or `unformed`.
+        """
         adapter = self._adapter
         system = type(self._adapter)
         role = roles[0]
@@ -212,10 +215,11 @@ class SessionPool:
         call.close()
 
     def _await_role(self, role: str) -> None:
-        """Wait until the nodes of one of the clients' roles are ready, since another is to start after them.
+        """Wait until the nodes of a role that clients use are ready, because another role starts after it.
 
-        They may be unable to serve alone: they may need `form`, or the others for a quorum. So the wait ends
-        after their `startup` in any case, and forming the whole cluster tells whether something is wrong.
+        They may be unable to serve alone: they may need the adapter's `form`, or the other nodes for a
+        quorum. So the wait ends after their `startup` time in any case. Setting up the whole cluster then
+        shows whether something is wrong.
         """
         adapter = self._adapter
         system = type(adapter)
@@ -259,10 +263,12 @@ class SessionPool:
     def _enter_running_system(
         self, sessions: Sequence[Session], form: str | None, ready: str | None, call: Caller
     ) -> None:
-        """Inspect each endpoint, and set up through the first that takes it.
+        """Prepare a test of a running system: check that it does no harm, and then create the test's data.
+
+        Each endpoint is inspected. The data is created through the first one that accepts writes.
 
         Raises:
-            NotFormedError: an endpoint is down, the password or a right is wrong, or there is a hazard.
+            NotFormedError: an endpoint is down, the password or a right is wrong, or the test could do harm.
         """
         adapter = self._adapter
         try:
@@ -332,7 +338,10 @@ class SessionPool:
             raise RuntimeError(f"{method} returned False")
 
     def _ask_leader_and_followers(self, method: str, sessions: Sequence[Session], call: Caller) -> None:
-        """Ask the default `ready` of each node. If one answers its read, the others may refuse it."""
+        """Check that the nodes are ready by reading a key at each.
+
+        Followers may refuse the read, as long as some node answers it.
+        """
         refusals = 0
         for session in sessions:
             try:

@@ -54,7 +54,7 @@ def check_none_exited(cluster: ProcessCluster) -> None:
 
 
 def refuse_for_servers(cluster: ProcessCluster, ticket: int, action: base.Action) -> bool:
-    """Fail an action that works on no server, and return whether it is one."""
+    """Report an action as failed if it can't work on an unmodified server, and return whether it did."""
     if isinstance(action, base.Request | base.Harass) or (
         isinstance(action, base.Arm) and not is_disk_effect(action.effect)
     ):
@@ -124,7 +124,9 @@ class AdapterClients(Clients):
         self._pipe.write({**first, "path": sys.path})
 
     def form(self, roles: Collection[str], *, are_all_up: bool) -> Collection[str]:
-        """Have the roles formed that have methods for it, once no node is still starting.
+        """Start the adapter's set-up for each role whose nodes are up, and return the roles that serve.
+
+        The set-up begins only when no node is still starting. A role without methods for it serves at once.
 
         Raises:
             UsageError: a server exited, or the adapter has a mistake.
@@ -153,9 +155,10 @@ class AdapterClients(Clients):
         return self._cluster.clock() + round((self._cluster.startup + HUNG_SECONDS) * SECOND)
 
     def _ready_before_forming(self, roles: Collection[str]) -> set[str]:
-        """Return the clients' roles that are ready while others of them have yet to be started.
+        """Return the roles that clients use and that are ready, while other such roles wait to be started.
 
-        The clients' roles are formed together, but one of them may be `after` another.
+        All roles that clients use are set up together. But one may be declared to start `after` another, so
+        that other's readiness has to be known before the set-up.
         """
         launches = self._cluster.launches.values()
         of_clients = set(clients_roles(self._system))
@@ -205,7 +208,10 @@ class AdapterClients(Clients):
         self._pipe.write({"states": {node: state.value}})
 
     def heard(self, kind: str, what: Mapping[str, Any]) -> bool:
-        """Run the hook after a restart, which is not done before that."""
+        """Inspect a message from an agent, and run the adapter's `restarted` hook if a node is up again.
+
+        Return True for the report that this restart is done, which is held back until the hook has run.
+        """
         if kind == "up":
             node = what["node"]
             role = self._cluster.launches[what["node"]]["role"]

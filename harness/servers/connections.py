@@ -60,7 +60,10 @@ _this_thread = threading.local()
 
 
 def claim_thread() -> None:
-    """Note that this thread is not foreign: it works only for the session that its context names."""
+    """Declare that this thread works for one client session only.
+
+    Its socket writes then count only for that session. Those of any other thread count for all sessions.
+    """
     _this_thread.is_claimed = True
 
 

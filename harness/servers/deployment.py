@@ -151,16 +151,16 @@ class Roles(SteppedNodes):
 
 
 def _to_keep(bundle: Bundle) -> list[Path]:
-    """Return the project's uploaded files, of which a run keeps copies unless they are large."""
+    """Return the uploaded project files to copy into the run's folder: all, or none if they are too large."""
     files = [file for file in bundle.files if any(map(file.is_relative_to, bundle.projects))]
     return files if sum(file.stat().st_size for file in files) <= MAX_PROGRAM_BYTES else []
 
 
 def servers_may_mount(system: type[System], spec: RunSpec) -> bool:
-    """Return whether servers can have the faulty disk, although no fault asks for it.
+    """Return whether a run can give its servers the FUSE disk even though none of its faults requires it.
 
-    Of other hosts that is not known before the run. Without root, only `--on netns` is sure to have the
-    namespace that it needs.
+    For remote hosts that is not known before the run, so it is False. Without root, only `--on netns` is sure
+    to have the namespace that the disk needs.
     """
     from ..agent.disk.mounts import device_problem
 

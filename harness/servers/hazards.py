@@ -1,10 +1,10 @@
-"""The inspection of a running system before the first write, and the refusal that follows from it.
+"""Inspects a running system before the first write, and refuses the test if it could harm other users.
 
-A *hazard* is a way in which our tables, keys or connections would reach others, such as a publication that
+A *hazard* is a way in which our tables, keys or connections would affect others, such as a publication that
 would include a new table. Each has a name, by which the system's owner can accept it.
 
-A question asks the server about one hazard, and its answer is `Present`, `Absent` or `Unknown`. Only a
-reply that proves it makes a hazard absent. So a question asks for something that an honest server always
+A question asks the server about one hazard, and its answer is `Present`, `Absent` or `Unknown`. A hazard
+counts as absent only if a reply proves that. So a question asks for something that an honest server always
 returns, such as a count, and an error or an empty reply is unknown.
 
 A run is refused if it could take more than three quarters of the free connections. If a hazard is unknown,
@@ -17,7 +17,7 @@ what follows depends on whether an ordinary account can ask about it:
     MongoDB         Only a remark: `connections`, `change-feed`, `replica`.
     S3              Refused: `object-lock`. Only a remark: `bucket-replication`, `change-feed`, `undeletable`.
 
-We stay out of the way, without `--accept`, in these cases:
+In these cases the test avoids the harm by itself, and needs no `--accept`:
 
 - On PostgreSQL, with one endpoint and no faults, our tables are unlogged if a publication or slot would get
   them. Such a run says nothing about durability. If a crash or a failover empties the tables, we notice that,
@@ -55,19 +55,22 @@ EMPTY = "the answer was empty or incomplete"
 
 @dataclass(frozen=True)
 class Present:
-    """The hazard is there. `harm` is a clause that says what would happen."""
+    """The answer that a test would harm other users of the system. `harm` is a clause that says how."""
 
     harm: str
 
 
 @dataclass(frozen=True)
 class Absent:
-    """The server has shown that the hazard is not there."""
+    """The answer that the server has shown that a test can't do the harm in question."""
 
 
 @dataclass(frozen=True)
 class Unknown:
-    """We can't tell. `reason` may be a driver's error, with a password in it."""
+    """The answer that it can't be told whether a test would do some harm.
+
+    `reason` may be a driver's error, with a password in it.
+    """
 
     reason: str
 
@@ -79,7 +82,10 @@ Ask: TypeAlias = "Callable[[str], Sequence[Sequence[Any]]]"
 
 
 def answer_to(question: Question, *alternatives: Question) -> Answer:
-    """Return the first answer that is not unknown, or else the first. An error is an unknown answer."""
+    """Ask a server whether a test could do some harm, trying the `alternatives` while that stays unknown.
+
+    An exception counts as `Unknown`. If all answers are unknown, the first is returned.
+    """
     try:
         answer = question()
     except (LookupError, TypeError):  # a row, a field or a value is missing
@@ -95,7 +101,10 @@ def answer_to(question: Question, *alternatives: Question) -> Answer:
 
 
 def present_if(condition: object, harm: str) -> Answer:
-    """Return the answer of a reply that is complete."""
+    """Return `Present(harm)` if the condition holds, and otherwise `Absent()`.
+
+    Use it only for a server's reply that settles the question.
+    """
     return Present(harm) if condition else Absent()
 
 
@@ -106,7 +115,7 @@ def accepts(accepted: Collection[str], hazard: str) -> bool:
 
 @dataclass
 class Inspection:
-    """What a command is about to ask of one endpoint, and what stands against that."""
+    """Collects the ways in which a test could harm other users of one endpoint of a running system."""
 
     endpoint: Endpoint
     connections: int
@@ -160,14 +169,17 @@ class Inspection:
         return " ".join(self.endpoint.scrub(answer.reason).split())[:ERROR_CHARACTERS].rstrip(". ")
 
     def lack_of_connections(self, free: int, limit: str) -> Answer:
-        """Return whether we leave less than a quarter of the `free` ones. `limit` names their setting."""
+        """Return `Present` if the test may take over three quarters of the server's `free` connections.
+
+        Otherwise return `Absent`. `limit` names the server's setting, for the message.
+        """
         return present_if(
             4 * self.connections > 3 * free,
             f"we may hold {self.connections} connections, and {limit} leaves only {max(free, 0)} free",
         )
 
     def lack_of_room(self, free: int, limit: str, harm: str) -> Answer:
-        """Return whether our data may not fit into the `free` bytes below a limit."""
+        """Return `Present` if the test's data may not fit into the `free` bytes, or else `Absent`."""
         needed = BASE_BYTES + BYTES_PER_OPERATION * self.operations
         return present_if(
             needed > free,
@@ -190,7 +202,7 @@ class Inspection:
 
 
 def announce(sentences: Iterable[str]) -> None:
-    """Say what the inspections have to say, while the user can still stop the command."""
+    """Print warnings about a running system to stderr at once, while the user can still stop the test."""
     for sentence in dict.fromkeys(sentences):
         print(f"splitbrain: {sentence}", file=sys.stderr, flush=True)  # noqa: T201  also under the Python API
 

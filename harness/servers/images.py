@@ -126,11 +126,11 @@ class Image:
         return bool(self.digest) and self.folder.is_dir()
 
     def for_containers(self) -> Image:
-        """Return it with the owners of its files, if this process can have several users."""
+        """Return this image, set to be unpacked with its files' owners if this process can switch users."""
         return replace(self, keeps_owners=not has_one_user())
 
     def nearest(self) -> Image:
-        """Return the image of that name in Podman's or Docker's local store, or else itself."""
+        """Return the image of the same name in Podman's or Docker's local store, or else this image."""
         name = self.source.removeprefix(REGISTRY)
         if self.digest or not self.is_remote or self.source in json.loads(os.environ.get(PINS, "{}")):
             return self
@@ -145,7 +145,7 @@ class Image:
         return self
 
     def pinned(self) -> Image:
-        """Return it with the digest that its source has now, unless it has one.
+        """Return this image with a digest: its own, or else the one that its tag points to now.
 
         Raises:
             UsageError: skopeo can't read it.
@@ -207,7 +207,10 @@ class Image:
         done.rename(self.folder)
 
     def _copy_from_store(self, folder: Path) -> None:
-        """Copy the files that buildah has unpacked already. Those that a cached image has become links."""
+        """Copy the image's files from buildah's store, where they are unpacked already.
+
+        Files that the most similar cached image has too become hard links, to save space.
+        """
         layers = _layers(folder)
         cached = cache_folder().glob("*-owners")
         options = []

@@ -35,7 +35,7 @@ def term_in(answer: object) -> int | None:
 
 
 class LeaderWatch:
-    """Gives each answer to the `operator` and to `report`."""
+    """Polls each node for whether it is the leader, and passes the answers to `operator` and `report`."""
 
     def __init__(self, operator: Operator, report: Callable[[dict[str, Any]], None]) -> None:
         self._operator = operator
@@ -44,11 +44,14 @@ class LeaderWatch:
         self._calm_from = 0.0
 
     def expect_election(self) -> None:
-        """Sample often for as long as the system may take to recover from what has just happened."""
+        """Poll for the leader more often during the next `recovery` seconds, since an election may come."""
         self._calm_from = time.monotonic() + self._operator.adapter.recovery
 
     def rest_as_follower(self, node: ServerNode, since: float) -> None:
-        """Delay a refusal if another node leads. Operations go to free clients, so the leader gets more."""
+        """Sleep briefly after a follower has refused an operation, if another node is known to lead.
+
+        New operations go to idle clients, so this leaves more of them to the leader's clients.
+        """
         operator = self._operator
         if operator.terms[node.name] is None and operator.leader() is not None:
             seconds = min(FOLLOWER_REST_SECONDS, operator.adapter.timeout / 4)

@@ -42,7 +42,7 @@ class MemberChanges:
         """A node that has lost its data, and did not join again. Its copy is missing, so no other may go."""
 
     def route(self, node: ServerNode) -> ServerNode:
-        """Return the node itself, or the next one while it is removed."""
+        """Return the node to use in place of `node`: itself, or the next while it is out of the cluster."""
         if node != self._removed:
             return node
         return self._served[(self._served.index(node) + 1) % len(self._served)]
@@ -69,7 +69,10 @@ class MemberChanges:
         return self._await(node)
 
     def _ask_once(self, asked: ServerNode, node: ServerNode, seconds: float) -> dict[str, Any]:
-        """Ask a node that is cut off. Even if it agrees, the others may never hear of the removal."""
+        """Ask a node that a partition has cut off to remove `node`, once, and return the outcome.
+
+        Even if it agrees, the removal is in doubt, since the other nodes may never hear of it.
+        """
         try:
             answer = self._operator.repeat(
                 "remove_node", lambda _: asked, lambda _: True, node, timeout=seconds
@@ -148,7 +151,11 @@ class MemberChanges:
         return operator.repeat(method, choose, lambda error: is_final(error) or is_late(), node)
 
     def _patience(self, seconds: float) -> Callable[[], bool]:
-        """Return a timer that runs out after one recovery if a node has exited: the quorum may be gone."""
+        """Return a function that says whether to give up waiting for a change of membership.
+
+        That is after `seconds`, or already after the system's `recovery` time if a node has exited, since the
+        quorum may then be gone.
+        """
         is_late = timer(seconds)
         had_time_to_recover = timer(self._operator.adapter.recovery)
         return lambda: (

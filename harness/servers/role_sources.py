@@ -29,7 +29,7 @@ class RoleSource(DeclaredRoles):
     """Whether its servers may get the faulty disk although no fault needs it."""
 
     def visible_adapters(self) -> Sequence[Path]:
-        """Return the source files beside which its servers may use other files."""
+        """Return the adapter's source files. Its servers may use other files from the same folders."""
         return adapter_files(self.system)
 
     def check_clients(self, workload: str, functions: Sequence[str]) -> None:

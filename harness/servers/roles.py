@@ -77,7 +77,7 @@ def clients_roles(system: type[Servers]) -> tuple[str, ...]:
 
 
 def clients_role(system: type[Servers]) -> str:
-    """Return the first of them."""
+    """Return the first of the roles that clients connect to."""
     return clients_roles(system)[0]
 
 

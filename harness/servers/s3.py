@@ -110,7 +110,7 @@ class S3Servers(Servers):
         return self._named_by(entry)
 
     def _flaw_of_listing(self, folder: str, entries: Sequence[Mapping[str, Any]]) -> str:
-        """Describe an entry that is wrong whichever puts came before it, or return ""."""
+        """Describe an entry of a listing that no order of puts could explain, such as a duplicate, or ""."""
         counts = Counter(entry["Key"] for entry in entries)
         for entry in entries:
             key = entry["Key"]

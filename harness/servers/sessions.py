@@ -151,7 +151,10 @@ class Session:
         self._connections.end_session()
 
     def allow(self, seconds: float) -> None:
-        """Give calls more time from now on. A library gets its timeout in `connect`."""
+        """Raise the timeout of this session's calls to `seconds`, if that is over twice the current one.
+
+        The connection is closed, since a client library is given its timeout when it connects.
+        """
         if seconds > 2 * self._timeout:
             self.disconnect()
             self._timeout = self._call.timeout = self._adapter.timeout = seconds
@@ -215,7 +218,7 @@ class Session:
         return _completion(f, value, result)
 
     def _call_bank(self, name: str, f: str, key: Any, value: Any) -> Complete:
-        """Do the same for an operation of `plain-bank` (`banks.py`)."""
+        """Carry out an operation of the workload `plain-bank` with the adapter's method `name`."""
         method = getattr(self._adapter, name)
         if f in READS and name == BALANCE:
             balances = {account: self._call(method, self._db, key, account) or 0 for account in value}
@@ -243,7 +246,10 @@ class Session:
 
 
 def _is_slip(adapter: type[Servers], error: BaseException) -> bool:
-    """Return whether one of the `ERRORS_OF_VALUES` arose in an adapter's file, and not by a `raise`."""
+    """Return whether an error, such as a `ValueError`, looks like a bug in the adapter's own code.
+
+    It does if it is one of `ERRORS_OF_VALUES`, and arose in the adapter's file other than by a `raise`.
+    """
     innermost = error.__traceback__
     if type(error) not in ERRORS_OF_VALUES or innermost is None:
         return False
@@ -260,7 +266,10 @@ def is_refusal(error: BaseException | None) -> bool:
 
 
 def _check_decoded(result: Any) -> None:
-    """Reject "3" for 3: no client wrote that string, so a correct server would be reported as faulty."""
+    """Raise `TypeError` if an adapter's read returned a string of digits, such as "3" for 3.
+
+    No client wrote that string, so a correct server would be reported as faulty.
+    """
     if isinstance(result, str) and result.isdecimal():
         raise TypeError("read has to return an integer, not a string of digits")
 

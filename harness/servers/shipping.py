@@ -128,7 +128,7 @@ def _bare_names(launch: Launch) -> list[str]:
 
 
 def _shipped_path(launch: Launch, bundle: Bundle) -> list[str]:
-    """Return the folders in which commands and scripts have to find the bundle's programs by name."""
+    """Return the folders to put on a node's PATH, so that it finds the uploaded programs by name."""
     path = local_path(launch)
     names = _bare_names(launch)
     for program in filter(None, (shutil.which(name, path=path) for name in names)):

@@ -151,7 +151,10 @@ def _options(build: Mapping[str, Any], tag: str | None) -> Iterator[str]:
 
 
 def _present_limits() -> Iterator[str]:
-    """Yield options that keep our limits. A newer buildah raises them, and fails where even root may not."""
+    """Yield buildah's `--ulimit` options for this process's limits on open files and processes.
+
+    Without them a newer buildah tries to raise the limits, and fails where even root may not.
+    """
     most_processes = int(Path("/proc/sys/kernel/pid_max").read_text(encoding="ascii"))
     _, files = resource.getrlimit(resource.RLIMIT_NOFILE)
     _, processes = resource.getrlimit(resource.RLIMIT_NPROC)
@@ -162,7 +165,7 @@ def _present_limits() -> Iterator[str]:
 
 
 def _advice(recipe: str) -> str:
-    """Name a newer builder, if the Dockerfile may need one."""
+    """Return advice to upgrade buildah if a Dockerfile uses syntax that this version may not know, or ""."""
     version = re.search(r"(\d+)\.(\d+)", run_tool(["buildah", "--version"]).stdout)
     used = [word for word in NEWER_SYNTAX if word in recipe]
     if not used or version is None or tuple(map(int, version.groups())) >= MODERN_BUILDAH:

@@ -81,7 +81,7 @@ def find_commands(service: Service) -> Iterator[str]:
 
 
 def is_starter(service: Service, command: str) -> bool:
-    """Return whether a test command is still as `init` wrote it."""
+    """Return whether a test command is still the placeholder that `splitbrain init` generated."""
     with _on_host(service, TEMPLATES / command).open("rb") as file:
         return STARTER_MARK in file.read(MAX_STARTER_BYTES)
 

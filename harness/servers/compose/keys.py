@@ -79,7 +79,10 @@ def _from_outside(project: Mapping[str, Any]) -> Iterator[tuple[str, str]]:
 
 
 def remarks(project: Mapping[str, Any]) -> Iterator[str]:
-    """Yield a sentence for each way in which a run gives a project less than Docker would."""
+    """Yield a warning for each feature of a project that works less well here than under Docker.
+
+    An example is an external volume, which starts empty.
+    """
     if external := [name for name, volume in _used(project, "volumes").items() if volume.get("external")]:
         yield f"External volumes start empty: {', '.join(external)}."
     for name, service in project["services"].items():
@@ -164,7 +167,7 @@ def replicas(service: Mapping[str, Any]) -> int:
 
 
 def restart_policy(service: Mapping[str, Any]) -> str:
-    """Return when a service is started again, in the words of either place that may say it."""
+    """Return a service's restart policy, from `deploy.restart_policy` or else from `restart`."""
     deployed = service.get("deploy", {}).get("restart_policy")
     if deployed is not None:
         return str(deployed.get("condition") or "any")

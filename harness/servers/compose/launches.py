@@ -1,4 +1,4 @@
-"""A service of a resolved project as a role, and each of its containers as the fields of a `Launch`.
+"""Turns each service of a compose project into a role, and each of its containers into launch settings.
 
 Health checks keep Docker's timing while a service starts: the first comes after `interval`, or after
 `start_interval` if there is a `start_period`. The default `interval` is 30 s, so a shorter one makes runs
@@ -7,8 +7,8 @@ begin sooner. Later checks are more frequent, and each has its whole `timeout`.
 A container that ends with status 0 before any fault, and before it was healthy, is a one-off job. It is
 neither run nor checked again.
 
-The name of a service gives its running replicas in turn, and is unknown while none runs. Networks decide
-which names a service knows, but don't separate addresses.
+The name of a service resolves to its running replicas in turn, and is unknown while none runs. Networks
+decide which names a service knows, but don't separate addresses.
 """
 
 from __future__ import annotations
@@ -48,16 +48,16 @@ class Service:
 
     @property
     def keys(self) -> Mapping[str, Any]:
-        """What the file says of it."""
+        """The service's section of the compose file."""
         return self.project["services"][self.name]  # type: ignore[no-any-return]
 
     @cached_property
     def image(self) -> Mapping[str, Any]:
-        """What its image says, in the OCI format."""
+        """The configuration of the service's image, in the OCI format."""
         return image_of(self.keys["image"]).config()
 
     def role(self, *, port: int | None, tolerates: tuple[str, ...] | None, startup: float) -> ServerRole:
-        """Return its role."""
+        """Return the `ServerRole` for this service: its replicas, dependencies, restart policy and so on."""
         keys = self.keys
         health = self.health()
         services = self.project["services"]
@@ -180,7 +180,7 @@ class Service:
             yield f"{address.strip('[]')}\t{name}\n"
 
     def _known_names(self, viewer: ServerNode) -> dict[str, list[str]]:
-        """Return the names of each container with which one of this service shares a network."""
+        """Return, by node, the host names of each container that shares a network with this service."""
         links = [link.partition(":")[::2] for link in self.keys.get("links", ())]
         known = {}
         for node in viewer.cluster:

@@ -57,7 +57,10 @@ def load_node(services: Collection[str]) -> str:
 
 
 def load_role(project: Mapping[str, Any], startup: float) -> ServerRole:
-    """Return its role. `startup` is that of the slowest service, for which the load may have to wait."""
+    """Return the role of the extra node that runs the commands of `--load` and `--check`.
+
+    `startup` is the start-up time of the slowest service, for which the load may have to wait.
+    """
     if not published_ports(project):
         raise UsageError(
             "--load reaches a project through its published TCP ports, and this one has none; add "
@@ -92,7 +95,10 @@ def forwarder_command(project: Mapping[str, Any], node: ServerNode) -> list[str]
 
 
 class LoadClients(CommandClients):
-    """Runs the shell commands `load` and `check` on `node`, after showing that the load is fit."""
+    """Runs the user's shell commands `load` and `check` on `node`.
+
+    Before the run begins, it verifies that the load passes without faults.
+    """
 
     def __init__(self, node: str, load: str, check: str, timeout: float, *, awaits_setup: bool) -> None:
         super().__init__(None, timeout, awaits_setup=awaits_setup)
@@ -107,7 +113,10 @@ class LoadClients(CommandClients):
         self._next_warm_up = 0
 
     def _is_prepared(self) -> bool:
-        """Try the load until it has passed twice. Raises UsageError if it is no fit load."""
+        """Run the `--load` command before any fault, and return whether it has passed twice by now.
+
+        Raises `UsageError` if it never passes, or fails after it has passed.
+        """
         if self._running:
             return False
         launch = self._cluster.launches[self._node]

@@ -42,7 +42,7 @@ def inherit_volumes(services: Mapping[str, dict[str, Any]], name: str, declared:
 
 
 def mark_plain_folders(keys: Mapping[str, Any], declared: Collection[str]) -> None:
-    """Mark the bind mounts of a service that have nothing to do with the volumes that its image declares."""
+    """Mark a service's bind mounts that don't overlap any `VOLUME` of its image, as holding no database."""
     for mount in keys.get("volumes", ()):
         target = PurePosixPath(mount["target"])
         holds_data = any(
@@ -54,14 +54,17 @@ def mark_plain_folders(keys: Mapping[str, Any], declared: Collection[str]) -> No
 
 @dataclass(frozen=True)
 class Mounts:
-    """`keys` are those of one service of the `project`, and `image` is the configuration of its image."""
+    """Works out the mounts of one service of a compose `project`.
+
+    `keys` is the service's section of the compose file, and `image` is the configuration of its image.
+    """
 
     project: Mapping[str, Any]
     keys: Mapping[str, Any]
     image: Mapping[str, Any]
 
     def has_own_volume(self) -> bool:
-        """Return whether disk faults have something to hit."""
+        """Return whether the service has a volume that it doesn't share, which disk faults can affect."""
         return any(mount["type"] == "volume" and not sharers for mount, sharers in self._volumes())
 
     def of(self, node: ServerNode) -> Iterator[dict[str, Any]]:
@@ -128,7 +131,10 @@ class Mounts:
         )
 
     def _sharers(self, entry: Mapping[str, Any]) -> list[str]:
-        """Return the services that mount the same origin, if that makes several containers and one writes."""
+        """Return the services that share a mount's source with each other, or [] if it need not be shared.
+
+        It is shared only if several containers mount it, and at least one of them may write.
+        """
         origin = self._origin(entry)
         if not origin:
             return []
@@ -153,7 +159,7 @@ class Mounts:
                 yield {"type": "tmpfs", "target": entry["target"], "options": options}
 
     def _given(self, table: str, folder: str) -> Iterator[dict[str, Any]]:
-        """Yield the secrets or the configs."""
+        """Yield a read-only mount for each of the service's "secrets" or "configs", as `table` says."""
         for entry in self.keys.get(table, ()):
             given = self.project[table][entry["source"]]
             mode = 0o444

@@ -80,7 +80,10 @@ def read_project(files: Sequence[Path], without: Sequence[str] = ()) -> dict[str
 
 
 def _unread_overrides(files: Sequence[Path]) -> Iterator[str]:
-    """Mention the file that `docker compose up` would add by itself, but not beside files that are named."""
+    """Yield a warning if there is a `compose.override.yaml` or the like that the user has not named.
+
+    A plain `docker compose up` would read that file, but splitbrain reads only the files that are named.
+    """
     for suffix in (".yaml", ".yml"):
         override = files[0].with_name(f"{files[0].stem}.override{suffix}")
         if override.is_file() and override not in files:

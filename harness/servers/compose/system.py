@@ -109,7 +109,9 @@ def find_project(name: str) -> Plugin:
 
 
 def pin_project(system: type[Servers], settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the settings with the ID of the system's project, which is resolved unless they name a kept one.
+    """Return a run's settings with the ID of its compose project added.
+
+    The project is read, and its images are built or pulled, unless the settings already name a cached one.
 
     Raises:
         UsageError: the project can't be run, or the user has not allowed to build it or to run its load.
@@ -152,9 +154,10 @@ def _admit_commands(system: type[Servers], settings: Mapping[str, Any]) -> None:
 def with_services(
     system: type[Servers], settings: Mapping[str, Any], roles: Sequence[str] = ()
 ) -> type[Servers]:
-    """Return the system with a role for each service of the project that the settings name.
+    """Return a subclass of `system` with a role for each service of the compose project in the settings.
 
-    If that is not on this machine, the system can only be judged. It then has the `roles` of a run's nodes.
+    If that project is not cached on this machine, the system can't be run, and only serves to judge a stored
+    run. Its roles are then taken from `roles`, which has the role of each node of that run.
     """
     project = kept_project(settings.get(COMPOSE))
     is_alone = issubclass(system, Project)

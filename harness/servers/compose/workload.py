@@ -27,9 +27,10 @@ MAX_SENTENCE_OUTPUT = 200
 
 @dataclass(frozen=True, slots=True)
 class Drivers(gen.Generator):
-    """Draws commands at random, and holds one back while a driver runs that it may not overlap.
+    """A generator that runs a project's test commands in random order.
 
-    Commands are (node, command). `running` has the kinds of the open drivers.
+    A `serial_driver_` command must not overlap another driver, so the next command may have to wait.
+    `commands` are pairs of a node and a command. `running` has the kinds of the drivers that are running.
     """
 
     commands: tuple[tuple[str, str], ...]
@@ -175,7 +176,7 @@ class LoadPasses(CommandsSucceed):
     functions = ("check",)
 
     def untested(self, run: Run) -> str:
-        """Say which of the two was not seen to pass."""
+        """Return a sentence if the last `--load` did not pass or `--check` had no result, or else ""."""
         last = {operation.f: operation for operation in run.operations}
         if "load" not in last or last["load"].status != "ok":
             return "The load was not seen to pass at the end"
@@ -240,7 +241,7 @@ class HealthyAgain(Property):
         return next((f"{node} was not seen healthy at the end" for node in _final_checks(run)), "")
 
     def unjudged(self, run: Run) -> str:
-        """Say how little such a run tests."""
+        """Return a warning that a run without any load has tested little, or "" if there was a load."""
         if _has_load(run):
             return ""
         return (

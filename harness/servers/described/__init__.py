@@ -161,7 +161,10 @@ def load_module(path: Path) -> ModuleType:
 
 
 def _serving(server: Server) -> Callable[[Up], bool]:
-    """Return the method `serves`. A role of which the file says nothing is needed whole."""
+    """Return the `serves` function for a TOML file's servers, which says which nodes must be up.
+
+    By default all nodes of each role must be.
+    """
     usual = server.serves or "all"
     needs = {name: role.serves or usual for name, role in server.roles.items()}
 

@@ -40,7 +40,7 @@ class Reply(NamedTuple):
     text: str
 
     def search(self, answer: Answer) -> re.Match[str] | None:
-        """Return the match, if this is such an answer."""
+        """Return the regex match if this reply has the status and pattern of `answer`, or else None."""
         expected = self.success if answer.status is None else self.status == answer.status
         return re.search(answer.match, self.text) if expected else None
 

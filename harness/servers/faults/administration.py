@@ -40,7 +40,7 @@ class Maintenance(Fault):
     every: Annotated[float, Meta(gt=0)] | None = None
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a node, and a task that repeats or doesn't. One that moves the leader is called once."""
+        """Choose a node for a random plan, and whether the task repeats. A leader's task runs only once."""
         if self.task.on_leader:
             return Draw(None, {})
         repeats = {"every": random.choice([0.1, 0.3, 1.0])} if room.turn % 2 == 0 else {}
@@ -127,7 +127,10 @@ def _targets(entry: PlannedFault, view: ClusterView, random: Random, role: str) 
 
 
 def throughout(entry: PlannedFault, task: Fault) -> PlannedFault:
-    """Return a maintenance task that is repeated on all nodes, so that any strike may meet it."""
+    """Return a planned maintenance task changed to repeat frequently on all nodes, or on the leader.
+
+    Any crash during that time may then interrupt it.
+    """
     assert isinstance(task, Maintenance)
     everywhere = f"all of {task.role}" if task.role else "all"
     return replace(

@@ -55,7 +55,10 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
 
 
 def faults_of_servers(system: type[System] | None) -> dict[str, type[Fault]]:
-    """Return the faults that only servers have: those of a system, or with None those that all have."""
+    """Return, by name, the faults that only unmodified servers have: `stop`, `upgrade` and an adapter's own.
+
+    If `system` is None, only the first two are returned.
+    """
     common: dict[str, type[Fault]] = {Stop.name: Stop, Upgrade.name: Upgrade}
     if system is None:
         return common

@@ -33,7 +33,7 @@ CONNECTIONS_PER_CLIENT = 2
 
 
 class ConnectionLimit:
-    """The calls that hang at one endpoint, which has so many `clients`."""
+    """Limits new connections to one endpoint while earlier calls hang. `clients` is its number of clients."""
 
     def __init__(self, clients: int) -> None:
         self._clients = clients
@@ -46,7 +46,7 @@ class ConnectionLimit:
 
     @contextmanager
     def counting(self, session: Session, seconds: float) -> Iterator[None]:
-        """Count a call that may take some `seconds`."""
+        """Track a session's call during the block. After `seconds` it counts as hanging."""
         self._deadlines[session] = time.monotonic() + seconds
         try:
             yield
