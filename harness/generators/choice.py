@@ -40,7 +40,7 @@ class Choice(Generator):
         return self if generators is self.generators else replace(self, generators=generators)
 
     def turns(self, start: int, context: Context) -> Iterator[tuple[int, Context]]:
-        """Yield the positions in cyclic order from `start`, for `first_ready`."""
+        """Yield the index of each generator with the context, beginning at `start` and wrapping around."""
         count = len(self.generators)
         return (((start + step) % count, context) for step in range(count))
 

@@ -74,7 +74,7 @@ class Reserve(Generator):
     masks: tuple[int, ...] | None
 
     def op(self, context: Context) -> Answer:
-        """Return an operation of the range of a randomly picked free thread, or of another one."""
+        """Return the next operation, asking first the generator whose range has a randomly picked thread."""
         masks = self.masks if self.masks is not None else self._divide(context)
         turns = ((position, context.only(masks[position])) for position in _ranges_in_turn(masks, context))
         answer, _, generators = first_ready(self.generators, (turn for turn in turns if turn[1].threads))
@@ -103,7 +103,11 @@ class Reserve(Generator):
 
 
 def _ranges_in_turn(masks: tuple[int, ...], context: Context) -> list[int]:
-    """Order the ranges so that a range comes first as often as its share of the free threads."""
+    """Return the order in which to ask the ranges of threads, given as bit `masks`, for an operation.
+
+    It begins with the range of a random free thread, so a range with more free threads comes first more
+    often.
+    """
     if not context.free:
         return list(range(len(masks)))
     thread = context.free_thread()

@@ -46,7 +46,7 @@ class _Ledger:
     ends_in_drain: Counter[str] = field(default_factory=Counter)
 
     def awaited(self) -> int:
-        """Return how many jobs and workers the drain is still waiting for."""
+        """Return the number of unfinished accepted jobs, plus the workers not yet seen to recover."""
         return len(self.accepted - self.ended) + len(self.workers - self.recovered)
 
 
@@ -74,7 +74,7 @@ class BackgroundJobs(Workload):
         return _Submit(self._ledger)
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Generator:
-        """Return the drain."""
+        """Return the final phase, which waits for all accepted jobs while it goes on submitting new ones."""
         return _Drain(self._ledger, round(options["patience"] * SECOND))
 
     def take_completion(self, done: Completion) -> None:
@@ -115,7 +115,11 @@ class _Submit(Operations):
 
 @dataclass(frozen=True)
 class _Drain(Operations):
-    """Waits for the old jobs and the workers, and then, once it `is_closing`, for its own jobs."""
+    """The generator of the final phase, which waits until the accepted jobs have run.
+
+    First it waits for the jobs from before, and for each worker to work again. Then (`is_closing`) it waits
+    for the jobs that it has submitted itself.
+    """
 
     ledger: _Ledger
     patience: int
@@ -158,7 +162,7 @@ class _Drain(Operations):
         return replace(self, is_closing=True, awaited=None, burst=0, next_burst=now + BURST_INTERVAL_NS)
 
     def _with_news(self, now: int) -> "_Drain":
-        """Return the drain with its deadline moved for what the workers have done meanwhile."""
+        """Return this generator with its deadline extended, if the workers have made progress meanwhile."""
         ledger = self.ledger
         drain = self
         if drain.awaited is None:  # the drain begins

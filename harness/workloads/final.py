@@ -59,7 +59,10 @@ def after_recovery(
 
 
 def on_each_thread(usual: Liftable, standbys: Collection[int], of_standbys: Liftable) -> Generator:
-    """Return the `usual` operations on each thread, and others on the threads of `standbys`."""
+    """Run a copy of `usual` on each client thread, but of `of_standbys` on the threads in `standbys`.
+
+    Those are the threads whose nodes refuse writes.
+    """
     if not standbys:
         return gen.each_thread(usual)
     return gen.any_of(

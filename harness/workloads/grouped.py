@@ -134,7 +134,11 @@ def grouped_mix(
     lifetime: int,
     timeouts: int | None = None,
 ) -> Generator:
-    """Return the operations that `make` returns, in the groups of a mix."""
+    """Return an endless generator of the operations that `make` returns, spread over `groups` keys.
+
+    Each key is replaced after `lifetime` operations. From version 2 of the `mix` on, lifetimes are random up
+    to that limit, and retired keys are sometimes used again.
+    """
     seed = random.getrandbits(64)
     if not mix.is_wide:
         return Grouped(make, groups, lifetime, seed, timeouts=timeouts)

@@ -36,7 +36,10 @@ class Jobs(Workload):
         return with_unusual(usual, random, self._other_input) if self.run_mix.is_wide else usual
 
     def _other_input(self, op: Invocation, random: Random, _recent: Sequence[Invocation]) -> Invocation:
-        """Give a job one line, many, or the same ones twice. A system may also take none, or Unicode."""
+        """Give a job an unusual input: a single line, many lines, or each line twice.
+
+        It may also be empty or have Unicode, if the system declares that it accepts such values.
+        """
         lines = op.value
         takes = self.run_mix.takes
         many = [LINES[op.f](random) for _ in range(long_tail(random, 2 * len(lines), 8 * len(lines)))]

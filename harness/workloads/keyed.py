@@ -151,7 +151,10 @@ class KeyedOperations(Operations):
 
 @lru_cache
 def _leaning(bounds: tuple[int, ...], factor: float) -> tuple[int, ...]:
-    """Return the sums of the weights, with that of the first kind multiplied. That kind is the read."""
+    """Return the cumulative weights of the kinds of operation, with that of reads multiplied by `factor`.
+
+    `bounds` are the usual cumulative weights, of which the first is that of reads.
+    """
     reads = bounds[0] * factor
     others = [later - earlier for earlier, later in pairwise(bounds)]
     least = LEAST_SHARE * (reads + sum(others)) if 1 < factor < QUIET_FACTOR else 0
@@ -169,9 +172,10 @@ def keyed_operations(
     random: Random,
     leans: bool = False,
 ) -> Generator:
-    """Return the endless stream over `keys` live keys; `revisit` is a share from 0 to 1.
+    """Return an endless generator of operations on `keys` keys at a time, each replaced after a while.
 
-    If it `leans`, the share of reads varies by seed and over time.
+    `revisit`, from 0 to 1, is the share of operations that read a replaced key. With `leans`, the share of
+    reads varies by seed and over time.
 
     Raises:
         UsageError: a number is out of range.
@@ -200,7 +204,11 @@ def keyed_operations(
 
 
 def keyed_mix(vocabulary: Vocabulary, sizes: Mapping[str, Any], mix: Mix, random: Random) -> Generator:
-    """Return the operations of a mix. `sizes` are the keywords of `keyed_operations`."""
+    """Return the generator of a register or key-value workload, in the version that `mix` selects.
+
+    Later versions add unusual operations, and writes to keys of their own. `sizes` are the keywords of
+    `keyed_operations`.
+    """
     usual = keyed_operations(vocabulary, **sizes, random=random, leans=mix.is_wide)
     if not mix.is_wide:
         return usual

@@ -50,14 +50,17 @@ class LeaseWorkload(Workload):
         return TTL_FACTORS if self.run_mix.is_wide else (1,)
 
     def take_completion(self, done: Completion) -> None:
-        """Learn of the leases of a test, which chooses how long they live."""
+        """Record the leases that a test has granted or revoked by itself, with its own times to live."""
         if done.type == "ok" and done.invocation.f == "grant":
             self._granted[repr(done.invocation.key)] = done
         elif done.type == "ok" and done.invocation.f == "revoke":
             self._granted.pop(repr(done.invocation.key), None)
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
-        """Return reads until all keys are gone. Leases that would outlive that are read, and revoked."""
+        """Return the final operations: list the leased keys until all have expired.
+
+        A lease that a test has granted for longer than that is listed once, and then revoked.
+        """
         longest_ttl = options["ttl"] * max(self._factors())
         reads = gen.time_limit(
             RECOVERY_TIMEOUT_SECONDS + 2 * longest_ttl, gen.delay(RETRY_SECONDS, _UntilEmpty())

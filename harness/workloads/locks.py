@@ -36,7 +36,10 @@ class LockWorkload(Workload):
 
 
 def _longer_name(op: Invocation, _random: Random, _recent: Sequence[Invocation]) -> Invocation:
-    """Acquire a lock whose name begins with that of another. Its holder then goes on with it."""
+    """Change an `acquire` to another lock, whose name is the original name with "0" appended.
+
+    The client then goes on with that lock.
+    """
     return op._replace(key=f"{op.key}0") if op.f == "acquire" else op
 
 

@@ -36,7 +36,7 @@ FIRST_KEY = FEW_VALUES_FROM + FEW_VALUES_KEYS
 
 
 class _Keys(NamedTuple):
-    """The keys with one write that are still to be looked after."""
+    """Tracks the keys that get only one write: their operations in progress, and the keys still to read."""
 
     under_way: tuple[Invocation, ...] = ()
     unread: tuple[Any, ...] = ()

@@ -57,12 +57,15 @@ class Mix(Struct, frozen=True, forbid_unknown_fields=True):
 
 @dataclass(frozen=True, slots=True)
 class Leaning:
-    """How far each segment of a run leans towards reads. Half of them lean as the seed's favourite does."""
+    """Varies the share of reads from one segment of a run to the next.
+
+    About half of the segments have the same share, which the seed chooses. The others each draw their own.
+    """
 
     seed: int
 
     def factor(self, number: int) -> float:
-        """Return the factor on the weight of reads, at the operation with this number."""
+        """Return the factor by which the weight of reads is multiplied for the operation with this number."""
         segment = isqrt(number // FIRST_SEGMENT)
         if not segment:
             return 1.0
@@ -72,13 +75,13 @@ class Leaning:
         return factors[below(self.seed, 2 * segment + 1, len(factors))]
 
     def reads(self, number: int, usual: float = 0.5) -> float:
-        """Return the share of reads, where an even mix has the share `usual`."""
+        """Return the chance that the operation with this number is a read, given the `usual` chance."""
         weight = usual * self.factor(number)
         return weight / (weight + 1 - usual)
 
 
 def long_tail(random: Random, least: int, most: int) -> int:
-    """Draw a size that exceeds n times `least` once in n draws (Pareto). It is at most `most`."""
+    """Draw a size from `least` to `most`, which exceeds n times `least` with probability 1/n (Pareto)."""
     return min(most, int(least / (1 - random.random())))
 
 

@@ -67,7 +67,7 @@ class ObjectsWorkload(Workload):
         return with_unusual(usual, random, _of_another_put, *again)
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Return a get."""
+        """Return the `get` with which a run reads a key at its very end."""
         return {"f": "get", "key": key}
 
     def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> Mapping[str, Any]:
@@ -84,7 +84,7 @@ class PlainObjectsWorkload(ObjectsWorkload):
 
 
 def _of_another_put(op: Invocation, random: Random, recent: Sequence[Invocation]) -> Invocation:
-    """Let a cas name any recent object, and a put store the body of another key."""
+    """Make an operation reuse a recent write's value: a cas expects it, or a put stores it in another key."""
     if op.f == "cas" and (values := written(recent)):
         return op._replace(value=[random.choice(values), op.value[1]])
     # Each body goes to at most one other key: from a hot to a cold one, which it has not been sent to.

@@ -79,7 +79,7 @@ class PlainBank(Workload):
         )
 
     def take_completion(self, done: Completion) -> None:
-        """Learn of the accounts of a test, which chooses its own."""
+        """Record the accounts and opening balances in an operation that a test has sent by itself."""
         bank = done.invocation.key
         balances = _balances_shown(done)
         if done.type == "fail" or not (balances and isinstance(bank, str | int | None)):
@@ -98,7 +98,10 @@ class PlainBank(Workload):
         return gen.phases(gen.sleep(QUIET_SECONDS), reads)
 
     def read_back(self, key: Any, options: Mapping[str, Any]) -> Mapping[str, Any] | None:
-        """Read all accounts, since one may have stayed locked. This read need not be atomic either."""
+        """Return a last read of all accounts of a bank, which shows if one has stayed locked.
+
+        Like the other reads, it need not be atomic.
+        """
         if not isinstance(key, str | int | None) or key not in self._totals:
             return None
         return {"f": "read", "key": key, "value": list(self._accounts_of(options, key))}
@@ -199,7 +202,7 @@ class _Transfers(Operations):
         return len(self.live) < self.banks or 0 < self.lifetime <= self.live[0].used
 
     def after(self, done: Completion) -> Generator:
-        """Take an answer about the new bank, and put that bank in use once all its balances are known."""
+        """Handle the opening of an account of the next bank. Use that bank once all balances are known."""
         new = self.new
         if new is None or done.invocation.key != new.name:
             return self

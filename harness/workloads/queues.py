@@ -96,7 +96,7 @@ class Drain(Operations):
         return context.invocation(self.f, KEY), following
 
     def after(self, done: Completion) -> Generator:
-        """Go on at once after a message, and slowly after anything else."""
+        """Schedule the next dequeue: at once after a message, and after a pause if there was none."""
         if self.last_message is None:
             return self
         if done.type == "ok" and done.value is not None:

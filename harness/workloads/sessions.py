@@ -67,4 +67,4 @@ class SessionsWorkload(Workload):
         return [sleep(CONVERGENCE_NS / SECOND), each_thread(reads)]
 
     def write_back(self, key: Any, options: Mapping[str, Any], number: int) -> None:
-        """Write nothing at the end: the replicas would have to agree anew."""
+        """Return None, so that no key is written at the end, after which the replicas would differ again."""

@@ -21,7 +21,10 @@ EMPTY_ANSWERS = 4
 
 @dataclass(frozen=True, slots=True)
 class Tides(Operations):
-    """Enqueues of rising numbers, and dequeues. The present `tide` began at the operation `began`."""
+    """A generator that alternates between filling a queue and emptying it. It enqueues rising numbers.
+
+    `tide` counts these cycles, and the current one began at the operation with the number `began`.
+    """
 
     key: str
     seed: int

@@ -54,7 +54,10 @@ def draw_steps(
 
 
 def other_step_values(takes: Collection[str]) -> Change:
-    """Return the change that gives a transaction's writes values of the kinds that the system takes."""
+    """Return a function that gives a transaction's writes unusual values, such as very large numbers.
+
+    `takes` names the kinds of value that the system accepts.
+    """
 
     def change(op: Invocation, random: Random, _recent: Sequence[Invocation]) -> Invocation:
         return op._replace(value=[[f, cell, unusual_value(v, takes, random)] for f, cell, v in op.value])
@@ -109,12 +112,12 @@ class OnCells(Workload):
 
     @abstractmethod
     def steps(self, cells: list[str], options: Mapping[str, Any], random: Random, number: int) -> list[Any]:
-        """Return the steps of the transaction with this number, in the first mix."""
+        """Return the reads and writes of the transaction with this `number`, under the option `mix=1`."""
 
     def wide_steps(
         self, cells: list[str], options: Mapping[str, Any], random: Random, number: int, reads: float
     ) -> list[Any]:
-        """Return them in the second mix, where `reads` is the share of reads."""
+        """Return a transaction's reads and writes under `mix=2` or later. `reads` is the share of reads."""
         longest = options.get("longest", USUAL_STEPS)
         return draw_steps(self.write, cells, random, longest=longest, number=number, reads=reads)
 

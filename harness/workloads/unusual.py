@@ -56,7 +56,7 @@ BURST_LENGTHS = (3, 24)
 
 
 class Rules(NamedTuple):
-    """What `with_unusual` was given. `share` is in 1/65536."""
+    """How `with_unusual` alters operations: by which functions, and what `share` of them, in 1/65536."""
 
     changes: Sequence[Change]
     burst: Callable[[Invocation, Random], Change] | None
@@ -97,16 +97,19 @@ def with_unusual(
     *changes: Change,
     burst: Callable[[Invocation, Random], Change] | None = None,
 ) -> Generator:
-    """Return the operations of `generator`, of which some have gone through one of the `changes`.
+    """Return `generator` with a random share of its operations altered by one of the functions `changes`.
 
-    `burst` makes a change that is applied to several operations in a row, so that they meet each other.
+    `burst` returns such a function that is applied to several operations in a row, so that they interact.
     """
     rules = Rules(changes, burst, round(random.choice(SHARES) * 65536))
     return _Unusual(lift(generator), rules, new_stream(random))
 
 
 def other_values(takes: Collection[str], *functions: str) -> Change:
-    """Return the change that gives these functions a value of a kind that the system takes."""
+    """Return a function that gives the named operations an unusual value, such as a very large number.
+
+    `takes` names the kinds of value that the system accepts.
+    """
 
     def change(op: Invocation, random: Random, _recent: Sequence[Invocation]) -> Invocation:
         return op._replace(value=unusual_value(op.value, takes, random)) if op.f in functions else op
@@ -115,7 +118,7 @@ def other_values(takes: Collection[str], *functions: str) -> Change:
 
 
 def sent_again(f: str) -> Change:
-    """Return the change that gives a function the value of its last call on the key, or of an earlier one."""
+    """Return a function that makes an operation `f` repeat the value of a recent `f` on the same key."""
 
     def change(op: Invocation, random: Random, recent: Sequence[Invocation]) -> Invocation:
         values = [each.value for each in recent if op.f == each.f == f and each.key == op.key]

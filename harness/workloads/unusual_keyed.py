@@ -83,7 +83,7 @@ def _burst(vocabulary: Vocabulary, takes: Collection[str], op: Invocation, rando
 
 @dataclass(frozen=True, slots=True)
 class _Burst:
-    """Takes operations to `key`. They write only the `values`, if there are any."""
+    """Redirects several operations in a row to `key`. If there are `values`, they write only those."""
 
     vocabulary: Vocabulary
     takes: Collection[str]
@@ -104,7 +104,7 @@ class _Burst:
         return op._replace(f=write, key=self.key, value=new)
 
     def _guesses(self, cas: Invocation, recent: Sequence[Invocation]) -> list[Any]:
-        """Return what a cas may compare with. There is nothing if the system can't be expected to take it."""
+        """Return the old values that a redirected cas may expect, or [] if the system may not support it."""
         may_create = "cas" not in self.vocabulary.needs_value
         if not (may_create or "missing-keys" in self.takes):
             return []

@@ -53,9 +53,10 @@ def kinds_in(declared: Any, where: str) -> tuple[str, ...]:
 
 
 def unusual_value(usual: Any, takes: Collection[str], random: Random) -> Any:
-    """Return an unusual value in place of a usual one, or that itself if the system takes none of its type.
+    """Return an edge case in place of a `usual` value, such as a 64-bit number or a Unicode string.
 
-    Different values stay different, except for the empty text.
+    `takes` names the kinds of value that the system accepts. If none fits, the value is returned unchanged.
+    Different values stay different, except for the empty string.
     """
     choices: list[Any] = []
     if type(usual) is int:
@@ -73,7 +74,10 @@ def unusual_value(usual: Any, takes: Collection[str], random: Random) -> Any:
 
 
 def few_values(like: Any, takes: Collection[str], random: Random) -> list[Any]:
-    """Return two or three values of the type of `like`, to be written often. Some are at a limit."""
+    """Return two or three values of the same type as `like`, which a workload then writes repeatedly.
+
+    One may be an edge case that the system `takes`, such as 2**31 or the empty string.
+    """
     if isinstance(like, str):
         limits: list[Any] = ["0", "null", *[""] * ("empty" in takes)]
         return ["v0", "v1", *([random.choice(limits)] if "punctuation" in takes or "empty" in takes else [])]

@@ -54,13 +54,19 @@ class WatchWorkload(Workload):
         return with_unusual(usual, random, _other_key, other_values(takes, "put"), *again)
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> Liftable:
-        """Return a last write by each long watcher, which its old watch and a replay of all should reach."""
+        """Return the final check: each thread with a long-lived watch writes once more.
+
+        Both its old watch and a new one from the first revision should then deliver that write.
+        """
         watchers = gen.on_threads(range(options["watchers"]), gen.each_thread(_Final()))
         return gen.time_limit(RECOVERY_TIMEOUT_SECONDS + MAX_REPLAY_SECONDS, watchers)
 
 
 def _other_key(op: Invocation, random: Random, recent: Sequence[Invocation]) -> Invocation:
-    """Take a write to the key of the last one, or to a cold key, which may begin with another."""
+    """Redirect a write to the key of the previous write, or to a rarely used key.
+
+    The name of a rarely used key may begin with that of another key.
+    """
     if op.f not in WRITES_OF_A_KEY:
         return op
     last = [each.key for each in recent if each.f in WRITES_OF_A_KEY][:1]
@@ -99,7 +105,10 @@ class _Watcher:
 
 @dataclass(frozen=True, slots=True)
 class _Traffic(Generator):
-    """`recent` are the revisions of the last acknowledged writes."""
+    """The generator of the workload's writes, watches and polls.
+
+    `recent` are the revisions of the last acknowledged writes, at which new watches may start.
+    """
 
     most_watchers: int
     stream: int
@@ -153,7 +162,11 @@ class _Traffic(Generator):
 
 @dataclass(frozen=True, slots=True)
 class _Final(Operations):
-    """One thread: get a revision, `goal`, by a write, follow the old watch to it, then replay all."""
+    """The final operations of one watching thread.
+
+    It writes a key, whose revision becomes the `goal`. It polls its old watch up to that revision, and then
+    watches again from the first revision.
+    """
 
     watcher: _Watcher = _Watcher(is_open=True)
     goal: int | None = None
