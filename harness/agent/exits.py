@@ -154,7 +154,7 @@ def reason(log: str) -> str:
 
 
 def is_crash(status: str, log: str) -> bool:
-    """Return whether a node's exit status and log show a crash, such as a segfault, and not a clean stop."""
+    """Return whether a node's exit status and log show a crash that can't be deliberate, as a segfault."""
     return is_fatal_signal(status, log) or bool(_CRASH.search(log))
 
 

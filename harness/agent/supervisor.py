@@ -9,7 +9,7 @@ It reads commands as JSON lines from its standard input and writes events to its
     {"start": node}                     starts a node whose launch waits for other roles
     {"do": {ticket, action, fields...}} -> {"done": {ticket, outcome, error}}
     {"probe": {id, source, dest}}       -> {"probed": {node, id, src}} from the agent where it arrives
-    {"tap": {fields...}}                answers {"tapped": {fields...}} (`servers/tap.py`)
+    {"tap": {fields...}}                answers {"tapped": {fields...}} (`network/tap.py`)
     {"close": true}                     nodes are asked to stop, then killed
     end of file                         the controller is gone: everything is killed at once
 

@@ -57,7 +57,7 @@ class Links(ABC):
         """Learn the peer port of a node that came up, or None when it went down."""
 
     def answer_tap(self, answer: Mapping[str, Any]) -> None:  # noqa: B027  only a server's links are tapped
-        """Take the controller's decision on a message (`servers/tap.py`)."""
+        """Take the controller's decision on a message (`network/tap.py`)."""
 
     def pump(self, now: int) -> int | None:  # noqa: ARG002  a real network needs no pumping
         """Deliver what is due, and return when the next line will be."""

@@ -153,7 +153,7 @@ class ClockJump(_ClockFault):
     by: Offset = 60.0
 
     def draw(self, random: Random, room: Room) -> Draw:
-        """Draw a target, and how far its clock jumps forwards or backwards: from 1 ms to five hours."""
+        """Draw a target, and how far its clock jumps forwards or backwards: from 1 ms to 5.5 hours."""
         return Draw(self._target(random, room), {"by": _drawn_offset(random, room, JUMP_MAGNITUDES)})
 
     def check(self, entry: PlannedFault, cluster: Cluster) -> None:
