@@ -1,9 +1,10 @@
-"""Finds the steps of some calls, and for each the point at which a fault is aimed.
+"""Finds the messages that an operation causes, and a way for a fault to recognise each of them.
 
-A request that the cluster never sends by itself is picked out by its label and its occurrence. One that also
-comes at rest needs more: a mark that it lacks at rest (`sweep/trials/marks.py`), or a reply of another
-shape. If it has neither but may write, it is still a step if it comes in every repeat, during the operation
-or right after another step. An aim is a guess, and `credit.py` checks what it has hit.
+Each such message is a step of the sweep. A request that the idle cluster never sends is recognised by its
+label and by the number of its occurrence. One that the idle cluster sends too needs more: a mark that it
+lacks when idle (`sweep/trials/marks.py`), or a reply of another shape. If it has neither but may write, it is
+still a step if it comes in every repeat, during the operation or right after another step. A fault may still
+hit the wrong message, so `credit.py` checks what it has hit.
 """
 
 from __future__ import annotations
@@ -52,7 +53,7 @@ BEST_FIRST: tuple[Mark | None, ...] = (
 class ScenarioStep(NamedTuple):
     """One message that an operation causes, at which a sweep injects faults.
 
-    `point` says how to pick the message out, and `expected` what it was like without faults.
+    `point` says how a fault recognises the message, and `expected` what the message was like without faults.
     """
 
     point: MessagePoint
@@ -71,9 +72,9 @@ class ScenarioStep(NamedTuple):
 
 
 def aims_at(message: Message, at_rest: Sequence[Message]) -> list[MessagePoint]:
-    """Return the ways in which a fault can pick out a message, the most reliable first.
+    """Return the ways in which a fault can recognise `message`, the most reliable first.
 
-    Each tells it from the similar messages `at_rest`, which the cluster sends without any operation.
+    Each way tells it from the similar messages in `at_rest`, which the cluster sends without any operation.
     """
     request, marks = message.kind, message.marks
     if NAMES_OTHER_KEY in marks:  # an ID that all keys share may have been taken for that of another trial
@@ -93,9 +94,11 @@ def aims_at(message: Message, at_rest: Sequence[Message]) -> list[MessagePoint]:
 def numbered(
     messages: Sequence[Message], aims: Callable[[Message], Iterable[MessagePoint]], since: int
 ) -> Iterator[tuple[MessagePoint, Message]]:
-    """Yield each way to pick out each message, together with that message.
+    """Yield (target, message) pairs, with each target set to the occurrence that selects its message.
 
-    Each way gets the number of the matching message that it means, as `Traffic` counts from the time `since`.
+    `aims` returns the ways in which a fault can recognise a message. If a message is the third that matches
+    such a target, the target's `occurrence` becomes 3. Messages are counted from the time `since`, as
+    `Traffic` counts them.
     """
     alike: dict[MessagePoint, list[Message]] = defaultdict(list)
     for message in messages:
@@ -107,7 +110,7 @@ def numbered(
 
 
 def is_right_after(message: Message, steps: Iterable[Message]) -> bool:
-    """Return whether a message was sent just after one of `steps` was answered, by a party to that step."""
+    """Return whether the sender or receiver of one of `steps` sent `message` just after its reply."""
     return any(
         message.node == step.node or message.asker == step.asked
         for step in steps
@@ -117,7 +120,7 @@ def is_right_after(message: Message, steps: Iterable[Message]) -> bool:
 
 
 def steps_of(calls: Sequence[BaselineCall]) -> list[ScenarioStep]:
-    """Return the messages that most of these calls of an operation caused, in order, as steps for faults."""
+    """Return the messages that most of these `calls` of one operation caused, as targets for faults."""
     chosen: dict[MessagePoint, list[tuple[BaselineCall, Message]]] = {}
     taken: dict[BaselineCall, dict[int, Message]] = {call: {} for call in calls}
     points = {call: list(numbered(call.messages, _aims_in(call), call.record.began)) for call in calls}

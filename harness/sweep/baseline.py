@@ -1,4 +1,4 @@
-"""The baseline runs: trials without faults, from which a sweep learns the steps of each operation.
+"""Plans and reads the runs without faults, from which a sweep learns which messages each operation causes.
 
 The first run, the survey, makes each call in many states, to see where an operation behaves differently. The
 second run repeats each of those states, to see which messages always come, and makes each trial once without
@@ -62,7 +62,7 @@ class Planned(NamedTuple):
 
 
 def on_fresh_keys(calls: Calls, declared: Mapping[str, Declared]) -> list[Script]:
-    """Return a trial for each operation, on the first node and then on the second.
+    """Return a trial for each operation on an unused key: all on the first node, and then on the second.
 
     Each begins with the calls that the adapter declares as the operation's set-up.
     """
@@ -113,11 +113,12 @@ def plan_repeats(
 def _framed(
     fresh: Sequence[Script], planned: list[Planned], rest_before: float, rest_after: float
 ) -> list[Planned]:
-    """Return the planned trials after a first call of each operation, with idle time around those calls.
+    """Return the `planned` trials, preceded by one warm-up call of each operation from `fresh`.
 
-    While idle, the sweep learns what the cluster sends by itself. Polls may get other replies once there is
-    data, so it listens again after the first calls. Listening before them lets them wait for their background
-    work, which would otherwise be taken for periodic.
+    The cluster is left idle for `rest_before` seconds before the warm-up, and for `rest_after` seconds after
+    it. The sweep then learns which messages the cluster sends by itself. It listens afterwards because polls
+    may get other replies once there is data. It listens before so that the warm-up calls can wait for their
+    background work, which would otherwise be taken for periodic.
     """
     firsts = [replace(fresh[0], rest=rest_before), *fresh[1:]]
     firsts[-1] = replace(firsts[-1], listens=bool(rest_before))
@@ -140,10 +141,10 @@ def _sequences(calls: Calls, before: Mapping[str, tuple[str, ...]], *, listens: 
 
 @dataclass(eq=False)
 class BaselineCall:
-    """The operation of a trial without faults, as planned and as recorded.
+    """One call of an operation without any fault, with its plan and the messages that were recorded.
 
-    `earlier` are the calls of its sequence before it. It `is_settled` if it began after the background work
-    of all earlier calls, and waited for its own.
+    `earlier` are the calls that came before it in the same sequence. `is_settled` is true if it began after
+    the background work of all earlier calls was over, and waited for its own.
     """
 
     purpose: Purpose
@@ -168,7 +169,10 @@ class BaselineCall:
         return sorted(own, key=lambda one: one.sent if one.sent >= record.began else one.answered or one.sent)
 
     def may_await(self, message: Message) -> bool:
-        """Return whether a request was made and answered during the operation, and not by a worker."""
+        """Return whether this call may have waited for the request `message`.
+
+        That is so if the request was sent and answered while the call ran, and not by a background worker.
+        """
         if message.answered is None or message.asker in self.rest.workers:
             return False
         # A client may go on before the body of a reply has come.
@@ -212,7 +216,7 @@ class BaselineCall:
 
     @cached_property
     def way(self) -> Script:
-        """The script that leads a fresh key to the state in which the call began."""
+        """The outline of a trial that repeats this call: its operation, and the calls that set it up."""
         script = self.script
         if not self.earlier:
             is_first = self.purpose is Purpose.FIRST
@@ -228,7 +232,7 @@ class BaselineCall:
 
 
 def calls_in(planned: Sequence[Planned], log: TrialLog, rest: Rest) -> list[BaselineCall]:
-    """Return the calls of a baseline run that has made all its trials."""
+    """Pair each planned trial of a completed run without faults with its record, as a `BaselineCall`."""
     calls: list[BaselineCall] = []
     for (purpose, script), record in zip(planned, log.trials, strict=True):
         follows_quiet = bool(script.rest) or (bool(calls) and calls[-1].script.listens)

@@ -44,7 +44,7 @@ class Sampled(NamedTuple):
 
 
 class Calls:
-    """The operations of a workload, by name."""
+    """A workload's operations by name, with sample calls of each from a dry run of its generator."""
 
     def __init__(self, usual: Prepared) -> None:
         self._workload = workload = usual.resolved.workload()
@@ -105,7 +105,7 @@ class Calls:
         return [f for f in self._workload.functions if f not in sampled]
 
     def on_same_key(self, name: str) -> list[str]:
-        """Return the operations that the workload may run on the same key as this one, with that first."""
+        """Return the operations that the workload may run on the same key as `name`, with `name` first."""
         if self._workload.awaited_notes:
             return []  # each job is a key of its own
         others = (other for other in self.names if self._keys[other] & self._keys[name])
@@ -113,7 +113,7 @@ class Calls:
 
     @cached_property
     def sequences(self) -> list[list[Sampled]]:
-        """Sequences of calls that the workload makes on one key. Pairs are left out."""
+        """Sequences of three or more calls that the workload makes on one key."""
         if self._workload.awaited_notes:
             return []
         by_key: dict[str, list[Sampled]] = defaultdict(list)
@@ -148,7 +148,7 @@ class Calls:
         return True
 
     def starts_afresh(self, name: str) -> bool:
-        """Return whether each trial of an operation has data of its own."""
+        """Return whether each trial of the operation `name` gets a new key or job, and so shares no data."""
         has_plain_key = isinstance(self._samples[name][0].key, str | int)
         return bool(self._workload.awaited_notes) or (self.has_fresh_keys and has_plain_key)
 
@@ -159,7 +159,10 @@ class Calls:
         return name in self._samples and self._samples[name][0].value is not None
 
     def trials(self, scripts: Sequence[Script]) -> tuple[Trial, ...]:
-        """Return the trials of one run, each on a key of its own. Their values are the workload's."""
+        """Turn the outlines `scripts` into the trials of one run, by filling in keys and values.
+
+        Each trial gets a key of its own, unless its outline continues the previous one.
+        """
         samples = {name: cycle(calls) for name, calls in self._samples.items()}
         numbers = count(FIRST_KEY)
         trials = list[Trial]()
@@ -264,7 +267,7 @@ class CommandCalls(Calls):
 
 
 class LoadCalls(CommandCalls):
-    """The command of `--load`, as one operation that never runs beside itself."""
+    """Treats the user's `--load` command as one operation, which never runs concurrently with itself."""
 
     def _sample(self) -> None:
         call = TrialCall("load", value=self._options["node"])

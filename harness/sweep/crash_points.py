@@ -214,7 +214,8 @@ class DiskSteps(Steps):
     def arrange(self, experiments: Sequence[Experiment]) -> None:
         """Assign each experiment to the stage of the sweep in which it is tried.
 
-        A fault that breaks the server at any moment would do so at each step, so it goes last.
+        A fault that also breaks the server at an arbitrary moment would fail at every disk call, so it goes
+        last.
         """
         failed = {one.fault for one in experiments if one.group == CONTROL and one.found}
         harshest = next((name for name in self._harshest_first if name not in failed), None)

@@ -1,11 +1,12 @@
-"""Decides, from the record of a trial, whether it did what its cell of the grid asks for.
+"""Decides from a trial's record whether its fault hit the intended message, so that its pass counts.
 
-A fault counts only if it met the request of its step, and the kind of reply too if it struck that. So an
-empty poll never stands for a fetch, nor a refusal for a success.
+A fault counts only if it hit the intended request. A fault at a reply must also have hit the intended kind of
+reply. So an empty poll never stands for one that fetched a job, nor a refusal for a success.
 
-A race counts only if the rival got in. A program may rightly refuse a rival while the held operation has a
-lock. It may also refuse it only for a moment, as a guard against double clicks does. So such a rival gets a
-second try, later in the hold. If a rival failed in all its races with an operation, the sweep is UNKNOWN.
+A race counts only if the rival, the competing operation, really ran. A program may rightly refuse a rival
+while the held operation has a lock. It may also refuse it only for a moment, as a guard against double clicks
+does. So such a rival gets a second try, later in the hold. If a rival failed in all its races with an
+operation, the sweep is UNKNOWN.
 """
 
 from __future__ import annotations
@@ -72,7 +73,11 @@ def may_have_struck_a_timer(script: Script, record: TrialRecord, log: TrialLog) 
 
 
 def needs_second_try(script: Script, record: TrialRecord, earlier: Sequence[TrialRecord]) -> bool:
-    """Return whether a pass may be due to timing, or to the `earlier` trials on its cluster."""
+    """Return whether a trial that passed has to be repeated before its pass counts.
+
+    That is so if the pass may be due to lucky timing, or to the `earlier` trials on the same cluster, which
+    may have used up a budget of retries.
+    """
     if record.rival_waited or script.faults[0].at.only == FOLLOWS_OPERATION:
         return True
     # The retry of a write is what does the harm, and a budget or a circuit breaker may have ruled it out.
@@ -90,9 +95,9 @@ def _retrying_roles(record: TrialRecord) -> set[str]:
 
 
 class Races:
-    """Knows how competing operations behave without faults, to tell whether one really took part in a race.
+    """Knows how each operation behaves without faults, to tell whether it really competed in a race.
 
-    It learns that from the calls without faults, and from their `scenarios`.
+    It learns that from the calls without faults, and from the `scenarios` that were made of them.
     """
 
     def __init__(self, made: Sequence[BaselineCall] = (), scenarios: Sequence[Scenario] = ()) -> None:
@@ -109,9 +114,9 @@ class Races:
             self._usual[scenario.title] = awaited
 
     def is_turned_away(self, experiment: Experiment, record: TrialRecord) -> bool:
-        """Return whether the competing operation was turned away while a message was briefly held.
+        """Return whether the competing operation was rejected while a message of the other was briefly held.
 
-        It then ended with an error, or without its usual requests.
+        It counts as rejected if it ended with an error, or did not send all its usual requests.
         """
         script = script_of(experiment)
         if script.rival is None or record.rival_waited or experiment.fault == STALL:
@@ -142,7 +147,7 @@ def doubts_on_rivals(experiments: Sequence[Experiment]) -> Iterator[str]:
 
 
 def caveats_on(experiments: Sequence[Experiment]) -> Iterator[str]:
-    """Yield a sentence for each way in which trials that passed may have done less than they seem to."""
+    """Yield a sentence for each way in which passed trials may have tested less than it seems."""
     passed = [experiment for experiment in experiments if experiment.result is Result.OK]
     if count := sum(experiment.rival_failed for experiment in passed):
         yield (

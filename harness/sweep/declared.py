@@ -1,4 +1,4 @@
-"""An adapter's `sweeps`: the user's own choice of an operation's rivals, and of what runs around it.
+"""Reads an adapter's attribute `sweeps`, in which the user says which operations race with each other.
 
     # operation: (its rivals, what runs afterwards, and optionally what runs before)
     sweeps = {"withdraw": (["withdraw", "close"], ["balance"], ["open", "deposit"])}
@@ -30,7 +30,9 @@ class Declared(NamedTuple):
 
 
 def read_declared(system: type, operations: Collection[str], others: Collection[str]) -> dict[str, Declared]:
-    """Return an adapter's `sweeps`. `others` are operations that can't be swept, but may be named beside one.
+    """Validate an adapter's attribute `sweeps`, and return its entries by operation.
+
+    `others` are operations that can't be swept themselves, but may be named within an entry.
 
     Raises:
         UsageError: it is malformed.

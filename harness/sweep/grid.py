@@ -37,7 +37,7 @@ class Result(StrEnum):
 
 
 class Expected(Struct, frozen=True):
-    """What the message of a step was like without faults: the kinds of its reply, the commonest first."""
+    """What a message was like in the runs without faults, such as its kinds of reply, the commonest first."""
 
     replies: tuple[str, ...] = ("",)
     may_write: bool = False
@@ -119,7 +119,10 @@ class Found(Struct, frozen=True):
 
 
 class Experiment(Struct, kw_only=True, eq=False):
-    """One fault at one step. `group` is the heading of its row in the grid, such as an operation's name."""
+    """One fault to try at one step of a program, with its result.
+
+    `group` is the heading under which the sweep's table lists it, such as the name of an operation.
+    """
 
     group: str
     step: str
@@ -154,7 +157,10 @@ class Experiment(Struct, kw_only=True, eq=False):
 
 
 class Grid(Struct, kw_only=True):
-    """The state of a sweep. `digest` stands for the options and the code with which it began."""
+    """The saved state of a sweep: all its experiments and their results.
+
+    `digest` is a hash of the options and the code with which the sweep began.
+    """
 
     version: Literal[1] = 1
     digest: str
@@ -182,7 +188,7 @@ class Grid(Struct, kw_only=True):
 
 
 def resumed(path: Path, digest: str) -> Grid:
-    """Return the grid of an earlier sweep, in which whatever was not decided is to be tried again.
+    """Load the saved state of an earlier sweep, and mark its undecided experiments to be tried again.
 
     Raises:
         UsageError: there is none, or its results say nothing about this code and these options.

@@ -1,7 +1,8 @@
-"""Lists each kind of message of the baseline runs, and whether it was struck.
+"""Lists each kind of message that a sweep's runs without faults had, and whether a fault was tried at it.
 
-A kind of message is a request with a kind of reply. A poll that found work is another kind than an empty
-one. A write that an operation may have sent, and that is no step, withholds the pass. So do unreadable bytes.
+A kind of message is a request with a kind of reply. A poll that found work is another kind than an empty one.
+The sweep can't pass if an operation may have sent a write at which no fault can be aimed, or if some of its
+traffic can't be parsed.
 """
 
 from __future__ import annotations
@@ -202,7 +203,7 @@ class Inventory:
                 self._note(kind, Status.AFTER_A_FAULT)
 
     def newly_unread(self, record: TrialRecord) -> str:
-        """Name a link that can't be read and that only a fault has brought into use, or return ""."""
+        """Return a sentence on a trial's unparsable traffic that never came without faults, or ""."""
         return next((_sentence_on_unread(link) for link in record.unread if link not in self._unread), "")
 
     def doubts(self) -> Iterator[str]:

@@ -1,4 +1,4 @@
-"""Which faults are tried at which message, and in which tier: at each step, and in the recovery from one.
+"""Decides which faults a sweep tries at which message, and in which order. A tier is one stage of that order.
 
 The tiers:
 
@@ -171,8 +171,8 @@ class MessageFaults:
 def second_node_of(scenario: Scenario, scenarios: Sequence[Scenario]) -> int:
     """Return the index of the node on which an operation's additional races are run.
 
-    That is the second node, unless it sends other requests or the scenario is about a cluster's first call.
-    Then it is the scenario's own node.
+    That is the second node. But if the second node sends other requests for this operation, or the scenario
+    is about the first call on a new cluster, it is the node that the scenario itself uses.
     """
     way = scenario.way
     differs = any(
@@ -212,10 +212,11 @@ def _with_rivals(script: Script, survey: Survey) -> Iterator[tuple[Tier, Script]
 
 
 def _further_races(script: Script, survey: Survey, second_node: int | None) -> Iterator[Script]:
-    """Yield the rivals that seem unrelated, those on another key, and those on the operation's own node.
+    """Yield variants of a trial with less obvious competing operations.
 
-    A lock for each key, or for each node, hides a race from the usual rival. Some of these hold the message
-    on the second node, so that each step is held on two nodes at no further cost.
+    These are operations that seem unrelated, operations on another key, and operations on the same node. A
+    lock for each key, or for each node, would hide a race from the usual competitor. Some variants hold the
+    message on the second node, so that each step is tested on two nodes at no further cost.
     """
     name = script.operation
     own = script.nodes[0]
@@ -233,7 +234,7 @@ def _further_races(script: Script, survey: Survey, second_node: int | None) -> I
 def _recovery_steps(
     record: TrialRecord, rest: Rest, usual: Collection[MessagePoint]
 ) -> list[tuple[MessagePoint, Message]]:
-    """Return the messages that a trial had only because of its fault, each with a way to pick it out.
+    """Return the messages that a trial had only because of its fault, each with a target for a second fault.
 
     They must name the trial's key, or come from a worker that helps to recover that key. The other messages
     of the role that the fault hit are left out, since they may only be due to a restart or a new connection.

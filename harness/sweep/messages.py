@@ -67,7 +67,9 @@ BATCH_SECONDS = 45.0
 
 
 class MessageSteps(Steps):
-    """The messages of a run's workload. `faults` and `lease` are the user's choices, if any.
+    """The part of a sweep that injects faults at the messages which a workload's operations cause.
+
+    `faults` and `lease` are the user's choices, if any.
 
     Raises:
         UsageError: there is no such fault, or the workload or the adapter's `sweeps` can't be used.
@@ -129,9 +131,10 @@ class MessageSteps(Steps):
         self._planned = plan_repeats(on_fresh_keys(self._calls, self._declared), ways, controls, log)
 
     def _controls(self, script: Script) -> Iterator[Script]:
-        """Yield the trials of a scenario without their faults, one for each competing operation.
+        """Yield the variants of a trial that are run without its fault, to show that they pass by themselves.
 
-        A trial with no competing operation and no later calls is left out, since it has run already.
+        There is one for each competing operation. A trial with no competing operation and no later calls is
+        left out, since it has run already.
         """
         rivals = self._survey.rivals_of(script.operation)
         if not rivals and (script.reads or script.then):
@@ -241,7 +244,11 @@ class MessageSteps(Steps):
     # Trying
 
     def _scripts(self, experiments: Sequence[Experiment]) -> list[tuple[Script, Experiment | None]]:
-        """Return the trials of a run. Each scenario first runs without its fault, to open connections."""
+        """Return the outlines of one run's trials, each with its experiment, or with None for a warm-up.
+
+        Each combination of an operation and its set-up first runs once without its fault, to open
+        connections.
+        """
         scripts: list[tuple[Script, Experiment | None]] = []
         warm = set()
         for experiment in experiments:
@@ -369,7 +376,7 @@ class MessageSteps(Steps):
 
 
 def _problem_in(log: TrialLog, planned: Sequence[Planned], verdict: Mapping[str, Any]) -> str:
-    """Say why nothing can be learned from a baseline run, or return ""."""
+    """Return why a sweep can't learn its steps from a run without faults, or "" if it can."""
     if verdict["violations"]:
         return f"one operation at a time broke a property: {verdict['reason']}"
     if Cause.HARNESS_ERROR in verdict.get("causes", ()):  # every trial would be undecided as well

@@ -1,4 +1,4 @@
-"""How long each operation took without faults. Trials need that to tell a slow one from one that waits."""
+"""Measures how long each operation takes without faults, so that trials can tell slow from blocked."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ RESTART_SECONDS = 1.0
 
 
 class Pace:
-    """The timing of baseline calls. The `scenarios` show which operations leave work to the background."""
+    """How long each operation took without faults, and which operations leave work to the background."""
 
     def __init__(
         self, made: Sequence[BaselineCall] = (), scenarios: Sequence[Scenario] = (), *, has_jobs: bool = False
@@ -53,7 +53,7 @@ class Pace:
         """Whether a service works on after it has answered. That would be taken for the next call's steps."""
 
     def timed(self, trial: Trial, *, is_first: bool = False, is_second_try: bool = False) -> Trial:
-        """Return a trial with the expected duration of its calls, and waits for their background work."""
+        """Return `trial` with its expected duration filled in, and whether to wait for background work."""
         names = {call.f for call in (trial.operation, trial.rival) if call is not None}
         seconds = max(self._warm[name] for name in names)
         if is_first:

@@ -1,4 +1,4 @@
-"""What a cluster sends without any operation: while it starts, and at rest."""
+"""Identifies the messages that a cluster sends without any operation: while it starts, and while idle."""
 
 from __future__ import annotations
 
@@ -58,9 +58,10 @@ class Rest:
         return (message.asked, message.label) in self._by_request
 
     def like(self, message: Message, *, is_awaited: bool) -> Sequence[Message]:
-        """Return the messages that the cluster sends by itself and that could be mistaken for this one.
+        """Return the messages that the cluster sends by itself and that could be mistaken for `message`.
 
-        What only the start of a node sends, such as a BEGIN, is unlikely to fall within an operation.
+        If an operation waited for the message (`is_awaited`), only periodic requests count. One that a node
+        sends only when it starts, such as a BEGIN, is unlikely to fall within an operation.
         """
         if is_awaited and message.kind not in self._polls:
             return ()

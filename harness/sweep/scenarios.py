@@ -1,8 +1,8 @@
-"""The scenarios of a sweep: each is an operation with the calls that run before it, and its steps.
+"""Builds the scenarios of a sweep. Here a scenario is an operation, its set-up calls, and its messages.
 
-Each state that the survey has chosen (`survey.py`) gives one, with the steps that most of its repeats have. A
-call that sent a write which no scenario of its operation has adds its own steps: such a write comes only on
-some calls, or on the first of a cluster.
+Each starting state that `survey.py` has chosen gives one scenario. Its steps are the messages that came in
+most repeats of the operation. A call may send a write that no scenario of its operation has, because the
+write comes only on some calls, or only on a cluster's first. Such a call adds its own steps.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Scenario:
 
     @property
     def writes(self) -> bool:
-        """Whether any request of the operation may write, apart from our client's to a service."""
+        """Whether any request of the operation may change data, apart from the client's own request."""
         services = {step.point.asker for step in self.steps}
         return any(
             step.expected.may_write and (step.point.asker != CLIENTS or step.point.asked not in services)
@@ -63,7 +63,10 @@ class Scenario:
         return max((message.lease for message in caused), default=0.0)
 
     def checks_before(self, step: ScenarioStep) -> bool:
-        """Return whether the operation reads the data of a step before it gets there, as most races do."""
+        """Return whether the operation reads a table or key before it uses it again at `step`.
+
+        Most races have this pattern of check, then act.
+        """
         read: set[str] = set()
         for message in self.calls[0].awaited:
             if message.kind == step.point.kind and not read.isdisjoint(message.touches):
@@ -73,7 +76,7 @@ class Scenario:
         return False
 
     def named_steps(self) -> Iterator[tuple[str, ScenarioStep]]:
-        """Yield each step with the name of its row. `#2` is the second step with that request."""
+        """Yield each step with its name in the results table. `#2` marks the second with the same request."""
         counts: Counter[str] = Counter()
         for step in self.steps:
             name = str(step.point.kind)
@@ -82,9 +85,9 @@ class Scenario:
 
 
 def scenarios_of(ways: Sequence[Way], made: Sequence[BaselineCall]) -> list[Scenario]:
-    """Return each operation in each state in which it is swept, those that write first.
+    """Return a `Scenario` for each operation and starting state in `ways`, those that write first.
 
-    `made` are the calls of both runs without faults.
+    `made` are the calls of both runs without faults, from which each scenario's messages are learned.
     """
     repeats = [call for call in made if call.purpose is Purpose.REPEAT]
     scenarios: list[Scenario] = []
@@ -117,9 +120,9 @@ def _are_alike(one: Scenario, other: Scenario) -> bool:
 
 
 def _add_rare_steps(call: BaselineCall, scenarios: list[Scenario]) -> None:
-    """Add a call's messages to the steps to sweep, if it made a write that its operation's steps lack.
+    """Add a call's messages as targets for faults, if it sent a write that the operation's usual calls lack.
 
-    They go to the scenario for the state in which the call began, which is created if necessary.
+    They are added to the scenario for the state in which the call began, which is created if necessary.
     """
     own = [scenario for scenario in scenarios if scenario.way.operation == call.name]
     swept = {step.point.kind for scenario in own for step in scenario.steps if step.expected.may_write}
@@ -160,8 +163,8 @@ def _state(way: Script) -> tuple[object, ...]:
 def _repeated(scenario: Scenario, earlier: Sequence[Scenario]) -> list[ScenarioStep]:
     """Return the steps of a scenario that an earlier scenario of the same operation already covers.
 
-    None count as covered if the scenario is the last call before a limit, or if it writes and its set of
-    requests is new.
+    No step counts as covered if the scenario is the last call to succeed before a limit, such as taking the
+    last seat. Nor does any if the scenario writes, and no earlier one has the same set of requests.
     """
     own = [other for other in earlier if other.way.operation == scenario.way.operation]
     requests = Counter(step.point.kind for step in scenario.steps)

@@ -1,4 +1,4 @@
-"""What a sweep needs to know of a kind of step: messages, or calls on a disk."""
+"""Defines `Steps`, the interface through which a sweep works with messages or with disk calls."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ class Steps(ABC):
 
     @abstractmethod
     def extent(self, experiments: Sequence[Experiment]) -> str:
-        """Return a sentence on what these experiments have struck, and within which bounds."""
+        """Return a sentence for a passing verdict on which faults were tried at which steps."""
 
     def arrange(self, experiments: Sequence[Experiment]) -> None:  # noqa: B027  for subclasses
         """Move experiments to an earlier or later stage of the sweep, if the results so far call for that."""
@@ -104,15 +104,15 @@ class Steps(ABC):
         return list(experiments[: self.per_run])
 
     def messages(self, experiments: Sequence[Experiment]) -> list[Entry]:  # noqa: ARG002  for subclasses
-        """Return each kind of message that was seen, and whether these experiments have struck it."""
+        """Return each kind of message that was seen, and whether `experiments` injected a fault at it."""
         return []
 
     def doubts_on(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
-        """Return sentences on why these results are no pass, even if each of them is one."""
+        """Return sentences on why the sweep as a whole can't pass, even if all its `experiments` did."""
         return []
 
     def caveats(self, experiments: Sequence[Experiment]) -> list[str]:  # noqa: ARG002  for subclasses
-        """Return sentences on how to read these results."""
+        """Return sentences on the limits of what `experiments` have shown, for the remarks of the verdict."""
         return []
 
 

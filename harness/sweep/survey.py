@@ -1,4 +1,4 @@
-"""Reads a survey (`baseline.py`): in which states each operation is swept, and which operations race with it.
+"""Reads a sweep's first run without faults, to choose each operation's starting states and competitors.
 
 Two calls behave alike if their results differ only in values, and they have the same requests and kinds of
 reply. An operation is swept in the first state in which it shows each behaviour. It is also swept at the last
@@ -78,7 +78,10 @@ class Survey:
 
     @property
     def has_background(self) -> bool:
-        """Whether a call may have caused a request that it did not wait for. Jobs always do."""
+        """Whether some call may have left work to the background, as a request that it did not wait for.
+
+        This is always true for a workload of background jobs.
+        """
         return not self._made or any(
             aims_at(message, call.rest.like(message, is_awaited=False)) or NAMES_OTHER_KEY in message.marks
             for call in self._made
@@ -89,7 +92,7 @@ class Survey:
     # States
 
     def ways(self) -> list[Way]:
-        """Return the states to sweep, for each operation the one on a fresh key first."""
+        """Return each operation with each starting state in which it is to be swept, an unused key first."""
         if not self._made:
             return [Way(script) for script in on_fresh_keys(self._calls, self._declared)]
         ways: dict[Script, Way] = {}
@@ -106,7 +109,8 @@ class Survey:
     def _state(self, call: BaselineCall) -> Script:
         """Return what identifies the state in which a call began.
 
-        That is the names of the earlier calls, and which samples they were if any of the calls takes a value.
+        That is the names of the earlier calls. If any of the calls takes a value, it also includes which of
+        the workload's sample values were used.
         """
         has_values = any(map(self._calls.takes_value, (*call.way.before, call.name)))
         return call.way if has_values else replace(call.way, samples=())
@@ -143,7 +147,10 @@ class Survey:
                 yield last
 
     def _needs_only_one_call(self, call: BaselineCall) -> bool:
-        """Return whether one of the earlier calls is known to cause a call's effect, as with a cache hit."""
+        """Return whether a single earlier call is enough to give `call` its new result, as with a cache hit.
+
+        If so, the new result doesn't mean that repeated calls have reached a limit.
+        """
         on_fresh_key, *others = self._on_fresh_keys[call.name]
         names = {earlier.name for earlier in call.earlier}
         pairs = (one for one in others if one.purpose is Purpose.PAIR and one.script.before[-1] in names)
@@ -214,7 +221,7 @@ class Survey:
         )
 
     def with_aftermath(self, way: Script) -> Script:
-        """Return a script with the calls that show what its operation has left behind."""
+        """Add to a trial's outline the calls that run afterwards, to reveal the state that it has left."""
         name = way.operation
         if name in self._declared:
             # Final operations follow anyway, and only there has the system had time to catch up.
@@ -229,7 +236,10 @@ class Survey:
         return replace(way, reads=reads, then=(*then, *filter(self._calls.takes_value, then[:1])))
 
     def are_related(self, name: str, other: str) -> bool:
-        """Guess whether two operations see each other: they were seen to, or use the same data."""
+        """Guess whether two operations affect each other.
+
+        They do if one was seen to change the other's result, or if they use the same tables or keys.
+        """
         if (
             name == other
             or name in self._declared
@@ -242,7 +252,10 @@ class Survey:
         return not own or not others or ANYTHING in own | others or not own.isdisjoint(others)
 
     def _touches(self, name: str) -> set[str]:
-        """Return the tables and keys that an operation uses. A service that asks others counts for none."""
+        """Return the tables and keys that an operation uses.
+
+        Requests to a service that itself sends requests to others are not counted.
+        """
         messages = [
             message
             for call in self._on_fresh_keys[name]
@@ -253,13 +266,13 @@ class Survey:
         return {data for message in messages for data in message.touches}
 
     def _changes(self, earlier: str, name: str) -> bool:
-        """Return whether an operation has another result after an earlier one than on a fresh key."""
+        """Return whether running the operation `earlier` first changes the result of the operation `name`."""
         calls = self._on_fresh_keys[name]
         pairs = (call for call in calls if call.purpose is Purpose.PAIR and call.script.before[-1] == earlier)
         return any(call.record.result != calls[0].record.result for call in pairs)
 
     def _only_reads(self, name: str) -> bool:
-        """Return whether an operation's result depends on others, and theirs not on it."""
+        """Guess whether an operation only reads: others change its result, but it changes none of theirs."""
         if name in self._calls.known_reads:
             return True
         calls = [call for call in self._on_fresh_keys[name] if call.script.nodes == FIRST_TWO_NODES]

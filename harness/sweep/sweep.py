@@ -1,4 +1,4 @@
-"""A source of cases for the search loop that carries out every experiment, and draws only safe conclusions.
+"""Schedules a sweep's experiments into runs, and works out from each run's verdict which of them passed.
 
 Starting a cluster takes far longer than an experiment, so experiments share a run. Its verdict is read so:
 
@@ -58,9 +58,10 @@ class PlannedCase(RealCase):
 
 
 class Sweep:
-    """One sweep of the first workload of `space`. Its grid is written to `file` after every run.
+    """Runs one sweep of the first workload in `space`, and saves its results to `file` after every run.
 
-    If it `fails_fast`, the most promising experiment runs alone, since a finding then needs no second run.
+    With `fails_fast`, the most promising experiment gets a run of its own, since a finding then needs no
+    second run to confirm it.
     """
 
     def __init__(
@@ -115,9 +116,10 @@ class Sweep:
         return {experiment for batch in (*self._running.values(), *self._queued) for experiment in batch}
 
     def _to_confirm(self) -> list[Experiment]:
-        """Return a failed experiment that should run again alone, to confirm its finding.
+        """Return a list with one failed experiment that should be run again alone, to confirm its finding.
 
-        The list is empty if each finding has been shown, or is about to be tried, by an experiment alone.
+        The list is empty if each finding was already shown by an experiment that ran alone, or such a run is
+        under way.
         """
         busy = self._busy()
         experiments = self.grid.experiments
@@ -174,7 +176,7 @@ class Sweep:
     # Reading their verdicts
 
     def keeps(self, case_run: CaseRun) -> bool:
-        """Keep each run that is the evidence for the steps, or for a cell of the grid."""
+        """Return whether to keep a run's directory: steps were learned from it, or a result rests on it."""
         experiments = self._running[case_run.case.seed]
         verdict = case_run.result.verdict
         if not experiments:
@@ -182,7 +184,7 @@ class Sweep:
         return verdict == "invalid" or (len(experiments) <= 1 and verdict != "valid")
 
     def learn(self, case_run: CaseRun, verdict: Mapping[str, Any], run: Path | None) -> None:
-        """Take the verdict of a case. `run` is its directory, if it got as far as having one."""
+        """Update the sweep with the verdict of a finished run. `run` is its directory, if it has one."""
         experiments = self._running.pop(case_run.case.seed)
         if case_run.case.seed == self._load:
             self.grid.has_run_load = True
@@ -274,14 +276,18 @@ class Sweep:
             self._follow_up(seen.follow_ups)
 
     def _note_miss(self, experiment: Experiment, seen: Observed, case_run: CaseRun) -> None:
-        """Let an experiment that has missed its step be tried again, or give it up."""
+        """Count that an experiment's fault missed its step. After too many misses, mark it as not reached."""
         experiment.misses += 1
         if experiment.misses >= (MAX_MISSES if seen.has_struck else ATTEMPTS):
             experiment.result = Result.NOT_REACHED
             experiment.run = str(case_run.run) if case_run.run else None
 
     def _follow_up(self, second_faults: Sequence[Experiment]) -> None:
-        """Add experiments with a second fault during recovery, unless another fault led to the same."""
+        """Add experiments that inject a second fault while the system recovers from a first.
+
+        If another first fault has already led to the same experiments, the new ones are kept only as
+        fallbacks.
+        """
         groups: dict[str, dict[tuple[str, str], Experiment]] = defaultdict(dict)
         for experiment in self.grid.experiments:
             groups[experiment.group][experiment.step, experiment.fault] = experiment
@@ -323,7 +329,7 @@ class Sweep:
     def _leave_open(
         self, experiments: Sequence[Experiment], result: Result, why: str, case_run: CaseRun
     ) -> None:
-        """Let experiments be tried again, or give them up with this result."""
+        """Count an undecided attempt for each of `experiments`. After too many attempts, give it `result`."""
         for experiment in experiments:
             experiment.attempts += 1
             if experiment.found:
@@ -357,7 +363,7 @@ def _found_in(case_run: CaseRun, *, is_certain: bool, has_faults: bool = True) -
 def _note_worker(experiment: Experiment, seen: Observed) -> bool:
     """Record which worker the fault hit in a passing try, and return whether the experiment is done.
 
-    It is tried again, a limited number of times, until a second worker was hit.
+    An experiment is repeated, a limited number of times, until its fault has hit two different workers.
     """
     if seen.worker is None:
         return True

@@ -50,7 +50,7 @@ if TYPE_CHECKING:
 
 
 def verdict_of_sweep(space: RealSpace, sweep: Sweep, progress: Progress) -> dict[str, Any]:
-    """Return the verdict, with the grid as a list of rows."""
+    """Return the verdict of a sweep as JSON data, including its table of results with a row for each step."""
     experiments = sweep.grid.experiments
     steps = sweep.steps
     name = space.system.name
@@ -112,7 +112,10 @@ def tiers_of(sweep: Sweep) -> list[dict[str, Any]]:
 def _tally(
     system: str, experiments: Sequence[Experiment], violations: Sequence[object], *, interrupted: bool
 ) -> Tally:
-    """Count each trial that was judged or given up as one run."""
+    """Count a sweep's results as if each trial that passed or could not be judged were a run of its own.
+
+    Each violation counts as one failed run.
+    """
     results = [
         RunResult(system=system, started="", seed=number, verdict="valid")
         if experiment.result is Result.OK
@@ -197,7 +200,7 @@ def _advice(sweep: Sweep, counts: Counter[Result]) -> str:
 
 
 def _violations(grid: Grid) -> list[dict[str, Any]]:
-    """Return each finding once, by an experiment that showed it alone if there is one."""
+    """Return one entry for each finding of a sweep, preferably from an experiment that ran alone."""
     violations: dict[str, dict[str, Any]] = {}
     for experiment in sorted(grid.experiments, key=lambda experiment: not experiment.was_alone):
         for found in experiment.found:

@@ -1,1 +1,1 @@
-"""The text and the page of a sweep, and of the race that one of its trials shows."""
+"""Renders the result of a sweep as text and HTML, including the order of messages in a failing trial."""

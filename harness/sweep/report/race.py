@@ -1,4 +1,4 @@
-"""A trial as two columns: the messages of an operation and of its rival, in the order in which they ran."""
+"""Shows a trial's messages in the order of time, in columns for its operation and the competing one."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ STRUCK = {
 
 
 class Line(NamedTuple):
-    """One event. `note` says what the fault did to it, if anything."""
+    """One line in the timeline of a trial's messages. `note` says what the fault did to the message."""
 
     time: int
     is_rival: bool
@@ -71,7 +71,7 @@ class Race:
 
 
 def race_of(context: Mapping[str, Any] | None) -> Race | None:
-    """Return the trial in the context of a verdict, if it has one."""
+    """Build the timeline of messages for the trial in a verdict's context, or return None if it has none."""
     if not context or "trial" not in context:
         return None
     trial = from_json(Trial, context["trial"]["planned"], "The verdict's trial")
@@ -105,7 +105,7 @@ def call_in_words(call: TrialCall) -> str:
 
 
 def brief(step: str) -> str:
-    """Return a step or a label with a long statement as its verb and table: `SELECT … FROM orders`."""
+    """Shorten a long SQL statement in a step's name to its verb and table, as in `SELECT … FROM orders`."""
     parts = re.fullmatch(r"(\S+ > \S+: )?(.*?)( #\d+)?", step, re.DOTALL)
     assert parts is not None
     link, statement, occurrence = parts.groups("")
@@ -117,7 +117,10 @@ def brief(step: str) -> str:
 
 
 def shorten_step(step: str, longest: int) -> str:
-    """Shorten a step or a label. An ORM lists every column first, so those go rather than the table."""
+    """Shorten the name of a step to `longest` characters, keeping the table of an SQL statement.
+
+    An ORM lists every column before the table, so the columns are cut instead.
+    """
     table = first_table(step)
     if len(step) <= longest or table is None or step[: table.end()] in shorten(step, longest):
         return shorten(step, longest)
@@ -194,7 +197,7 @@ def _has_waited(message: Message) -> bool:
 
 
 def _in_one_row(text: str, column: int) -> str:
-    """Drop the nodes of a line, and then what follows the table of its statement. The reply stays."""
+    """Shorten a message's text to fit a column: drop the node names, then cut the request, not the reply."""
     request, arrow, reply = (text.partition(": ")[2] or text).partition(" -> ")
     room = max(column - len(arrow + reply), column // 2)
     return (
@@ -203,7 +206,10 @@ def _in_one_row(text: str, column: int) -> str:
 
 
 def render_race(race: Race, width: int, *, is_narrow: bool = False) -> list[str]:
-    """Return the columns as lines of text. `is_narrow` shortens messages instead of wrapping them."""
+    """Return the timeline of a trial's messages as lines of text, with a column for each operation.
+
+    With `is_narrow`, long messages are shortened instead of wrapped.
+    """
     separator = " | "
     column = (width - len(separator) * (len(race.titles) - 1)) // len(race.titles)
     rows = [race.titles, ["-" * column] * len(race.titles)]

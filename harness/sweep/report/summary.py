@@ -82,7 +82,7 @@ def announcement(found: Found, experiment: Experiment | None) -> str:
 
 
 def brief_heading(heading: str) -> str:
-    """Return a heading or a sentence in which each step between backticks is brief."""
+    """Shorten each long SQL statement that stands between backticks in `heading` to its verb and table."""
     return re.sub(r"`([^`]+)`", lambda step: f"`{brief(step[1])}`", heading)
 
 

@@ -20,7 +20,11 @@ MAX_LINES = 20
 
 
 def lines_of_trial(log: NodeLog, trial: Trial, record: TrialRecord, every: Sequence[Trial]) -> list[str]:
-    """Return the most telling lines that name a trial's key, or that came during it and name no other's."""
+    """Return the most informative lines of a node's log about one trial.
+
+    A line qualifies if it has the trial's key, or was logged during the trial and has no key of the other
+    trials in `every`.
+    """
     own = _naming([trial])
     others = _naming([other for other in every if other.operation != trial.operation])
     began = record.began / SECOND
@@ -37,7 +41,10 @@ def lines_of_trial(log: NodeLog, trial: Trial, record: TrialRecord, every: Seque
 
 
 def _naming(trials: Sequence[Trial]) -> re.Pattern[str]:
-    """Return a pattern for the keys of some trials, or for their jobs. Short ones would match by chance."""
+    """Return a regular expression that matches the keys or job names of `trials`.
+
+    Names without a number of six digits are left out, since they would match by chance.
+    """
     names = {str(trial.operation.key or trial.operation.value) for trial in trials}
     long_enough = [re.escape(name) for name in names if re.search(r"\d{6}", name)]
     return re.compile(rf"(?:{'|'.join(long_enough)})(?!\d)" if long_enough else r"(?!)")

@@ -52,7 +52,7 @@ class Quiet:
         return self._polling is not None
 
     def listen_at_rest(self, seconds: float) -> None:
-        """Learn what the cluster says when nobody asks it anything, and how often."""
+        """Leave the cluster idle for `seconds`, and record which requests it sends unasked, and how often."""
         stage = self._stage
         stage.pause(2 * MIN_QUIET_SECONDS)
         self._traffic.end()  # so that a busy poller has room in the record again
@@ -96,10 +96,10 @@ def _may_stay_open(message: Message) -> bool:
 
 
 class Jobs:
-    """Knows which jobs have ended. A job gets `patience` seconds, and `skippable` more with `--skip-idle`.
+    """Tracks which background jobs have ended, and waits for the job of a trial.
 
-    Many queues recover old jobs only when new ones come. So while a job is late, further jobs (fillers) are
-    submitted, which belong to no trial.
+    A job may take `patience` seconds, plus `skippable` seconds with `--skip-idle`. Many queues recover old
+    jobs only when new ones come. So while a job is late, filler jobs are submitted, which belong to no trial.
     """
 
     def __init__(self, stage: Stage, traffic: Traffic, patience: float, skippable: float) -> None:
@@ -111,7 +111,7 @@ class Jobs:
         self._fillers = count(FIRST_FILLER)
 
     def take_note(self, kind: str, fields: Mapping[str, Any]) -> None:
-        """Take a note of a worker."""
+        """Record that a job has ended, if a worker's note of this `kind` says so."""
         if kind == END:
             self._ended.add(str(fields.get("job")))
 

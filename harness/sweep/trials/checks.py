@@ -1,7 +1,7 @@
-"""The check after each trial, which tells the trial that broke a property from those before it.
+"""Checks the history after each trial, to tell which of the trials in a run broke a property.
 
-It only decides whether the run goes on to its next trial. The verdict is that of the ordinary judge. Such a
-check may run the workload's final operations (it rehearses them), and keeps them out of the history.
+This check only decides whether the run goes on to its next trial. The run's verdict is computed at its end,
+as usual. The check may run the workload's final operations, and keeps those out of the history.
 """
 
 from __future__ import annotations
@@ -36,7 +36,11 @@ REHEARSAL_NS = 60 * SECOND
 
 
 class TrialChecks:
-    """Checks the history so far. The nodes' notes are still on their hosts, so their properties must wait."""
+    """Checks the history between the trials of a run.
+
+    Properties that need the nodes' notes are left to the end of the run, since the notes are still on the
+    hosts.
+    """
 
     def __init__(self, prepared: Prepared, workload: Workload, phases: Phases, history: KeptHistory) -> None:
         resolved, self._spec = prepared.resolved, prepared.spec
@@ -67,7 +71,11 @@ class TrialChecks:
         return not _kinds(self._results(rehearsal))
 
     def _rehearse(self) -> tuple[Lines, bool]:
-        """Run the workload's final operations. Return their lines, and whether none is missing."""
+        """Run the workload's final operations between two trials, without adding them to the history.
+
+        Return their history lines, and whether they ran completely. Final operations that change data are not
+        run.
+        """
         workload = self._workload
         phases = self._phases
         spec = self._spec

@@ -1,4 +1,4 @@
-"""Reads the tapped connections of a cluster, and counts all that is said on them."""
+"""Parses the intercepted connections of a cluster into requests and replies, and counts their traffic."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ UNFINISHED = "a request that never ended"
 
 @dataclass
 class OpenRequest:
-    """A request that has no reply yet. `owner` is the trial that it names."""
+    """A request that has no reply yet. `owner` is the number of the trial whose key it contains, if any."""
 
     message: Message
     owner: int | None
@@ -33,7 +33,7 @@ class OpenRequest:
 
 @dataclass(eq=False)
 class Connection:
-    """A connection of the node `client` to the node `server`. It adds what it reads to `link`."""
+    """An intercepted connection from the node `client` to the node `server`. `link` holds its totals."""
 
     client: str
     server: str
@@ -55,7 +55,11 @@ class Connection:
         return UnreadLink(self.link.asker, self.link.asked, self._reader.unreadable)
 
     def request(self, data: bytes, now: int) -> LabelledRequest | None:
-        """Take the client's data. Return the request that it completes, which the caller adds to `open`."""
+        """Parse more bytes from the client, and return the request that they complete, or None.
+
+        The caller must add that request to `open`. A request that only sets the connection up is not
+        returned.
+        """
         self.last_sent = now
         request = self._reader.request(data)
         if request is None:
@@ -69,7 +73,10 @@ class Connection:
         return request
 
     def replies(self, data: bytes) -> list[tuple[OpenRequest, Reply]]:
-        """Take the server's data. Return each request that it answers, also in part, with the reply."""
+        """Parse more bytes from the server, and return a (request, reply) pair for each request they answer.
+
+        A reply whose body is still incomplete is included.
+        """
         pushed_before = self._reader.pushed
         answered = [(self.open.popleft(), reply) for reply in self._reader.replies(data)]
         earlier = self._answered_last

@@ -60,7 +60,8 @@ MAX_RESULT_CHARACTERS = 200
 class TrialDriver:
     """Runs the trials of a sweep that share one cluster.
 
-    Create it before the cluster starts, since every message between the nodes waits for it.
+    Create it before the cluster starts, since no message between the nodes is delivered until this object has
+    seen it.
     """
 
     def __init__(self, prepared: Prepared, cluster: ProcessCluster) -> None:
@@ -76,7 +77,7 @@ class TrialDriver:
         cluster.on_tap = self._traffic.heard
 
     def recording(self, recorder: Recorder) -> Recorder:
-        """Return the recorder for the run's interpreter."""
+        """Wrap the history's `recorder` so that its lines are also kept for the checks between trials."""
         self._history = KeptHistory(recorder)
         return self._history
 
@@ -191,7 +192,10 @@ class _Trials:
         return record, self._stage.begin(trial.operation, self._own_thread)
 
     def _repeat_until_struck(self, trial: Trial, record: TrialRecord, operation: Ordered) -> Ordered:
-        """Call the operation again while it ends without its fault. Return its last call."""
+        """Repeat a trial's operation until its fault is triggered, at most `trial.repeats` times.
+
+        Return the last call of the operation.
+        """
         for _ in range(trial.repeats if trial.faults else 0):
             self._stage.watch(partial(_has_struck_or_ended, record, operation), self._stage.operation_seconds)
             if record.struck or not operation.done:
@@ -201,7 +205,10 @@ class _Trials:
         return operation
 
     def _await_first_fault(self, trial: Trial, record: TrialRecord, operation: Ordered) -> Stopped | None:
-        """Wait until the first fault has struck or can't any more. Return the message, if it is held."""
+        """Wait until a trial's first fault is triggered, or can't be any more.
+
+        If that fault holds a message back, return the held message, and otherwise None.
+        """
         if not trial.faults:
             return None
         stage = self._stage
@@ -215,9 +222,9 @@ class _Trials:
         return stopped if stopped.fault.fault in HOLDS else None
 
     def _is_bypassed(self, stopped: Message, trial: Trial, record: TrialRecord, operation: Ordered) -> bool:
-        """Return whether the operation finished with another message like the held one, which it didn't need.
+        """Return whether the operation finished without the held message, by sending another one like it.
 
-        That happens when the held message came from a timer.
+        That happens when the held message came from a periodic task, and not from the operation.
         """
         if stopped.names_key or operation.done:
             return False
@@ -317,7 +324,10 @@ class _Trials:
                 record.unjudged = f"{call.f} kept failing afterwards, with {_result_of(last)}"
 
     def _insist(self, call: TrialCall, thread: int, wanted: tuple[str, ...]) -> Ordered:
-        """Repeat a call until it ends as wanted, while the system may still recover. Return the last try."""
+        """Retry a call until its outcome is in `wanted`, or the time to recover is up. Return the last try.
+
+        A call with a value is not retried, since checkers rely on each value being sent once.
+        """
         stage = self._stage
         deadline = stage.now() + round(self._recovery * SECOND)
         while True:

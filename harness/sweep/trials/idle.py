@@ -1,4 +1,4 @@
-"""What a cluster says when nobody asks it anything: polls, heartbeats and health checks."""
+"""Recognises the requests that an idle cluster sends by itself: polls, heartbeats and health checks."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Polling:
-    """The requests of a cluster at rest, and the shapes of their replies."""
+    """The requests that an idle cluster sends by itself, and the forms of their replies."""
 
     def __init__(self, idle: Iterable[Message]) -> None:
         self._shapes: dict[MessagePoint, set[str]] = defaultdict(set)
@@ -34,6 +34,6 @@ class Polling:
 
 
 def unasked_roles(messages: Iterable[Message]) -> set[str]:
-    """Return the roles that ask and are never asked: workers, which fetch their work."""
+    """Return the roles that send requests in `messages` but receive none, such as workers that fetch jobs."""
     links = {(message.asker, message.asked) for message in messages}
     return {asker for asker, _ in links} - {asked for _, asked in links} - {CLIENTS}

@@ -29,7 +29,10 @@ Side: TypeAlias = Literal["operation", "rival", "either", "later"]
 
 
 class Message(Struct, kw_only=True, omit_defaults=True):
-    """A request of `node`, which has the role `asker`, and its reply."""
+    """A recorded request from one role (`asker`) to another (`asked`), and its reply.
+
+    `node` is the node that sent it.
+    """
 
     asker: str
     asked: str
@@ -57,9 +60,10 @@ class Message(Struct, kw_only=True, omit_defaults=True):
 
     @property
     def selectors(self) -> list[Mark | None]:
-        """The values of `MessagePoint.only` with which a fault's target matches this message.
+        """The values of a fault's filter `MessagePoint.only` that this message passes.
 
-        They are the message's marks, and None unless the message belongs to another trial.
+        These are the message's marks, such as "request-names-key". None, which is no filter, is included
+        unless the message belongs to another trial.
         """
         if NAMES_OTHER_KEY in self.marks:
             return list(self.marks)
@@ -71,9 +75,10 @@ class Message(Struct, kw_only=True, omit_defaults=True):
         return MessagePoint(self.asker, self.asked, self.label)
 
     def counts_for(self, point: MessagePoint) -> bool:
-        """Return whether the message has the mark and the shape of reply that a fault's target asks for.
+        """Return whether this message passes the filters of a fault's target `point`.
 
-        The caller compares the roles and the label.
+        The target may require a mark, such as that the request has the trial's key, or an unusual form of
+        reply. The caller compares the roles and the label.
         """
         if point.unlike is not None and (self.answered is None or self.shape in point.unlike):
             return False
@@ -138,7 +143,10 @@ class TrialRecord(Struct, kw_only=True, omit_defaults=True):
 
 
 class TrialLog(Struct, kw_only=True):
-    """The trials that were begun, in the plan's order. `idle` has the messages of the cluster at rest."""
+    """The contents of `trials.json`: a record of each trial that was begun, in the plan's order.
+
+    `idle` has the messages that the cluster sent while it was idle.
+    """
 
     version: Literal[1] = 1
     trials: list[TrialRecord] = []

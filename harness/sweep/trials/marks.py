@@ -75,7 +75,11 @@ class Marker:
         server: str,
         previous: Message | None,
     ) -> None:
-        """Mark a request to the node `server`. `previous` is the one before it in its transaction."""
+        """Add to a request the evidence that the current trial caused it, such as the trial's key in it.
+
+        `owner` is the trial whose key the request names, and `server` is the node that it goes to. `previous`
+        is the request before it in the same transaction.
+        """
         if owner is not None:
             message.marks.append(REQUEST_NAMES_KEY if owner == self._trial else NAMES_OTHER_KEY)
         if request.may_write:

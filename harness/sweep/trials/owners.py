@@ -33,7 +33,10 @@ class Owners:
         self._of_id: dict[bytes, int | None] = {}
 
     def give(self, key: Any, trial: int) -> None:
-        """Let a key belong to a trial, or to `NOBODY`. If an earlier trial had it, its IDs go with it."""
+        """Assign `key` to a trial, or to `NOBODY`.
+
+        If the key belonged to an earlier trial, the IDs of that trial are reassigned too.
+        """
         for number in _NUMBER.findall(str(key).encode(errors="replace")):
             earlier = self._of_key.get(number, trial)
             self._of_key[number] = trial

@@ -1,4 +1,4 @@
-"""Tells when a rival can't go on before the held operation does, so that holding that longer is no use."""
+"""Detects that a competing operation is blocked by the held one, so that holding it longer is useless."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What connects trials to the interpreter: a generator that is told each operation, and their recorder."""
+"""Connects a sweep's trials to the clients: a generator for operations on demand, and a history recorder."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ class Ordered:
 
     @property
     def outcome(self) -> str:
-        """How it ended: "ok", "fail" or "info". It is "" while it is open."""
+        """The operation's outcome: "ok", "fail" or "info", or "" while it is still in progress."""
         if self.done is None:
             return ""
         return self.done.type
 
 
 class Script(Generator):
-    """Yields the operations that are ordered. Unlike other generators, it changes in place.
+    """A generator that yields the operations which are passed to `order`. Unlike most, it is mutable.
 
     `listener` is told of each operation as if it had yielded it, so that a workload can track its state.
     """
@@ -81,7 +81,7 @@ class KeptHistory:
 
     @contextmanager
     def aside(self) -> Iterator[list[Mapping[str, Any]]]:
-        """Keep the lines of the block out of the history, and yield the list that gets them instead."""
+        """Divert the history lines that are written during the block into a list, and yield that list."""
         self._aside = []
         try:
             yield self._aside

@@ -1,4 +1,4 @@
-"""What trials can do to a running cluster: call an operation, wait, and strike at a stopped message.
+"""The actions of a sweep's trials on a running cluster: call an operation, wait, and inject a fault.
 
 Each method runs the main loop until it is done, so that a trial reads from top to bottom. Every wait has a
 bound, and returns at once when the run is cut short.
@@ -59,7 +59,7 @@ class Stage:
 
     @property
     def operation_seconds(self) -> float:
-        """How long an operation can take, with a margin. By then the interpreter has given it up."""
+        """An upper bound on the seconds that an operation can take: twice the clients' timeout."""
         return 2 * self._phases.interpreter.timeout / SECOND
 
     def begin(self, call: TrialCall, thread: int) -> Ordered:
@@ -77,7 +77,7 @@ class Stage:
         return self.finish(self.begin(call, thread))
 
     def wait(self, is_over: Callable[[], object], seconds: float) -> bool:
-        """Wait for a condition, and return whether it came.
+        """Run the cluster until `is_over` holds or `seconds` have passed, and return whether it holds.
 
         Meanwhile, any message that a fault is to drop is dropped.
         """
@@ -90,7 +90,11 @@ class Stage:
             self._lose(doomed)
 
     def watch(self, is_over: Callable[[], object], seconds: float) -> bool:
-        """Like `wait`, but a message that is to be lost stays stopped until the next `wait`."""
+        """Run the cluster until `is_over` holds or `seconds` have passed, and return whether it holds.
+
+        Unlike with `wait`, a message that a fault is to drop is only held back, until the next call of
+        `wait`.
+        """
         self._run_until(is_over, self.now() + round(seconds * SECOND))
         return bool(is_over())
 
@@ -98,7 +102,7 @@ class Stage:
         self.wait(lambda: False, seconds)
 
     def stall(self, seconds: float, is_over: Callable[[], bool] = lambda: False) -> None:
-        """Let this much of the nodes' time pass. With `--skip-idle`, it is skipped while they sleep."""
+        """Let `seconds` pass on the nodes' clocks. `--skip-idle` skips the time in which all nodes sleep."""
         until = self.now() + round(seconds * SECOND)
 
         def skip_a_little() -> bool:
@@ -114,7 +118,10 @@ class Stage:
         self._record(held)
 
     def await_workers(self) -> None:
-        """Wait until each program without a port has asked something. Many containers never do."""
+        """Wait until each node without a port, such as a worker, has sent its first request.
+
+        Containers are not waited for, since many never send one.
+        """
         workers = [
             node
             for node, launch in self._cluster.launches.items()
@@ -123,9 +130,9 @@ class Stage:
         self.wait(lambda: all(map(self._traffic.has_spoken, workers)), FIRST_WORD_SECONDS)
 
     def await_restarts(self, pollers: set[str]) -> bool:
-        """Wait until all nodes are back, and return whether they are. No operation may be open.
+        """Wait until all killed nodes are up again, and return whether they are. No operation may be open.
 
-        The roles in `pollers` ask by themselves, so their nodes are back only when they do so again.
+        A node with a role in `pollers` sends requests by itself, and counts as up only once it does so again.
         """
         phases = self._phases
         launches = self._cluster.launches

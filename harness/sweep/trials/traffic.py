@@ -42,7 +42,7 @@ UNFINISHED_NS = SECOND // 5
 
 
 class Stopped(NamedTuple):
-    """A message at which a fault is due. It waits for `Traffic.release` or `Traffic.drop`."""
+    """A message that is held back because a fault is due at it, until `Traffic.release` or `Traffic.drop`."""
 
     fault: MessageFault
     message: Message
@@ -50,7 +50,11 @@ class Stopped(NamedTuple):
 
 
 class Traffic:
-    """The messages of one cluster, which go into `log`. `roles` has each node's; `answer` answers a tap."""
+    """Records a cluster's intercepted messages in `log`, and holds back the one at which a fault is due.
+
+    `roles` has the role of each node. `answer` tells the proxy that has intercepted a message whether to pass
+    it on.
+    """
 
     def __init__(
         self, log: TrialLog, roles: Mapping[str, str], now: Callable[[], int], answer: Callable[..., None]
@@ -93,7 +97,7 @@ class Traffic:
         return bool(self._armed)
 
     def has_spoken(self, node: str, since: int = -1) -> bool:
-        """Return whether a node has asked anything, or has done so after some time."""
+        """Return whether `node` has sent any request after the time `since`."""
         return self._last_spoke.get(node, -1) > since
 
     def unanswered(self) -> list[Message]:
@@ -121,7 +125,7 @@ class Traffic:
             self._owners.give(call.key or call.value, number)
 
     def begin(self, record: TrialRecord, faults: Sequence[MessageFault]) -> None:
-        """Record the messages in the prepared trial, and wait for those of its faults."""
+        """Start to record messages in a trial's `record`, and to watch for those where `faults` are due."""
         self._record = record
         self._armed = list(faults)
         self._occurrences = 0
@@ -131,7 +135,7 @@ class Traffic:
         self._marker.work_for(self._number)
 
     def count_anew(self) -> None:
-        """Count the occurrences of the next fault's point from here, since the operation is called again."""
+        """Restart the count of messages that match the next fault, because the operation is called again."""
         self._occurrences = 0
 
     def turn_to(self, side: Side) -> None:
@@ -153,16 +157,17 @@ class Traffic:
         self._marker.work_for(None)
 
     def hand_over_to_drain(self) -> None:
-        """Prepare for the workload's final operations: inject no more faults, and give the trial no calls.
+        """Prepare for the workload's final operations: inject no more faults in the current trial.
 
-        Messages are still recorded with the current trial.
+        The clients' further requests no longer count as the trial's own, but messages are still recorded with
+        it.
         """
         self._calling = None
         self._armed = []
 
     @contextmanager
     def for_nobody(self, key: Any) -> Iterator[None]:
-        """Let a key, and what our clients send during the block, belong to no trial."""
+        """During the block, attribute client requests to no trial. `key` belongs to no trial from now on."""
         self._owners.give(key, NOBODY)
         calling, self._calling = self._calling, NOBODY
         try:
@@ -184,7 +189,7 @@ class Traffic:
     # What the taps say
 
     def heard(self, tapped: Mapping[str, Any]) -> None:
-        """Take a report of a tap (`agent/network/tap.py`), and answer it unless a fault is due."""
+        """Process data that a proxy intercepted (`agent/network/tap.py`). Forward it if no fault is due."""
         name = tapped["node"], tapped["connection"]
         if "data" not in tapped:
             if name in self._connections:
@@ -211,7 +216,7 @@ class Traffic:
         return Connection(client, server, self._links[asker, asked])
 
     def _take_request(self, connection: Connection, data: bytes) -> OpenRequest | None:
-        """Take a client's data. Return its request if a fault is due at that now."""
+        """Parse and record a client's data. Return the request if a fault must hit it now, or else None."""
         request = connection.request(data, self._now())
         if request is not None or connection.unread:
             self._last_spoke[connection.client] = self._now()
@@ -244,7 +249,7 @@ class Traffic:
         return None
 
     def _take_reply(self, connection: Connection, data: bytes) -> OpenRequest | None:
-        """Take a server's data. Return a request that it answers, if a fault is due at that."""
+        """Parse and record a server's data. Return the request whose reply a fault must hit now, or None."""
         due = None
         for opened, reply in connection.replies(data):
             message = opened.message

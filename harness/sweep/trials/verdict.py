@@ -28,7 +28,11 @@ OF_A_LOAD = (
 
 
 def gates_for_trials(gates: Sequence[SanityCheck], plan: Plan, directory: RunDirectory) -> list[SanityCheck]:
-    """Return the sanity checks of a run with trials: each one has to reach its steps, and be judged."""
+    """Return the sanity checks `gates`, adapted to a run that has a sweep's trials instead of a steady load.
+
+    Those that need a steady load are dropped. A new one checks that each trial injected its faults and could
+    be judged.
+    """
     assert plan.trials
     records = read_trials(directory).trials
     missing = []
@@ -60,6 +64,6 @@ def context_of_trials(plan: Plan, directory: RunDirectory) -> dict[str, Any]:
 
 
 def judge_trials(run: StoredRun, draft: Draft) -> None:
-    """Give a verdict the sanity checks of its trials, and the trial that had a fault."""
+    """Add to a sweep run's verdict the sanity check on its trials, and the record of the faulty trial."""
     draft.gates = gates_for_trials(draft.gates, run.spec.plan, run.directory)
     draft.context |= context_of_trials(run.spec.plan, run.directory)

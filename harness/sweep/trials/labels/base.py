@@ -1,4 +1,4 @@
-"""What the reader of a protocol provides, and how values are taken out of names."""
+"""The interface of a wire protocol's parser, and helpers that mask the values in keys and paths."""
 
 from __future__ import annotations
 
@@ -51,7 +51,10 @@ SET_UP = LabelledRequest("", may_write=False, sets_up=True)
 
 
 class Reply(NamedTuple):
-    """A reply in a few words, such as `1 row`. `has_data` tells a poll that found work from an empty one."""
+    """A parsed reply, with a short `summary` such as `1 row`.
+
+    `has_data` says whether it returned any data, which tells a poll that found work from an empty one.
+    """
 
     summary: str
     has_data: bool = False
@@ -80,7 +83,7 @@ class Protocol(ABC):
 
     @abstractmethod
     def requests(self, data: bytes) -> list[LabelledRequest]:
-        """Take the client's next bytes, and return the requests that they complete.
+        """Parse more bytes from the client, and return the requests that they complete.
 
         Raises:
             UnreadableError: the stream is malformed.
@@ -88,12 +91,12 @@ class Protocol(ABC):
 
     @abstractmethod
     def replies(self, data: bytes) -> list[Reply]:
-        """Take the server's next bytes, and return a reply for each request that they answer, in order.
+        """Parse more bytes from the server, and return a reply for each request that they answer, in order.
 
-        A request is answered once it has taken effect. An invitation to send more is no answer.
+        A request counts as answered once it has taken effect. A message that only asks the client to send
+        more data is no answer.
 
-        Raises:
-            UnreadableError: the stream is malformed, or goes on in another protocol.
+        Raises UnreadableError if the stream is malformed, or switches to another protocol.
         """
 
     @property

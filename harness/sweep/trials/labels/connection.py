@@ -18,10 +18,11 @@ MAX_LABEL_CHARACTERS = 400
 
 
 class ConnectionReader:
-    """Labels what a client sends, and tells when it is answered. Whatever the bytes are, it raises nothing.
+    """Parses one connection into labelled requests and their replies. It never raises on bad input.
 
-    Requests that came in one piece count as one, since no fault fits between them. That is answered when the
-    last of them is. Queued requests count with the one that carries them out, in whatever piece they came.
+    Requests that arrive in one piece of data count as a single request, since no fault can come between them.
+    It is answered when the last of them is. Queued requests, such as those after Redis's MULTI, count as part
+    of the request that executes them.
     """
 
     def __init__(self) -> None:
@@ -41,7 +42,7 @@ class ConnectionReader:
 
     @property
     def late_reply(self) -> Reply | None:
-        """An earlier reply once more, if the server's latest bytes have brought more of its body."""
+        """An updated version of an earlier reply if the server's latest bytes added to its body, or None."""
         return self._protocol.late_reply if self._protocol and not self.unreadable else None
 
     @property
@@ -50,7 +51,7 @@ class ConnectionReader:
         return self._protocol.unfinished_bytes if self._protocol else len(self._start)
 
     def request(self, data: bytes) -> LabelledRequest | None:
-        """Take the client's next bytes, and return the request that they complete."""
+        """Parse more bytes from the client, and return the request that they complete, or None."""
         if self.unreadable:
             return None
         try:
@@ -70,7 +71,7 @@ class ConnectionReader:
         return _one_request(carried_out)
 
     def replies(self, data: bytes) -> list[Reply]:
-        """Take the server's next bytes, and return a reply for each request that they answer, in order."""
+        """Parse more bytes from the server, and return a reply for each request they answer, in order."""
         if self.unreadable:
             return []
         if self._protocol is None:  # the server spoke first, or answered a few bytes

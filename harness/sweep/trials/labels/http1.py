@@ -31,7 +31,10 @@ _AUTHORITY = re.compile(rb"^\w+://[^/]*")
 
 @dataclass
 class _Response:
-    """The head of a response, and its body so far. `of_request` is the request's late body."""
+    """The head of an HTTP response, and as much of its body as has arrived.
+
+    `of_request` is the part of the request's body that came after the request's head.
+    """
 
     head: h11.Response
     of_request: bytes
@@ -39,7 +42,7 @@ class _Response:
 
     @property
     def has_telling_body(self) -> bool:
-        """Whether part of the body has come, in a response that only the end of the connection ends.
+        """Whether some of the body has arrived, in a response that ends only when the connection closes.
 
         Such a response states neither a length nor a transfer encoding.
         """
@@ -64,7 +67,11 @@ class _Response:
 
 
 class Http1(Protocol):
-    """Reads both directions with h11. That expects to take part, so each message gets a parser of its own."""
+    """Parses both directions of an HTTP/1 connection with h11.
+
+    h11 is made for one end of a connection, and not for an observer, so each message gets a parser of its
+    own.
+    """
 
     name = "HTTP/1"
 
@@ -149,7 +156,10 @@ def _next_event(parser: h11.Connection) -> object:
 
 
 def _parser_after(request: h11.Request) -> h11.Connection:
-    """Return a parser for the response to a request. Its method and an upgrade decide what may follow."""
+    """Return an h11 parser that is ready for the response to `request`.
+
+    It is told the request's method and any `Upgrade` header, since those decide which responses are valid.
+    """
     parser = h11.Connection(h11.CLIENT, MAX_HEAD_BYTES)
     upgrades = [header for header in request.headers if header[0] == b"upgrade"]
     parser.send(h11.Request(method=request.method, target=b"/", headers=[(b"host", b"any"), *upgrades]))

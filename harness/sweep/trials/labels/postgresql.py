@@ -57,7 +57,10 @@ UNKNOWN_STATEMENT = LabelledRequest("EXECUTE ?", frozenset({ANYTHING}))
 
 @dataclass(eq=False)
 class _Awaited:
-    """A message of the client that the server has to answer. `request` is None for an Execute's own Sync."""
+    """A client's message that the server has yet to answer.
+
+    `request` is None for a Sync that only completes the Execute before it.
+    """
 
     kind: bytes
     request: LabelledRequest | None
@@ -130,7 +133,7 @@ class PostgreSQL(Protocol):
         return []
 
     def _take(self, kind: bytes, body: bytes) -> _Awaited | None:
-        """Take a message of the client, and return it if the server has to answer it."""
+        """Process one message from the client. Return an `_Awaited` if the server must answer it, or None."""
         name = body.partition(b"\0")[0]
         if kind == QUERY:
             return self._run(QUERY, _statement(name))
@@ -145,7 +148,7 @@ class PostgreSQL(Protocol):
         return None
 
     def _remember(self, kind: bytes, body: bytes) -> None:
-        """Take a message of the client that runs nothing."""
+        """Update the connection's state for a client message that executes nothing, such as Parse or Bind."""
         name, _, rest = body.partition(b"\0")
         second, _, parameters = rest.partition(b"\0")
         if kind == PARSE:
@@ -233,7 +236,10 @@ class PostgreSQL(Protocol):
             self._complete.append(self._awaited.popleft())
 
     def _ready(self, status: bytes) -> list[_Awaited]:
-        """Return all that ReadyForQuery answers. After an error, the Executes up to the Sync were skipped."""
+        """Handle a ReadyForQuery message, and return the client's messages that it answers.
+
+        That includes any Executes that the server has skipped after an error, up to the next Sync.
+        """
         answered, self._complete = self._complete, []
         while self._awaited:
             answered.append(self._awaited.popleft())

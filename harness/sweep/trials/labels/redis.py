@@ -168,7 +168,10 @@ def _request(command: str, arguments: list[bytes]) -> LabelledRequest:
 
 
 def _pattern_of(key: bytes) -> str:
-    """Return a key without its values. One with no colons keeps the words that it begins with."""
+    """Return a Redis key with its variable parts replaced by `?`, as in `user:?:cart`.
+
+    A key without colons keeps the plain words with which it begins.
+    """
     pattern = without_values(key)
     prefix = _PREFIX.match(key)
     if pattern == "?" and prefix is not None:
@@ -190,7 +193,7 @@ def _script(command: str, arguments: list[bytes]) -> LabelledRequest:
 
 
 def _lease(command: str, arguments: list[bytes]) -> float:
-    """Return the seconds of `SET key value NX PX 500`, which is how locks are taken."""
+    """Return the expiry in seconds of a lock that is taken with `SET key value NX PX 500`, or else 0."""
     options = [option.upper() for option in arguments[2:]]
     if command != "SET" or b"NX" not in options:
         return 0.0

@@ -22,7 +22,11 @@ _LENGTH = re.compile(rb"-1|\d{1,9}")
 
 @dataclass
 class Value:
-    """A command or a reply: its type, the rest of its first line, and what it holds at any depth."""
+    """One parsed RESP value, such as a command or a reply.
+
+    `kind` is its type byte, and `line` the rest of its first line. `strings` and `numbers` collect its
+    elements, however deeply they are nested.
+    """
 
     kind: bytes
     line: bytes
@@ -68,7 +72,10 @@ class RespReader:
         return values
 
     def _take_element(self) -> bool:
-        """Move a line, a string or the head of a collection into the present value, if it is whole."""
+        """Parse the next element in the buffer into the current value. Return False if it is incomplete.
+
+        An element is a single line, a string, or the header of a collection.
+        """
         line_end = self._buffer.find(END, 0, MAX_LINE_BYTES)
         if line_end < 0 and len(self._buffer) < MAX_LINE_BYTES:
             return False

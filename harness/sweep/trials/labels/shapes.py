@@ -31,7 +31,10 @@ def shape_of_result(text: str) -> str:
 
 
 def digest_of_reply(summary: str, content: bytes) -> str:
-    """Return a reply's summary with a digest of its shape, such as `200:3fa9`. Binary data has a size."""
+    """Return a reply's summary with a short hash of its content without values, such as `200:3fa9`.
+
+    For binary content, only the length is hashed.
+    """
     try:
         shape = _masked(content[:MAX_BYTES].decode())
     except UnicodeDecodeError:

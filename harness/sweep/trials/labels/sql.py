@@ -94,7 +94,10 @@ def label_of(statement: str) -> str:
 
 
 def _tokens(statement: str) -> list[_Token]:
-    """Split a statement. Whether a backslash escapes a quote is a setting, so both readings are tried."""
+    """Split an SQL statement into tokens.
+
+    Whether a backslash escapes a quote depends on a server setting, so both readings are tried.
+    """
     standard = list(_scan(statement, _STANDARD_TOKEN))
     if "\\'" not in statement:
         return standard
@@ -152,7 +155,10 @@ def verb_and_table(label: str) -> str | None:
 
 
 def tables_of(label: str) -> frozenset[str]:
-    """Return the tables that statements name. One that names none, or can't be parsed, may use any."""
+    """Return the tables that the SQL statements in `label` use.
+
+    A statement that names no table, or can't be parsed, adds `ANYTHING`, since it may use any.
+    """
     statements = (statement for statement in label.split("; ") if not _CONTROL.fullmatch(statement))
     return frozenset().union(*map(tables_in, statements))
 
