@@ -6,6 +6,5 @@ members.py           the cluster's sizes and settings, as users write them
 resolve.py           from the names in a specification to their classes
 message_samples.py   the messages of a system, for hostile clients
 record.py            `run.json`, with the run's `Outcome`; its parts are in ending.py and reach.py
-trial_log.py         `trials.json`, what happened in each trial
 run_code.py          the copies of the user's code in a run's folder
 """

@@ -79,7 +79,7 @@ class CodeIdentity(Struct, frozen=True, kw_only=True, omit_defaults=True):
 
     @property
     def digest(self) -> str:
-        """One digest of all parts."""
+        """One SHA-256 digest over all the fields."""
         return sha256(encode(self, order="deterministic")).hexdigest()
 
 
@@ -90,7 +90,7 @@ def identify(
     only_loaded: bool = False,
     with_splitbrain: bool = False,
 ) -> CodeIdentity:
-    """Return the identity of some systems. `add_programs` completes it after a run.
+    """Return digests that identify the code of `systems`. After a run, `add_programs` adds what nodes ran.
 
     Args:
         systems: their classes.
@@ -144,7 +144,10 @@ def add_programs(
     *,
     on_hosts: bool,
 ) -> CodeIdentity:
-    """Return an identity with what the nodes of a run executed, and the files `beside` its adapter."""
+    """Return `identity` plus digests of the programs that a run's nodes executed.
+
+    `beside` maps the paths of further files next to the adapter to their digests, which are added too.
+    """
     here = [(Path(path), digest) for path, digest in beside.items() if not OUTPUT.fullmatch(path)]
     elsewhere = []
     started = set()
@@ -173,9 +176,9 @@ def add_programs(
 
 
 def programs_now(programs: Iterable[ProgramDigest], system: type) -> tuple[ProgramDigest, ...]:
-    """Return those programs of an earlier identity that lie on this machine, with today's digests.
+    """Return the local programs among those of an earlier run, each with the digest that it has now.
 
-    One that is missing from the project may be waiting to be built, so it is left out.
+    A program that is missing from the project is left out, because it may not have been built yet.
     """
     home = _home_of(system)
     local = (program for program in programs if program.kind == "local")
@@ -184,7 +187,7 @@ def programs_now(programs: Iterable[ProgramDigest], system: type) -> tuple[Progr
 
 
 def difference(one: CodeIdentity, other: CodeIdentity) -> str:
-    """Return what differs, such as "the library redis", or "" if the two are of the same code."""
+    """Describe how two versions of the tested code differ, such as "the library redis", or return ""."""
     in_checkout = _differing(one.checkout, other.checkout) if one.checkout and other.checkout else []
     parts = (
         _differing(one.files, other.files),
@@ -242,7 +245,10 @@ def _entries(top: Path, without: Path | None) -> Iterable[tuple[str, str]]:
 
 
 def _shipped(systems: Iterable[type]) -> dict[Path, str]:
-    """Return the digests of the files in `ship`. A large one counts only if a node executes it."""
+    """Return the digests of the files that the adapters list in `ship`, without outputs and large files.
+
+    A large file becomes part of the code's identity only if a node executes it.
+    """
     digests = {}
     for system in systems:
         if getattr(system, "ship", None):
@@ -292,7 +298,7 @@ def _by_place(programs: Iterable[ProgramDigest]) -> tuple[ProgramDigest, ...]:
 
 
 def _by_name(digests: Iterable[tuple[Name, str]]) -> dict[Name, str]:
-    """Return short digests by name. Several files may have one name."""
+    """Return one short digest for each name. Several digests with the same name are combined into one."""
     found = defaultdict(set)
     for name, digest in digests:
         found[name].add(digest[:DIGEST_CHARS])

@@ -10,7 +10,7 @@ from ..support.typed_json import Count
 
 
 class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """When the phases of a run began, and how the last ones went."""
+    """When each phase of a run began, and how the recovery and the final operations went."""
 
     warm: int | None = None
     """When the run stopped waiting for its nodes to get to work, so that faults could begin."""

@@ -1,8 +1,9 @@
-"""Finds the user's files for every reader of a run or of a replay file.
+"""Finds the user's source files that a stored run or a replay file refers to.
 
-A failure is repeated with the working copy of the code, since that is how a fix is tried, and otherwise with
-the copy in the run (`run_code.py`). A run is judged with the code that it ran with, so for that a working
-copy counts only if it has not changed. All files come from one folder, never some from each.
+A failure is replayed with the user's working copy of the code, because that is how a fix is tried. If there
+is none, the copy stored in the run is used (`run_code.py`). A run is judged with the code that it ran with,
+so for judging the working copy is used only if it has not changed. All files come from one folder, never some
+from each.
 
 The working copy is the first of these that has the files, and the name of the system's class in one of them:
 
@@ -16,7 +17,7 @@ A neighbouring checkout may be of another commit. So 4 is left out if the user i
 never leads into a checkout that holds neither the user nor the run. Neither is tried if 3 has the system's
 file, and lacks only its programs.
 
-Nothing is loaded here. Whether a file may be is decided in `plugins/allowed_code.py`.
+Nothing is loaded here. `plugins/allowed_code.py` decides whether a file may be loaded.
 """
 
 from __future__ import annotations
@@ -43,7 +44,7 @@ MAX_CHANGES_NAMED = 3
 
 
 class FoundCode(NamedTuple):
-    """A run's spec whose references to the user's code lead to files that exist here.
+    """A run's spec, with its references to the user's code redirected to files on this machine.
 
     `sentence` tells the user which files those are. It may be empty.
     """
@@ -104,13 +105,13 @@ def find_code(
 
 
 def is_of_old_copy(spec: RunSpec) -> bool:
-    """Return whether the system of a located run is the copy in some run, and so not today's code."""
+    """Return whether `spec` loads its system from the copy stored in a run, and not from current code."""
     place = _split(spec.system)[0]
     return is_path(place) and run_with_copy(Path(place).absolute()) is not None
 
 
 def with_copies(spec: RunSpec, code: Sequence[SourceFile], folder: str) -> RunSpec:
-    """Return a run that names the copies of its files, in a folder below the current one."""
+    """Return `spec` with its references pointing to copies of its files in `folder`, a relative path."""
 
     def copy(name: str) -> str:
         file = _file_of(name, code, even_if_importable=True)
@@ -128,7 +129,10 @@ def with_references(case: RunSpec, moved: Callable[[str], str]) -> RunSpec:
 
 
 def _split(name: str) -> tuple[str, str]:
-    """Return the file or module of a reference, and its class. An executable has no class, a name neither."""
+    """Split a reference such as `./file.py:Class` into its file or module and its class.
+
+    For an executable the class is "". For a plain name both parts are "".
+    """
     place, colon, attribute = name.rpartition(":")
     if colon and "/" not in attribute:
         return place, attribute
@@ -229,7 +233,7 @@ def _places(name: str, file: SourceFile, run: Path, beside: Path | None) -> Iter
 
 
 def _has_code_of(name: str, file: SourceFile, place: Path) -> bool:
-    """Return whether a place has the file of a reference, even if its programs are not built."""
+    """Return whether `place` is a working copy of the file that `name` refers to, ignoring programs."""
     folder = _folder_of(place, file)
     return folder is not None and _has_code(folder, {name: file}, [file], as_it_was=False)
 
@@ -282,7 +286,10 @@ def _has_changed(folder: Path, file: SourceFile) -> bool:
 
 
 def _near(name: str, folder: Path) -> str:
-    """Resolve a reference of a replay file without a run: beside it or, if it was moved, above it."""
+    """Resolve a reference in a replay file that has no run, by looking in `folder` and then above it.
+
+    The folders above help if the replay file has been moved.
+    """
 
     def find(place: str) -> str:
         stated = Path(os.path.normpath(folder.resolve() / place))
@@ -293,7 +300,7 @@ def _near(name: str, folder: Path) -> str:
 
 
 def _restore_permissions(folder: Path, code: Sequence[SourceFile]) -> None:
-    """Let the copies of programs be executable again: a zip file, such as a CI artifact, forgets that."""
+    """Make the run's copies of programs executable again. A zip file, such as a CI artifact, loses that."""
     for file in code:
         copy = folder / file.path
         with suppress(OSError):

@@ -20,7 +20,9 @@ LISTS_OF_NAMES = ("faults", "bugs", "promises", "hosts")
 
 
 def run_options(system: str, keywords: Mapping[str, Any], others: tuple[str, ...] = ()) -> RunOptions:
-    """Return the options that some of the `RunKeywords` ask for. `others` are the caller's own keywords.
+    """Validate the keyword arguments of `splitbrain.run`, and return them as `RunOptions`.
+
+    `others` names further keywords that the calling function accepts.
 
     Raises:
         UsageError: a keyword is unknown, or its value is out of bounds.
@@ -63,7 +65,7 @@ def _is_file_name(hosts: object) -> bool:
 
 
 def _converted(name: str, value: Any) -> Any:
-    """Return a value as the command line would give it."""
+    """Convert the value of the keyword `name` to the form that its command-line flag would give."""
     if name == "hosts" and _is_file_name(value):
         return tuple(read_hosts(Path(value)))
     if name in LISTS_OF_NAMES:

@@ -129,7 +129,10 @@ def _check_for_servers(system: type[System], setting: str, text: str) -> None:
 
 
 def _is_of_endpoints(system: type[System], setting: str) -> bool:
-    """Return whether a setting is one of a running system. Raises UsageError if it doesn't fit the system."""
+    """Return whether `setting` is a `server.` setting of an already running system, tested with `--at`.
+
+    Raise `UsageError` if the setting needs `--at` and that is missing, or can't be used with `--at`.
+    """
     if not can(system, RUNNING_SYSTEM):
         if is_running_system_setting(setting):
             raise UsageError(f"--{setting.split('.')[1]} is for a running system; add --at URL.")

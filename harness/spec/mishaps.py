@@ -21,12 +21,12 @@ class LateMessage(Struct, frozen=True):
 
 
 class Mishaps(Struct, frozen=True):
-    """When the first message was lost and the first duplicated without a planned fault, and the late ones."""
+    """What the simulated network did without a planned fault: its first loss, first duplicate, and delays."""
 
     first_loss: int | None = None
     first_copy: int | None = None
     late: tuple[LateMessage, ...] = ()
 
     def to_json(self) -> Any:
-        """Return it as a verdict's `context` has it."""
+        """Return this record as JSON data, in the form that a verdict's `context` holds."""
         return to_json(self)

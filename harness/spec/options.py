@@ -352,7 +352,7 @@ OF_A_RUNNING_SYSTEM = ("at", *BY_FAULT, "commands", "recovery", "accept")
 
 @dataclass(frozen=True)
 class RunOptions:
-    """What the caller asked for, with its values in one form. None means the default."""
+    """The options that the caller gave for a run, each in one standard form. None means the default."""
 
     system: str
     on: str | None = None
@@ -381,7 +381,10 @@ def flag_of(name: str) -> str:
 
 
 def with_settings(options: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the options, with each shorthand for a setting moved into `settings`. Raises UsageError."""
+    """Return `options`, with those that are shorthand for a setting, such as `disk`, moved to `settings`.
+
+    Raise `UsageError` if one of them is malformed.
+    """
     short = [name for name, option in OPTIONS.items() if option.is_setting]
     words = [
         word for name in short if options.get(name) not in (None, ()) for word in _words(name, options[name])

@@ -121,7 +121,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def epoch(self) -> int | None:
-        """True time when the run began, where that is known: in simulation."""
+        """The true wall-clock time at which a simulated run began, or None for a real run."""
         return None if self.reach is None else EPOCH
 
 
@@ -189,7 +189,10 @@ def read_record(directory: RunDirectory, *, as_it_was: bool = False) -> RunRecor
 
 
 def stored_record(directory: RunDirectory) -> RunRecord:
-    """Read a run's record, with references as they were written. Raises as `read_record` does."""
+    """Read a run's `run.json`, leaving its references to the user's code as they were written.
+
+    Raise `UsageError` in the same cases as `read_record`.
+    """
     path = directory.path / RUN
     if is_old_run(directory.path):
         return from_json(RunRecord, directory.read(RUN), str(directory.path))
@@ -257,7 +260,10 @@ def describe(path: Path) -> FileRecord:
 
 
 def altered(directory: RunDirectory, record: RunRecord) -> str:
-    """Return a file that was edited after the run, if any. A merely truncated file is still evidence."""
+    """Return the name of a run's file that was edited after the run, or "" if there is none.
+
+    A file that was only truncated doesn't count, because what is left of it is still evidence.
+    """
     for name, recorded in (record.outcome.files if record.outcome else {}).items():
         path = directory.path / name
         if not path.exists():

@@ -47,7 +47,10 @@ RECOVERY_SECONDS_PER_SCALE = 3.0
 
 @dataclass(frozen=True)
 class Resolved:
-    """The classes behind a run's names. Simulated runs share it, since resolving costs more than a run."""
+    """The classes that the names in a run's spec refer to: its system, workload, model, faults and so on.
+
+    Simulated runs share one instance, because resolving the names takes longer than a run.
+    """
 
     system: type[System]
     classes: Mapping[str, type[BaseNode]]
@@ -81,7 +84,7 @@ class Resolved:
         return workload
 
     def served(self, spec: RunSpec) -> Sequence[str]:
-        """Return the nodes that clients use."""
+        """Return the names of the nodes that clients send their requests to."""
         return self.system.served_by(self.members(spec))
 
     def members(self, spec: RunSpec) -> tuple[Member, ...]:
@@ -140,7 +143,7 @@ def scaled_recovery(system: type[System], scale: float) -> float:
 
 
 def at_time_scale(resolved: Resolved, spec: RunSpec) -> Resolved:
-    """Give a system the recovery time that goes with the time scale of a run."""
+    """Return `resolved` with a longer recovery time for its system, if the run slows the system's timers."""
     system = resolved.system
     scale = spec.settings.get(TIME_SCALE, 0) if "preemption" in system.variations else 0
     if (recovery := scaled_recovery(system, scale)) == system.recovery:

@@ -25,9 +25,9 @@ class DeclaredRoles:
     system: Any
 
     def pin(self, settings: Mapping[str, Any], on: str | None) -> dict[str, Any]:  # noqa: ARG002  for subclasses
-        """Return the settings that fix where the roles come from, such as a compose project's ID.
+        """Return the settings that record where the roles were found, such as a compose project's ID.
 
-        Declared roles need none. A subclass may raise UsageError.
+        Roles that are declared in a class need no such settings. A subclass may raise `UsageError`.
         """
         return {}
 
@@ -45,7 +45,7 @@ class DeclaredRoles:
 
 
 def source_of_roles(system: type, settings: Collection[str] = ()) -> DeclaredRoles:
-    """Return the source of a system's roles. `settings` has the names of those of the run."""
+    """Return the object that supplies a system's roles. `settings` are the names of the run's settings."""
     if is_adapter(system) or AT in settings:
         return parts.role_source(system, settings)
     return DeclaredRoles(system)

@@ -123,14 +123,18 @@ def _programs_of_nodes(resolved: Resolved) -> set[Path]:
 
 
 def _may_be_copied(program: Path, adapter: Path) -> bool:
-    """Exclude files with stricter permissions than the adapter, such as keys, because runs get shared."""
+    """Return whether a program may be copied into the run's directory.
+
+    It must not be too large. It must also be world-readable if the adapter's file is, because runs get shared
+    and a private file may be a key.
+    """
     status = program.stat()
     private = adapter.is_file() and adapter.stat().st_mode & ~status.st_mode & stat.S_IROTH
     return status.st_size <= MAX_PROGRAM_BYTES and not private
 
 
 def changed_code(code: Sequence[SourceFile], directory: Path) -> list[str]:
-    """Report the copies that are missing or modified."""
+    """Describe each copy of the user's code in a run's directory that is missing or was modified."""
     found = []
     for file in code:
         copy = directory / CODE / file.path
@@ -142,7 +146,10 @@ def changed_code(code: Sequence[SourceFile], directory: Path) -> list[str]:
 
 
 def changed_modules(spec: RunSpec, code: Sequence[SourceFile]) -> list[str]:
-    """Report the modules that changed since the run. Copies never replace a module imported by name."""
+    """Describe each source file that changed since the run, if the run imports a module by its name.
+
+    Such a module is always imported from its usual place, and never from the run's copy.
+    """
     names = (spec.system, spec.workload, *(entry.fault for entry in spec.plan.faults))
     places = [name.rpartition(":")[0] for name in names]
     if not any(place and not is_path(place) for place in places):

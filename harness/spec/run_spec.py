@@ -61,7 +61,10 @@ class ScriptedOperation(Struct, frozen=True, array_like=True):
 
 
 class Burst(Struct, frozen=True, array_like=True):
-    """From `at` on, for `lasts`, a simulated run's operations are `interval` apart on average."""
+    """A period of a simulated run with another rate of operations.
+
+    It begins at `at` and takes `lasts`. During it, operations are `interval` apart on average.
+    """
 
     at: Count
     lasts: Count
@@ -76,13 +79,13 @@ class LaterTimeout(Struct, frozen=True, array_like=True):
 
 
 class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A run.
+    """The full description of a real or simulated run: its system, cluster, workload, faults and seed.
 
-    `system` and `workload` are names or references (`plugins.registry`); `settings` override those of
-    the system, `workload_options` those of the workload. `operations` is None for the endless stream of
-    the workload at `rate` a second. `plan.duration` is how long operations and faults go on; `patience`
-    is how many seconds the system then has, without faults, to serve an operation. Times in `plan`
-    and `patience` are seconds, all others nanoseconds.
+    `system` and `workload` are names or references to classes (`plugins.registry`). `settings` override the
+    system's settings, and `workload_options` the workload's options. If `operations` is None, the workload
+    generates operations at `rate` per second. `plan.duration` is how long operations and faults go on.
+    `patience` is how many seconds the system then has, without faults, to serve an operation. Times in `plan`
+    and `patience` are in seconds, and all others in nanoseconds.
     """
 
     on: str = "sim"
@@ -170,13 +173,13 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
 
     @property
     def chosen_settings(self) -> dict[str, Any]:
-        """The settings to show: all but the ID of a compose project, and a running system's long ones."""
+        """The settings to show to the user: all but a compose project's ID, `--at` and `--commands`."""
         hidden = ("server.compose", "server.at", "server.commands")
         return {name: value for name, value in self.settings.items() if name not in hidden}
 
     @property
     def endpoints(self) -> dict[str, str]:
-        """The URL of each node, if the system runs already. None has a password."""
+        """The URL of each node by name, for a system that is already running. The URLs have no passwords."""
         return dict(zip(self.names, str(self.settings.get("server.at", "")).split(), strict=False))
 
     @property
@@ -214,7 +217,7 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
         return replace(self, steps=UNSET)
 
     def renamed(self, rename: Callable[[str], str]) -> RunSpec:
-        """Return the run with each name that may refer to a file changed."""
+        """Return a copy with `rename` applied to the names of the system, workload, properties and faults."""
         faults = tuple(replace(entry, fault=rename(entry.fault)) for entry in self.plan.faults)
         return replace(
             self,
@@ -254,7 +257,10 @@ def check_limits(spec: RunSpec, duration: float | None = None) -> None:
 
 
 def is_quick(case: RunSpec) -> bool:
-    """Return whether nothing but planned faults and crash points can have kept a system from serving."""
+    """Return whether a case's network and disks are fast and reliable, apart from its planned faults.
+
+    If so, only planned faults and crash points can have kept the system from serving.
+    """
     network, disk = case.environment.network, case.environment.disk
     slowest = max(network.longest_latency, disk.sync + disk.spread)
     is_reliable = not network.loss and not network.adversary

@@ -16,7 +16,7 @@ from ..support.typed_json import Count, Seconds
 class _Step(
     Struct, frozen=True, kw_only=True, omit_defaults=True, forbid_unknown_fields=True, tag_field="step"
 ):
-    """What all steps have. Times are nanoseconds."""
+    """The fields that all steps of a scenario share. Times are in nanoseconds."""
 
     gap: Count = 0
     """The time since the previous step."""
@@ -27,7 +27,7 @@ class _Step(
 
 
 class InvokeStep(_Step, frozen=True, kw_only=True, tag="invoke"):
-    """An operation begins. Its client knows only the `nodes`, if there are any."""
+    """A test's step that invokes an operation. If `nodes` is not empty, its client uses only those."""
 
     f: str
     key: Any = None
@@ -64,7 +64,7 @@ class LeaderStep(_Step, frozen=True, kw_only=True, tag="leader"):
 
 
 class LastStep(_Step, frozen=True, kw_only=True, tag="finish"):
-    """The test's block ends."""
+    """The last step of a scenario, which marks the end of the test's block of code."""
 
 
 Step: TypeAlias = InvokeStep | BeginStep | EndStep | LeaderStep | LastStep

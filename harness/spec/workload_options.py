@@ -1,6 +1,7 @@
-"""Reads the workload options that a user gives, and chooses the mix of a new run.
+"""Reads the workload options that a user gives, and chooses which operations a new run generates.
 
-Besides its own options, each workload has `mix` and `takes`. A spec keeps those in its `mix`.
+Besides its own options, each workload has two more. `mix` is the version of its generator, and `takes` lists
+the kinds of values that the system accepts. A run's spec stores both in its field `mix`.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ def defaults_of(workload: type[Workload]) -> dict[str, Any]:
 
 
 def read_workload_options(words: Sequence[str], workloads: Collection[type[Workload]]) -> dict[str, Any]:
-    """Return the options that were given as NAME=VALUE. Each has to be one of at least one of the workloads.
+    """Parse workload options given as NAME=VALUE. Each must be known to at least one of `workloads`.
 
     Raises:
         UsageError: a word has another form, or there is no such option.
@@ -60,7 +61,7 @@ def read_workload_options(words: Sequence[str], workloads: Collection[type[Workl
 
 
 def _parsed(text: str) -> Any:
-    """Return a JSON value, or else the text: the workload then says what it wants instead."""
+    """Parse `text` as JSON, or return it unchanged if it is not JSON, for the workload to validate."""
     try:
         return json.loads(text, parse_constant=str)
     except (ValueError, RecursionError):
@@ -94,10 +95,11 @@ def with_mix(spec: RunSpec, system: type[System], workload: type[Workload]) -> R
 
 
 def declared_by(system: type[System]) -> tuple[str, ...]:
-    """Return the kinds of values that a system takes, or that the class of its only role does.
+    """Return the kinds of values that a system accepts, as its attribute `takes` declares them.
 
-    What a built-in system declares doesn't pass to a user's subclass, whose own methods or servers may have
-    been written for less.
+    If the system has only one role, that role's node class may declare them instead. A user's subclass
+    doesn't inherit the declaration of a built-in system, because its own methods or servers may accept fewer
+    kinds.
 
     Raises:
         UsageError: there is no such kind.
