@@ -1,7 +1,7 @@
-"""Removes our data from a running system, by its adapter: `python -m splitbrain.running.cleaning`.
+"""Removes the test's data from a running system through its adapter, in a separate process.
 
-That is a process of its own, so it can be given a time limit, and be kept to the endpoints as clients are.
-It reads one JSON object, and prints one.
+The process is started as `python -m splitbrain.running.cleaning`. It can thus be given a time limit, and be
+restricted to the endpoints as clients are. It reads one JSON object, and prints one.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ FOLLOW_SECONDS, POLL_SECONDS = 5.0, 0.1
 
 @dataclass
 class Removal:
-    """What became of some runs' data."""
+    """The result of removing test data from a running system: what is gone, what failed and what stays."""
 
     removed: list[str] = field(default_factory=list)
     """The names of the data that was there, and is gone from each endpoint that takes writes."""
@@ -57,7 +57,10 @@ class Removal:
 
 
 def remove_data(record: UndoRecord, keys: Sequence[str] | None = None) -> Removal:
-    """Remove the data of a record. `keys` lack the prefix, and are by default those that it has noted."""
+    """Remove the test data of the run that `record` describes from the running system.
+
+    `keys` are given without the run's prefix. By default they are the keys that the record lists.
+    """
     known = record.noted_keys() if keys is None else list(keys)
     return _ask(record.system, record.settings, {"data_name": record.data_name, "keys": known})
 
@@ -65,7 +68,10 @@ def remove_data(record: UndoRecord, keys: Sequence[str] | None = None) -> Remova
 def remove_leftovers(
     system: str, settings: Mapping[str, Any], *, named: Collection[str], live: Collection[str]
 ) -> Removal:
-    """Remove the data of any run that is dead, if it is provably ours or `named`."""
+    """Remove the data that runs which have died left behind, if it is provably ours or is in `named`.
+
+    `live` are the data prefixes of runs that are still going on.
+    """
     return _ask(system, settings, {"data_name": "", "named": list(named), "live": list(live)})
 
 
@@ -93,7 +99,7 @@ def _ask(system: str, settings: Mapping[str, Any], order: Mapping[str, Any]) -> 
 
 
 class _Cleaner:
-    """Cleans through each endpoint: after a promotion, each may have a copy of its own."""
+    """Removes test data through every endpoint, because after a promotion each may have its own copy."""
 
     def __init__(self, system: type[Servers], deployment: Deployment) -> None:
         self._adapter: Any = deployment.adapter(system)
@@ -209,7 +215,7 @@ def _clean(order: Mapping[str, Any]) -> Removal:
 
 
 def _whole_names(system: type[Servers], data_name: str, keys: Sequence[str] | None) -> list[str] | None:
-    """Return the names of the clients' keys, and of those that we write beside them."""
+    """Return the full names, with the run's prefix, of the clients' keys and of splitbrain's own keys."""
     beside = ("ready", HEARTBEAT_KEY) if has_heartbeat(system) else ()
     return None if keys is None else [f"{data_name}_{key}" for key in dict.fromkeys([*keys, *beside])]
 

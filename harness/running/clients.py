@@ -46,7 +46,7 @@ class RunningClients(AdapterClients):
         return scrubber(endpoints_of(self._deployment.settings))(super().last_words())
 
     def close(self) -> None:
-        """Also take the passwords out of what the adapter and its library have printed."""
+        """Close the clients, and remove passwords from what the adapter and its library have logged."""
         was_open = self._process is not None
         super().close()
         with suppress(FileNotFoundError):
@@ -58,7 +58,10 @@ class RunningClients(AdapterClients):
 
 
 class RunningLoad(LoadClients):
-    """`--load` and `--check`. They reach the endpoints directly, so nobody sees whether they use them."""
+    """Runs the `--load` and `--check` commands against a system that is already running.
+
+    The commands reach the endpoints directly, so splitbrain can't see whether they really use them.
+    """
 
     def _check_use(self) -> None:
-        """Do nothing."""
+        """Skip the check that the load used the system, because its traffic can't be observed here."""

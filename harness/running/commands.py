@@ -1,10 +1,12 @@
-"""Runs the user's shell commands on this machine: those of a fault with its probe, and `--load`.
+"""Runs the user's shell commands on this machine: those that begin and end a fault, and `--load`.
 
-A probe is first asked for three seconds without a fault. If its answer changes meanwhile, as that of a clock
-or a counter does, it is not used. One that changes more slowly may pass for evidence by chance, most easily
-in a short run.
+A fault may also have a probe, a command whose output the fault should change. The probe is first run
+repeatedly for three seconds without a fault. If its output changes in that time, as that of a clock or a
+counter does, the probe is not used. A probe that changes more slowly may be taken for evidence by chance,
+most easily in a short run.
 
-The answer has to change by 1 s after the beginning command has returned. Commands also get these variables:
+The probe's output must change within 1 s after the command that begins the fault has returned. Commands also
+get these variables:
 
     SPLITBRAIN_HOST, SPLITBRAIN_PORT, SPLITBRAIN_URL
                          those of the endpoint. The URL has no password
@@ -111,7 +113,7 @@ def _wait(process: subprocess.Popen[bytes], timeout: float, cancelled: Event | N
 
 
 class ProbeBaseline:
-    """Asks probes from the start of a run until its first fault, to find those that change by themselves."""
+    """Runs the faults' probe commands before the first fault, to find those whose output changes anyway."""
 
     def __init__(self, probes: Mapping[str, Commands], shell: Shell, cancelled: Event) -> None:
         self._shell = shell
@@ -123,7 +125,10 @@ class ProbeBaseline:
             thread.start()
 
     def is_steady(self, name: str) -> bool:
-        """Return whether the probe of a fault has kept its answer. The first call ends the baseline."""
+        """Return whether the output of the fault's probe stayed the same before any fault began.
+
+        The first call ends the period in which the probes are watched.
+        """
         self._is_needed.set()
         for thread in self.threads:
             thread.join()
@@ -142,7 +147,7 @@ class ProbeBaseline:
 
 
 def ask(commands: Commands, shell: Shell, cancelled: Event) -> str:
-    """Return the answer of a fault's probe: its output, and how it ended if it failed."""
+    """Run a fault's probe command, and return its output, with its exit status if it failed."""
     assert commands.probe is not None
     outcome = shell.run(commands.probe, commands.timeout, cancelled)
     output: str = outcome["output"]
@@ -150,10 +155,11 @@ def ask(commands: Commands, shell: Shell, cancelled: Event) -> str:
 
 
 def begin(commands: Commands, shell: Shell, cancelled: Event, *, is_steady: bool) -> dict[str, Any]:
-    """Begin a fault, and return the outcome of its command.
+    """Run the command that begins a fault, and return its exit code, status and output.
 
-    With a probe, that also has its answer `before`, its `answer` afterwards and whether it has `changed`, or
-    only that the probe is `unsteady`.
+    If the fault has a probe command, the result also has the probe's output `before` the fault, its `answer`
+    afterwards, and whether that has `changed`. If the probe's output changes even without a fault, the result
+    has only `unsteady` in their place.
     """
     has_probe = commands.probe is not None and is_steady
     before = ask(commands, shell, cancelled) if has_probe else ""
@@ -173,7 +179,10 @@ def begin(commands: Commands, shell: Shell, cancelled: Event, *, is_steady: bool
 
 
 def end(commands: Commands, shell: Shell) -> dict[str, Any]:
-    """Run a fault's ending command, which nothing cancels. Without one, the outcome says that it `lasts`."""
+    """Run the command that ends a fault, which can't be cancelled, and return its outcome.
+
+    If the fault has no such command, the outcome has `lasts` set.
+    """
     if commands.end is None:
         return {"code": 0, "status": "nothing to undo", "output": "", "lasts": True}
     return shell.run(commands.end, commands.timeout)

@@ -46,7 +46,7 @@ class _Entry:
 
 
 class ConnectionBooks:
-    """The connections of one process. Each endpoint gets at most `limit`."""
+    """Counts one process's connections to SQL servers, and allows at most `limit` for each endpoint."""
 
     def __init__(self) -> None:
         self.limit = math.inf
@@ -79,9 +79,10 @@ class ConnectionBooks:
         self._connected[db].server = server
 
     def may_write(self, db: Any) -> bool:
-        """Return False for a new connection while its server has yet to answer us.
+        """Return whether a connection may write.
 
-        Its write would hang too, and no connection would be left to read.
+        A new connection may not while its server has yet to answer a statement that timed out. Its write
+        would hang too, and no connection would be left for reads.
         """
         with self._lock:
             own = self._connected.get(db)
@@ -94,7 +95,7 @@ class ConnectionBooks:
             return own.may_write
 
     def abandon(self, db: Any) -> None:
-        """Give a connection up. It is closed once the server has answered its last statement."""
+        """Stop using a connection. It stays open and counted until the server answers its last statement."""
         with self._lock:
             entry = self._connected.get(db)
             if entry is None or entry.is_abandoned:
@@ -103,7 +104,7 @@ class ConnectionBooks:
         Thread(target=self._await_answer, args=(db, entry.link), daemon=True).start()
 
     def close(self, db: Any) -> None:
-        """Close a connection, unless it is abandoned."""
+        """Close a connection, unless it is being kept open for the answer to a statement that timed out."""
         entry = self._connected.get(db)
         if entry is None or not entry.is_abandoned:
             self._release(db)

@@ -1,4 +1,4 @@
-"""The source of launches for a running system (`runner/deployment.py`), of which nothing is launched."""
+"""The deployment (`runner/deployment.py`) of a system that is already running, which starts no nodes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Decides which data at an endpoint may be removed, when no record on this machine vouches for it.
+"""Decides which leftover data at an endpoint may be removed, if this machine has no record of its run.
 
 Data is removed if it is provably ours, and its run is dead:
 
@@ -29,14 +29,14 @@ NAMES_SHOWN = 3
 
 
 class Triage(NamedTuple):
-    """The names of the data that may be removed, and a sentence on each of the others."""
+    """The prefixes of the leftover data that may be removed, and a sentence on each one that is kept."""
 
     removable: list[str]
     kept: list[str]
 
 
 def by_data_name(names: Iterable[str]) -> dict[str, list[str]]:
-    """Group the tables or keys whose names have the form of ours."""
+    """Group table or key names by their run's prefix, `splitbrain_` and 12 hex digits. Omit other names."""
     grouped = defaultdict(list)
     for name in sorted(set(names)):
         if data_name := data_name_of(name):
@@ -45,7 +45,7 @@ def by_data_name(names: Iterable[str]) -> dict[str, list[str]]:
 
 
 def data_names_in(words: Iterable[str]) -> list[str]:
-    """Return the data names that the values of `--name` mean. Raises UsageError."""
+    """Return the prefixes of test data that the values of `--name` mean. Raises UsageError for a bad one."""
     data_names = []
     for word in words:
         data_names.append(data_name_of(word.rstrip("_*")))
@@ -63,9 +63,11 @@ def some_of(names: Collection[str]) -> str:
 def triage(
     names: Iterable[str], pulse: Callable[[str], object], *, named: Collection[str], live: Collection[str]
 ) -> Triage:
-    """Sort out some tables or keys. `pulse` returns that of a data name, or None if it has none.
+    """Decide which of these tables or keys were left by runs that have died, and may be removed.
 
-    `named` are the data names that the user vouches for, and `live` those of runs that are known to go on.
+    Each run's data has its own prefix. For a prefix, `pulse` returns a value that a live run keeps changing,
+    or None if there is no such value. `named` are the prefixes that the user says may be removed, and `live`
+    are those of runs that are known to be going on.
     """
     found = by_data_name(names)
     candidates = [each for each in found if each not in live and (each in named or has_check_digits(each))]

@@ -13,10 +13,10 @@ _DATA_NAME = re.compile(r"(splitbrain_[0-9a-f]{12})(_.*)?", re.DOTALL)
 
 
 def new_data_name() -> str:
-    """Return a name that no one else uses. It is a valid table name, key prefix and bucket folder.
+    """Return a new random prefix for a run's data. It is a valid table name, key prefix and bucket folder.
 
-    Of its twelve hexadecimal digits, six are random and six are check digits. It is no longer because some
-    databases allow only 30 characters in the name of an index.
+    Of its twelve hexadecimal digits, six are random and six are check digits. It is kept this short because
+    some databases allow only 30 characters in the name of an index.
     """
     while not has_check_digits(name := _with_check_digits(secrets.token_hex(3))):
         pass
@@ -34,6 +34,6 @@ def has_check_digits(data_name: str) -> bool:
 
 
 def data_name_of(name: str) -> str:
-    """Return the beginning of a table's or key's name that has the form of a data name, or ""."""
+    """Return the run's prefix (`splitbrain_` and 12 hex digits) in a table's or key's name, or ""."""
     found = _DATA_NAME.fullmatch(name.lower())
     return found[1] if found else ""

@@ -1,7 +1,7 @@
-"""The placement of nodes that run already. It needs no root, namespace or agent.
+"""Stands in for the host agents when the nodes are already running, so no root or namespace is needed.
 
-`Endpoints` takes the orders that a cluster gives to an agent, and carries them out in this process, each on a
-thread. It notes in a record (`undo.py`) what is to be undone, before that is done.
+`Endpoints` takes the orders that a cluster would send to an agent, and carries out each on a thread of this
+process. Before it changes anything, it writes to a record (`undo.py`) what will have to be undone.
 """
 
 from __future__ import annotations
@@ -36,8 +36,9 @@ COMMANDS_OF_A_STEP = 4
 
 
 class Endpoints(Placement):
-    """The `nodes` of a run. The first are its endpoints, in order, and any other runs the load.
+    """Carries out a run's fault commands against a running system, and undoes what is left at the end.
 
+    The first of the `nodes` are the system's endpoints, in order. Any other node runs the `--load` command.
     `planned` names the faults of the run.
     """
 
@@ -85,7 +86,7 @@ class Endpoints(Placement):
         """Do nothing: there is no agent to lose."""
 
     def note_data(self) -> None:
-        """Note that the clients are about to create data."""
+        """Save in the undo record that the clients are about to create data."""
         with self._saving:
             self.record.note_keys(())
             self.record.has_data = True
@@ -104,13 +105,13 @@ class Endpoints(Placement):
             self.record.forget_keys()
 
     def note_refusal(self) -> None:
-        """Note that the clients may not create data. That they may not remove any is then no news."""
+        """Note that the clients were not allowed to create data, so a refusal to remove it is expected."""
         self._was_refused = True
 
     # Orders.
 
     def write(self, message: Mapping[str, Any]) -> None:
-        """Take an order."""
+        """Take an order that is meant for an agent: report the nodes as up, or run a command on a thread."""
         if "open" in message:
             probes = {name: fault for name, fault in self._commands.items() if fault.probe is not None}
             self._baseline = ProbeBaseline(probes, self._shell(next(iter(self._endpoints))), self._is_closing)
@@ -183,7 +184,7 @@ class Endpoints(Placement):
         return outcome, None
 
     def _variables(self, node: str) -> dict[str, str]:
-        """Return what tells a command its endpoint. The load gets the first."""
+        """Return the environment variables that tell a command its endpoint. `--load` gets the first one."""
         names = list(self._endpoints)
         node = node if node in names else names[0]
         endpoint = self._endpoints[node]
@@ -219,7 +220,7 @@ class Endpoints(Placement):
             self.record.release()
 
     def _remove_data(self) -> list[str]:
-        """Return sentences on what is still there."""
+        """Remove the test's data from the running system, and return sentences on what is still there."""
         removal = remove_data(self.record, sorted(self._keys))
         left = [*self.record.data_left(), *removal.failures] if removal.failures else []
         self.record.was_found = removal.was_found

@@ -1,4 +1,4 @@
-"""A fault that is the user's command counts only on evidence: its probe's answer changed, or clients saw it.
+"""Decides whether a fault that is the user's shell command had an effect, and so counts as tested.
 
 A fault has a name, and several occurrences in a run. An occurrence took effect if its command succeeded,
 and during it
@@ -74,7 +74,7 @@ def with_what_clients_saw(facts: Facts) -> Facts:
 
 
 def untested_commands(facts: Facts) -> set[str]:
-    """Return the faults whose occurrences with an effect don't make up for those without."""
+    """Return the names of the user's command faults that too rarely had an effect to count as tested."""
     by_name = defaultdict(list)
     if facts.is_running_system:
         for fault in facts.faults:
@@ -87,7 +87,7 @@ def untested_commands(facts: Facts) -> set[str]:
 
 
 def why_no_command_counts(fault: FaultRecord) -> str:
-    """Say why an occurrence did not take effect, or return "" if it is no command of a running system."""
+    """Return why one occurrence of a user's command fault had no effect, or "" for any other fault."""
     begun = _outcome(fault, "begin")
     if "code" not in begun:
         return ""
@@ -101,7 +101,10 @@ def why_no_command_counts(fault: FaultRecord) -> str:
 
 
 def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
-    """Object to endpoints that only gave errors. A standby serves nothing either, but it refuses."""
+    """Yield a doubt about the run if some endpoint never served an operation and mostly gave errors.
+
+    A standby serves nothing either, but it is not reported, because its refusals are definite failures.
+    """
     tracks = facts.attempts.by_node if facts.is_running_system and facts.attempts.all.last_served() else {}
     broken = {
         node: track
@@ -116,7 +119,11 @@ def judge_endpoints(facts: Facts) -> Iterator[Doubt]:
 
 
 def unless_a_replica_lags(facts: Facts, check: CheckResult) -> CheckResult:
-    """Pass a set that is whole on some endpoint. A running system makes no claim on how soon all are."""
+    """Return `check`, made unknown if all its violations may be just a lagging replica of a running system.
+
+    That is the case for a set that is complete on some endpoint. A running system makes no claim about how
+    soon all its endpoints catch up.
+    """
     if not (
         facts.is_running_system
         and check.violations
@@ -154,7 +161,7 @@ def _mostly_took_effect(occurrences: Sequence[FaultRecord]) -> bool:
 
 
 def _happened_once(facts: Facts, occurrences: Sequence[FaultRecord]) -> bool:
-    """Return whether the first occurrence at some endpoint made a change that was never undone."""
+    """Return whether a fault's first occurrence at some endpoint made a change that was never undone."""
     by_nodes = defaultdict(list)
     for fault in occurrences:
         if _outcome(fault, "end").get("lasts"):
@@ -189,7 +196,7 @@ def _took_effect(facts: Facts, fault: FaultRecord) -> bool:
 
 
 def _tracks(facts: Facts) -> list[Track]:
-    """Return the attempts of all clients, of each endpoint, and of each kind of operation at each."""
+    """Return the clients' operations in groups: all together, by endpoint, and by kind and endpoint."""
     by_kind = [track for tracks in facts.tracks.values() for track in tracks.values()]
     return [facts.attempts.all, *facts.attempts.by_node.values(), *by_kind]
 
@@ -235,7 +242,7 @@ def _began_to_work(facts: Facts, fault: FaultRecord, track: Track) -> bool:
 
 
 def _hung(facts: Facts, fault: FaultRecord, track: Track) -> bool:
-    """Return whether an operation took far longer than any without a fault, or all stood still for long."""
+    """Return whether, during `fault`, an operation took far longer than usual or all of them stalled."""
     undisturbed = _undisturbed(facts, track)
     usual = [attempt.ended - attempt.invoked for attempt in undisturbed]
     if not usual:
@@ -259,7 +266,10 @@ def _hung(facts: Facts, fault: FaultRecord, track: Track) -> bool:
 
 
 def _may_be_ours(facts: Facts, node: str, wait: Span) -> bool:
-    """Return whether this machine was starved, and other endpoints don't show that it ran during a wait."""
+    """Return whether an operation's long `wait` may be due to an overload of this machine.
+
+    It may be if the machine was overloaded, and too few answers came from other endpoints during the wait.
+    """
     if not facts.ending.starved:
         return False
     meanwhile = facts.attempts.all.within(wait.start, wait.end - MIN_WINDOW)  # not those that woke with it
@@ -267,7 +277,10 @@ def _may_be_ours(facts: Facts, node: str, wait: Span) -> bool:
 
 
 def _load_failed(facts: Facts, fault: FaultRecord) -> bool:
-    """Return whether a run of `--load` failed under a fault, after one that passed. Few runs are made."""
+    """Return whether the `--load` command failed during a fault, after it had passed just before.
+
+    One failure is enough, because the command runs only a few times.
+    """
     span = _span(facts, fault)
     runs = facts.attempts.all
     if _just_before(runs, span.start, 1).failed or not all(

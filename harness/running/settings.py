@@ -35,7 +35,7 @@ MIN_PASSWORD_CHARACTERS = 6
 
 
 class Commands(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
-    """One fault, as shell commands. A `probe` prints something that the fault changes."""
+    """The shell commands that begin and end one fault. `probe` prints something that the fault changes."""
 
     begin: str
     end: str | None = None
@@ -62,7 +62,7 @@ def endpoints_of(settings: Mapping[str, Any]) -> list[Endpoint]:
 
 
 def commands_of(settings: Mapping[str, Any]) -> dict[str, Commands]:
-    """Return the faults of a run whose settings are pinned, by name. Raises UsageError."""
+    """Return the commands of each fault by name, from a run's stored settings. Raises UsageError."""
     try:
         given = json.loads(settings.get(COMMANDS, "{}"))
     except (TypeError, ValueError):
@@ -81,7 +81,7 @@ def recovery_of(settings: Mapping[str, Any]) -> float | None:
 
 
 def pinned(settings: Mapping[str, Any]) -> dict[str, str]:
-    """Return the settings that a run stores in place of those that were typed.
+    """Validate the `--at` settings as the user typed them, and return the form that a run stores.
 
     Raises:
         UsageError: a URL or a command is wrong. The message has no password.
@@ -120,7 +120,7 @@ def _checked_endpoints(urls: list[str]) -> list[Endpoint]:
 
 
 def _faults(settings: Mapping[str, Any]) -> dict[str, dict[str, Any]]:
-    """Return the faults of the file, with those of the flags laid over them."""
+    """Return each fault's commands from `--commands`, overridden by `--begin`, `--end` and `--probe`."""
     given = str(settings.get(COMMANDS, "{}"))
     if given.startswith("{"):
         faults = to_json(commands_of({COMMANDS: given}))
@@ -157,7 +157,7 @@ def _check_has_no_password(command: str, endpoints: list[Endpoint]) -> None:
 
 
 def admit(settings: Mapping[str, Any]) -> None:
-    """Raise `UsageError` if a file names these endpoints and commands, and the user didn't allow them."""
+    """Raise `UsageError` if the endpoints and commands come from a file, and the user hasn't allowed them."""
     if is_named_by_user():
         return
     allowed = {endpoint.url for url in allowed_urls() for endpoint in endpoints_in(url)}

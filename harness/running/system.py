@@ -107,7 +107,10 @@ def as_running_system(system: type[Servers], settings: Mapping[str, Any]) -> typ
 
 
 def _bases(system: type[Servers]) -> tuple[type[Servers], ...]:
-    """Return the adapter with the class of `ADAPTERS` for the built-in one that it is made of, if any."""
+    """Return the base classes for using an adapter with `--at`.
+
+    If the adapter derives from a built-in one, they include the version of that one for running systems.
+    """
     built_in: Any = next(base for base in system.__mro__ if is_ours(base))
     if built_in is Running:
         raise UsageError(

@@ -40,11 +40,11 @@ CLEAN = "Run `splitbrain clean`, or see to it yourself and run `splitbrain clean
 
 @dataclass
 class UndoRecord:
-    """One run's traces. It holds no password.
+    """What one run has changed on a running system and must still undo. It holds no password.
 
-    `data_name` names its data, `system` the adapter that can remove that, and `settings` are the run's.
-    A record of `splitbrain sql` has an `engine` instead of a `system`.
-    `undo` has the ending command of each fault that may be on, by the fault's ID.
+    `data_name` is the prefix of the run's data, `system` is the adapter that can remove the data, and
+    `settings` are the run's settings. A record of `splitbrain sql` has an `engine` instead of a `system`.
+    `undo` has the ending command of each fault that may still be active, by the fault's ID.
     """
 
     data_name: str
@@ -73,7 +73,7 @@ class UndoRecord:
 
     @property
     def pattern(self) -> str:
-        """The names of its tables or keys, for messages."""
+        """A wildcard pattern for the names of the run's tables or keys, to show in messages."""
         return f"{self.data_name}*" if self.engine else f"{self.data_name}_*"
 
     def claim(self) -> bool:
@@ -91,7 +91,7 @@ class UndoRecord:
         return True
 
     def save(self) -> None:
-        """Write it durably. Raises OSError."""
+        """Write the record to its file durably. Raises OSError."""
         document = asdict(self) | {"version": VERSION}
         document[DATA_NAME] = document.pop("data_name")
         new = self._path.with_suffix(".new")
@@ -111,11 +111,11 @@ class UndoRecord:
             os.fsync(file.fileno())
 
     def forget_keys(self) -> None:
-        """Remove that list, so that it can't pass for a complete one."""
+        """Delete the file that lists the run's keys, so that a partial list isn't taken as complete."""
         self._keys_path.unlink(missing_ok=True)
 
     def noted_keys(self) -> list[str] | None:
-        """Return that list, or None if there is none, as for a run of an earlier release."""
+        """Return the keys that the run has listed, or None if it has no list, as in an earlier release."""
         try:
             return [json.loads(line) for line in self._keys_path.read_bytes().splitlines()]
         except (OSError, ValueError):
@@ -146,12 +146,12 @@ class UndoRecord:
         return [f"The test's data, named {self.pattern}, may still be at {where}."] if self.has_data else []
 
     def what_is_left(self) -> list[str]:
-        """Return the sentences on both."""
+        """Return sentences on the run's faults that were not ended and its data that was not removed."""
         return [*self.faults_left(), *self.data_left()]
 
 
 def undo_records() -> Iterator[UndoRecord]:
-    """Yield the records of this user, of runs that go on too.
+    """Yield all of this user's undo records, including those of runs that are still going on.
 
     Raises:
         UsageError: a file is damaged, or of a later version.
@@ -172,7 +172,7 @@ def undo_records() -> Iterator[UndoRecord]:
 
 
 def notices() -> Iterator[str]:
-    """Yield what runs that have died have left, and how to undo it."""
+    """Yield a message for each run that died without cleaning up: what it left, and how to undo that."""
     try:
         for record in undo_records():
             if record.claim():

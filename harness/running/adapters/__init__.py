@@ -1,1 +1,4 @@
-"""The built-in adapters on a running system. `ADAPTERS` in `running/system.py` lists them."""
+"""Versions of the built-in adapters for a system that is already running, tested with `--at`.
+
+`ADAPTERS` in `running/system.py` lists them.
+"""

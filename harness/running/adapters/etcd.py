@@ -82,7 +82,7 @@ class RunningEtcd(Etcd):
 
 
 def _url_of(db: Any, page: str) -> str:
-    """Return the URL of a page that lies beside the API."""
+    """Return the URL of `page` at etcd's root, outside the `v3/` API."""
     return f"{db.get_url('').removesuffix('v3/')}{page}"
 
 

@@ -144,7 +144,10 @@ class RunningMariaDB(MariaDB):
             cursor.execute(self._on_tables("DROP TABLE IF EXISTS {cells}, {items}"))
 
     def _why_no_writes(self, db: Any, *, is_creating: bool = False) -> str:
-        """Begin a transaction, which keeps a proxy to one server, and say why that takes no writes."""
+        """Begin a transaction, and return the reason why we must not write to its server, or "" if we may.
+
+        The transaction makes a proxy keep this connection on one server.
+        """
         with self._abandoning(db):
             db.begin()
             role = self._replicas.answer(partial(_ask, db))
@@ -173,7 +176,10 @@ class RunningMariaDB(MariaDB):
 
     @contextmanager
     def _definitions(self, db: Any, *, is_creating: bool = False) -> Iterator[Any]:
-        """Yield a cursor for CREATE or DROP, which no transaction can keep from writing."""
+        """Yield a cursor for CREATE or DROP, or raise `Failed` if we must not write to this server.
+
+        The check comes first because even a read-only transaction can't stop those statements.
+        """
         with self._answers(db) as cursor:
             if refusal := self._why_no_writes(db, is_creating=is_creating):
                 db.rollback()
@@ -193,7 +199,7 @@ class RunningMariaDB(MariaDB):
 
     @contextmanager
     def _abandoning(self, db: Any) -> Iterator[None]:
-        """Keep a connection on the books when PyMySQL has given it up, as it does after a timeout."""
+        """If PyMySQL closes `db` in the block, as after a timeout, keep counting it as an open connection."""
         try:
             yield
         finally:

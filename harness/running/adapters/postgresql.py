@@ -30,7 +30,10 @@ REFUSALS = (psycopg.ProgrammingError, psycopg.NotSupportedError)
 
 
 class TimedConnection(psycopg.Connection):  # type: ignore[misc]  # psycopg is optional, so it has no types here
-    """Stops waiting at a deadline, and leaves the connection open. libpq has no timeout for an answer."""
+    """A connection that stops waiting for an answer at `deadline`, but stays open.
+
+    libpq itself has no timeout for an answer.
+    """
 
     deadline = math.inf
 
@@ -173,7 +176,7 @@ class RunningPostgreSQL(PostgreSQL):
 
     @contextmanager
     def _operation(self, db: Db, level: str = "READ COMMITTED") -> Iterator[None]:
-        """Make the transaction of a client's operation."""
+        """Run the block as the transaction of one client operation, at the isolation level `level`."""
         may_write = self._books.may_write(db)
         try:
             with self._limited(db, level if may_write else f"{level}, READ ONLY", self.timeout):
@@ -185,13 +188,16 @@ class RunningPostgreSQL(PostgreSQL):
             raise error if may_write else Failed(WRITES_HELD_BACK) from None
 
     def _check_canary(self, db: Db) -> None:
-        """Raise `Failed` if our tables were emptied. What is read from them would pass for lost writes."""
+        """Raise `Failed` if a crash or a failover has emptied our unlogged tables.
+
+        Otherwise the reads from them would look like lost writes.
+        """
         if self._is_unlogged and not self._execute(db, STATEMENTS["r"], {"name": CANARY_KEY}).rowcount:
             raise Failed(EMPTIED)
 
     @contextmanager
     def _housekeeping(self, db: Db, seconds: float) -> Iterator[None]:
-        """Make a transaction that is no part of the test, and so waits for no standby."""
+        """Run the block in a transaction that is not part of the test, and so waits for no standby."""
         with self._limited(db, "READ COMMITTED", seconds):
             db.execute(
                 "SELECT set_config('synchronous_commit', 'local', true) "
@@ -201,7 +207,7 @@ class RunningPostgreSQL(PostgreSQL):
 
     @contextmanager
     def _limited(self, db: Db, mode: str, seconds: float) -> Iterator[None]:
-        """Make a transaction that the server ends by itself if it takes too long, or if we vanish."""
+        """Run the block in a transaction that the server ends if it takes too long or the client vanishes."""
         milliseconds = round(1000 * seconds)
         with self._within(db, seconds):
             try:
@@ -224,7 +230,7 @@ class RunningPostgreSQL(PostgreSQL):
 
     @contextmanager
     def _within(self, db: Db, seconds: float) -> Iterator[None]:
-        """Abandon a connection if a block takes too long."""
+        """If the block takes longer than `seconds`, stop using the connection and raise `TimeoutError`."""
         db.deadline = time.monotonic() + seconds
         try:
             yield

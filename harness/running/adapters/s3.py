@@ -100,14 +100,20 @@ class RunningS3(S3Servers):
         return present_if(any(rule["Status"] == "Enabled" and self._covers(rule) for rule in rules), harm)
 
     def _notification(self, db: Any) -> Answer:
-        """An empty document is how S3 says that there is none."""
+        """Return whether the bucket would send a notification for each object that the test writes.
+
+        S3 answers with an empty document if no notifications are configured.
+        """
         targets = self._configuration(db.get_bucket_notification_configuration) or {}
         rules = [rule for kind in NOTIFICATIONS for rule in targets.get(kind, ())]
         harm = "the bucket would send a notification for each of our objects"
         return present_if("EventBridgeConfiguration" in targets or any(map(self._covers, rules)), harm)
 
     def _undeletable(self, db: Any) -> Answer:
-        """Delete a key that doesn't exist, in a way that leaves no delete marker."""
+        """Return whether these credentials lack the right to delete objects, so that ours would stay.
+
+        The test deletes a key that doesn't exist, in a way that leaves no delete marker.
+        """
         has_versions = "Status" in (self._configuration(db.get_bucket_versioning) or {})
         nothing = {"Bucket": self.bucket, "Key": f"{self.guest_prefix}nothing"}
         try:
@@ -134,7 +140,7 @@ class RunningS3(S3Servers):
             raise
 
     def _covers(self, rule: Mapping[str, Any]) -> bool:
-        """Return whether a rule's filter lets our keys through. They have no tags and no extension."""
+        """Return whether the filter of a bucket's rule matches our keys, which have no tags or extension."""
         own = rule.get("Filter", {})
         own = {**own, **own.get("And", {})}
         of_keys = {each["Name"].lower(): each["Value"] for each in own.get("Key", {}).get("FilterRules", ())}

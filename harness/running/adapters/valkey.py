@@ -51,7 +51,10 @@ class Db:
             return self.client.execute_command(*command)
 
     def on_each(self, command: str, keys: Sequence[str]) -> list[Any]:
-        """Send a command for each key at once. A proxy of a cluster would refuse one for all the keys."""
+        """Send `command` once for each key, in one pipeline, and return the replies.
+
+        A cluster's proxy would refuse a single command with all the keys.
+        """
         with _refusals():
             if command not in READS:
                 self._check_role()
@@ -61,7 +64,10 @@ class Db:
             return list(pipeline.execute())
 
     def role(self) -> Answer:
-        """Return whether it is a replica. Any account may send HELLO, but old servers and proxies lack it."""
+        """Return whether the server is a replica, from its answer to HELLO or else to INFO.
+
+        Any account may send HELLO, but old servers and proxies lack it.
+        """
         try:
             words = self.client.execute_command("HELLO", 2) or ()
             said = dict(zip(words[::2], words[1::2], strict=False)).get("role")
@@ -77,7 +83,10 @@ class Db:
         return REPLICATES if said in ("replica", "slave") else Unknown(reason)
 
     def _check_role(self) -> None:
-        """With replica-read-only off, a replica would take a write, and keep it to itself."""
+        """Raise `Failed` if the server is or may be a replica, unless the user has accepted that risk.
+
+        With `replica-read-only` off, a replica would accept a write and keep it to itself.
+        """
         role = Absent() if REPLICA in self._accepted else self.role()
         if isinstance(role, Present):
             raise Failed(ReadOnlyError.__name__)
@@ -189,7 +198,10 @@ class RunningValkey(Valkey):
         db.on_each("DEL", self._unknown_keys(db))
 
     def _unknown_keys(self, db: Any) -> list[str]:
-        """Search for keys of ours, if there can be any that we don't know. That reads all the owner's."""
+        """Scan the server for keys with our prefix, unless all our keys are known already.
+
+        The scan is avoided where possible, because it goes through all the owner's keys too.
+        """
         is_built_in = type(self).__module__ == Valkey.__module__  # a subclass may make up keys of its own
         if self.known_keys is not None and is_built_in:
             return []

@@ -1,1 +1,1 @@
-"""What `run --at` and `splitbrain sql` both know of an SQL server: how to connect, and its hazards."""
+"""Code shared by `run --at` and `splitbrain sql`: connecting to SQL servers, and checking for risks."""

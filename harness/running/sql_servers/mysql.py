@@ -114,18 +114,21 @@ def make_cancellable(db: Any, reconnect: Callable[[], Any]) -> Callable[[], None
 
 
 def inspect_role(ask: Ask, inspection: Inspection) -> None:
-    """Rule out that the one server that we have to write to is a replica."""
+    """Check that the server which the test must write to is not a replica. `inspection` gets the result."""
     inspection.rule_out(REPLICA, mysql_replicas.WHAT, lambda: mysql_replicas.Replicas().answer(ask))
 
 
 def inspect(ask: Ask, inspection: Inspection) -> None:
-    """Look for hazards, other than that the server is a replica."""
+    """Add to `inspection` how the test could harm this server. `inspect_role` checks for a replica."""
     inspect_limits(ask, inspection)
     inspection.warnings.append(DUMPS)
 
 
 def inspect_limits(ask: Ask, inspection: Inspection) -> None:
-    """Look for the hazards of connections that only read. Any account may ask these questions."""
+    """Check the server's limits on connections and its quotas, which even a reader could use up.
+
+    Any account may run these queries.
+    """
 
     def of_server() -> Answer:
         most = ask("SELECT @@GLOBAL.max_connections")[0][0]
@@ -150,7 +153,7 @@ def inspect_limits(ask: Ask, inspection: Inspection) -> None:
         return Absent() if account else Unknown(EMPTY)
 
     def has_no_accounts() -> Answer:
-        """A server that was started without its tables of accounts refuses the question above."""
+        """Rule out a quota if the server runs with `skip_grant_tables`, where the query for quotas fails."""
         return Absent() if ask("SELECT @@GLOBAL.skip_grant_tables")[0][0] == 1 else Unknown(EMPTY)
 
     inspection.rule_out(CONNECTIONS, "how many connections are free", of_server)

@@ -62,13 +62,13 @@ def is_read_only(ask: Ask) -> bool:
 
 
 class Replicas:
-    """Asks servers for their role, again and again."""
+    """Asks MySQL or MariaDB servers whether they are replicas, and remembers which queries they refuse."""
 
     def __init__(self) -> None:
         self._refused: set[str] = set()
 
     def answer(self, ask: Ask) -> Answer:
-        """Return whether the server of a connection is a replica now. The connection keeps its profiling."""
+        """Return whether the connection's server is a replica now. This may leave profiling switched on."""
         return answer_to(partial(self._ask_role, ask))
 
     def _ask_role(self, ask: Ask) -> Answer:
@@ -91,7 +91,7 @@ class Replicas:
         return MARIADB_HIDES_SOURCES if _may_have_hidden_source(ask) else answer
 
     def _sources(self, ask: Ask) -> Sequence[Sequence[Any]] | None:
-        """Return the status of each source, or None if this account may not look."""
+        """Return the status row of each replication source, or None if this account may not list them."""
         for statement in (each for each in SOURCES if each not in self._refused):
             try:
                 return ask(statement)

@@ -26,7 +26,10 @@ if TYPE_CHECKING:
 
 
 class _Search(NamedTuple):
-    """The names in a catalogue that mean a hazard, and the `harm` that the first would do."""
+    """A query of a PostgreSQL catalogue for objects, such as publications, that make the test risky.
+
+    `harm` says what the first object that is found would cause.
+    """
 
     hazard: str
     what: str
@@ -101,9 +104,9 @@ def connect(
 
 
 def inspect(ask: Ask, inspection: Inspection) -> bool:
-    """Look for hazards, and return whether our tables have to be unlogged to stay out of the way.
+    """Check how the test could harm this server. Return whether our tables must be unlogged to avoid that.
 
-    By default any account may ask all these questions, so none may stay unanswered.
+    By default any account may run all these queries, so each of them has to be answered.
     """
     avoided: dict[str, str] = {}
     for search in (OF_ALL_TABLES, OF_OUR_SCHEMA, DECODING_SLOTS, EVENT_TRIGGERS):
@@ -138,7 +141,7 @@ def _search(ask: Ask, search: _Search) -> Answer:
 
 
 def inspect_limits(ask: Ask, inspection: Inspection) -> None:
-    """Look for the hazards of connections that only read."""
+    """Check the connection limits of the server, database and role, which even a reader could use up."""
 
     def lack(limit: str, most: str, counts: list[str], *, if_shared: bool = False) -> Answer:
         allowed = int(ask(most)[0][0])

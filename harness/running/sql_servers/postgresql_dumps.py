@@ -34,7 +34,7 @@ NOT_READABLE = (
 
 
 def inspect(ask: Ask, inspection: Inspection) -> None:
-    """Warn of the dumps that we can't stay out of the way of."""
+    """Add a warning to `inspection` for each way in which our tables could still make a `pg_dump` fail."""
     query = "SELECT has_schema_privilege('public', current_schema(), 'USAGE')"
     if answer_to(lambda: present_if(not ask(query)[0][0], NOT_READABLE)) != Absent():
         inspection.warnings.append(NOT_READABLE)
