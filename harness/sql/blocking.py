@@ -39,7 +39,10 @@ RECENT_STATEMENTS = 9
 
 
 class Blocking:
-    """What is known of one database's speed. `admin` is the connection on which it is asked."""
+    """Tracks how fast a database answers, to tell a statement that waits for a lock from a slow one.
+
+    `admin` is the connection on which the server is asked about blocked statements.
+    """
 
     def __init__(self, admin: Connection) -> None:
         self._admin = admin
@@ -56,7 +59,7 @@ class Blocking:
 
     @property
     def pause(self) -> float:
-        """The seconds before the server is asked, and between two questions."""
+        """The seconds to wait before asking the server whether a statement is blocked, and between asks."""
         return max(MIN_PAUSE_SECONDS, min(2 * self.usual, CAREFUL_PATIENCE_SECONDS))
 
     def patience(self, *, careful: bool) -> float:
@@ -84,7 +87,7 @@ class Blocking:
         return None if isinstance(rows, int) or not rows or rows[0][0] is None else int(rows[0][0])
 
     def confirm(self, answers: Collection[Future[Answer]], table: str, patience: float) -> bool:
-        """Wait until each statement is answered or the server calls it blocked. False if that never comes."""
+        """Wait until each statement is answered or reported as blocked. Return whether that happened."""
         deadline = time.monotonic() + patience + SLOW_SECONDS
         while waiting := [each for each in answers if not each.done()]:
             blocked = self.count(self.query, table)

@@ -1,4 +1,4 @@
-"""Measures what stepping needs to know: how slow statements are, and how many transactions can be open."""
+"""Measures a database before the test: how slow statements are, and how many transactions can be open."""
 
 from __future__ import annotations
 
@@ -24,7 +24,10 @@ BLOCK_SECONDS = 0.5
 
 
 def calibrate(database: Database) -> None:
-    """Fill in `database.blocking` and `database.most_open`."""
+    """Measure the database's speed and its limit on open transactions, and store both in `database`.
+
+    They go into `database.blocking` and `database.most_open`.
+    """
     level = database.weakest_writing
     database.blocking.usual = _slowest_statement(database, level)
     if not database.engine.in_a_file:  # a file has no pool, so there any wait is the engine's own
@@ -79,7 +82,7 @@ def _most_open(database: Database, side: Side, level: str) -> int:
 
 
 def _query_for_blocked(database: Database, level: str) -> str:
-    """Block one update by another, and return the first of the engine's queries that tells of it."""
+    """Make one update wait for another, and return the first engine query that detects this, or ""."""
     blocking = database.blocking
     table = database.table
     (holder, waiter, third) = database.primary.sessions

@@ -69,7 +69,7 @@ class Connection:
         return self.wait(self.send(text))
 
     def rows(self, query: str) -> Sequence[Sequence[Any]]:
-        """Return the rows of a query, as `run` does."""
+        """Run a query and return its rows. It raises the same errors as `wait`."""
         answer = self.run(query)
         return () if isinstance(answer, int) else answer
 
@@ -95,7 +95,7 @@ class Connection:
         Thread(target=cancel, daemon=True).start()
 
     def wait(self, answer: Future[Answer]) -> Answer:
-        """Return an answer.
+        """Wait for the result of a statement that was sent, and return it.
 
         Raises:
             StatementError: the statement failed.

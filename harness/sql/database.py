@@ -41,7 +41,7 @@ ROLE_SECONDS = 1.0
 
 
 class Side:
-    """The connections to one endpoint: one for each transaction, and one for all else."""
+    """The connections to one endpoint, primary or replica: one per transaction, and one for the rest."""
 
     def __init__(self, engine: Engine, endpoint: Endpoint, stack: ExitStack) -> None:
         self.engine = engine
@@ -59,7 +59,7 @@ class Side:
         return [each.format(level=level) for each in self.engine.begin]
 
     def refusal(self, level: str, table: str, statements: Sequence[str]) -> str:
-        """Return the error that some statements get in a transaction, which is rolled back, or ""."""
+        """Try `statements` in a transaction at `level`, and roll it back. Return the error message, or ""."""
         try:
             for each in (*self.begin(level), *statements):
                 self.sessions[0].run(each)
@@ -100,7 +100,10 @@ class Database:
         self._role_asked = -math.inf
 
     def inspect(self, accepted: Collection[str]) -> None:
-        """Look for hazards and tell of them, before the first write. Raises UsageError."""
+        """Before the first write, check how the test could harm the database's users, and print warnings.
+
+        Raise `UsageError` for a risk that is not in `accepted`.
+        """
         engine = self.engine
         ask = self.primary.admin.rows
         self._accepted = accepted
@@ -114,7 +117,10 @@ class Database:
         announce([*self.remarks, *(warning for each in inspections for warning in each.warnings)])
 
     def inspect_sessions(self) -> None:
-        """Ask each connection for its server's role: a balancer may give it another. Raises UsageError."""
+        """Check on each connection that its server is not a replica. Raises UsageError.
+
+        Each is checked because a load balancer may send each connection to another server.
+        """
         for session in self.primary.sessions:
             self._inspect_role(session).conclude()
 
@@ -227,7 +233,7 @@ class Database:
         return False
 
     def learn(self) -> None:
-        """Try each level and each kind of statement once.
+        """Find out which isolation levels and kinds of statements the database supports, by trying each.
 
         Raises:
             UsageError: not even a transaction that reads works.
@@ -347,9 +353,10 @@ def open_database(
     accepted: Collection[str] = (),
     reference: str = "",
 ) -> Iterator[Database]:
-    """Connect, inspect the database, and create the scratch table for the time of a block.
+    """Connect, check the database for risks, create a scratch table, and yield the `Database`.
 
-    `accepted` names hazards. With the engine's `reference`, `splitbrain clean` can finish after a SIGKILL.
+    `accepted` names the risks that the user accepts. `reference` names the engine, so that `splitbrain clean`
+    can drop the table if this process is killed.
 
     Raises:
         UsageError: an endpoint is down, refuses the login, lacks a right, or has a hazard.

@@ -123,7 +123,7 @@ class Engine:
         return self.create
 
     def inspect_role(self, ask: Ask, inspection: Inspection) -> None:
-        """Check that the server is not a replica that would accept the test's writes. This is repeated."""
+        """Check that the server is not a replica that would accept writes. The test repeats this check."""
 
     def inspect_replica(self, ask: Ask, inspection: Inspection) -> None:
         """Look for ways in which the test could harm the server at `--replica`, where it only reads."""
@@ -223,7 +223,10 @@ class MySQL(Engine):
 
 
 class SQLite(Engine):
-    """SQLite. A new file gets a write-ahead log, and a stand-in the journal mode of the owner's file."""
+    """SQLite. A new database file gets a write-ahead log.
+
+    A scratch file that is tested in place of the user's file gets the same journal mode as that file.
+    """
 
     name = "sqlite"
     levels: ClassVar = {"SERIALIZABLE": "serializable"}

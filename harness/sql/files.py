@@ -1,4 +1,4 @@
-"""Databases that are files. A new file of ours is tested as a stand-in for the owner's."""
+"""Handles databases that are files. Where possible, a new scratch file is tested in place of the user's."""
 
 from __future__ import annotations
 
@@ -36,7 +36,10 @@ def file_of(endpoint: Endpoint) -> Path:
 
 @contextmanager
 def located(engine: Engine, endpoint: Endpoint, data_name: str) -> Iterator[Endpoint]:
-    """Yield the endpoint to connect to. Of a file that is a stand-in beside it, where the engine allows."""
+    """Yield the endpoint to connect to, which for a file database may be a temporary scratch file.
+
+    The scratch file is made beside the user's file if the engine allows it, and is removed afterwards.
+    """
     if not engine.in_a_file:
         yield endpoint
         return
@@ -58,7 +61,7 @@ def located(engine: Engine, endpoint: Endpoint, data_name: str) -> Iterator[Endp
 
 
 def is_stand_in(folder: Path) -> bool:
-    """Return whether a folder holds a stand-in with its journals, and nothing else."""
+    """Return whether a folder holds only our scratch database file and its journals."""
     return (
         folder.is_dir()
         and not folder.is_symlink()

@@ -1,4 +1,4 @@
-"""Drops the tables, and removes the stand-ins, that a killed `splitbrain sql` has left."""
+"""Drops the tables and removes the scratch database files that a killed `splitbrain sql` left behind."""
 
 from __future__ import annotations
 
@@ -69,7 +69,10 @@ def remove_leftovers(
 
 
 def drop_tables_of(record: UndoRecord) -> list[str]:
-    """Drop what a run of this machine has left, and return its names. Raises as `remove_leftovers` does."""
+    """Drop the tables that the run in `record` left behind, and return their names.
+
+    It raises the same errors as `remove_leftovers`.
+    """
     engine = registry.find("engines", record.engine).make()
     endpoint = Endpoint.parse(record.endpoints[0])
     if engine.in_a_file and not Path(endpoint.address + endpoint.path).parent.is_dir():
@@ -80,7 +83,7 @@ def drop_tables_of(record: UndoRecord) -> list[str]:
 
 
 class _Place:
-    """A database, and the folder of its file if it has one."""
+    """Where leftovers are looked for: a database, and the folder of its file if it has one."""
 
     def __init__(
         self, engine: Engine, endpoint: Endpoint, accepted: Collection[str], stack: ExitStack
@@ -102,7 +105,10 @@ class _Place:
         return [*self._stand_ins(), *self._tables()]
 
     def pulse(self, data_name: str) -> object:
-        """Return the rows of a run's tables, which each trial changes. None if they lack our columns."""
+        """Return a snapshot of a run's tables or scratch files, which keeps changing while the run is alive.
+
+        Return None if it has none, or if the tables lack our columns.
+        """
         try:
             if folder := self._stand_ins().get(data_name):
                 return sorted((file.name, file.stat().st_mtime_ns) for file in folder.iterdir())
@@ -135,7 +141,7 @@ class _Place:
         return sorted([*folders, *tables])
 
     def _connection(self) -> Connection:
-        """Connect when it is first needed: DuckDB's owner can't open the file meanwhile."""
+        """Return the connection, opening it on first use, because it locks the owner out of a DuckDB file."""
         self._admin = self._admin or Side(self._engine, self._endpoint, self._stack).admin
         return self._admin
 

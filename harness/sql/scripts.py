@@ -1,4 +1,4 @@
-"""A script as text: one column for each connection, in which every line can be pasted into a client."""
+"""Formats the SQL of a trial as text, with a column per connection. Each line can be pasted into a client."""
 
 from __future__ import annotations
 

@@ -82,7 +82,7 @@ class Statement(Struct, frozen=True, omit_defaults=True):
         )
 
     def action(self, result: Any = None) -> list[Any]:
-        """Return the statement as an action of a history."""
+        """Return the statement and its `result` as one step of a transaction, in the form a history has."""
         predicate = self.where.predicate()
         key = self.where.low
         action: list[Any] = {

@@ -1,4 +1,4 @@
-"""Sends the statements of one trial in the order of its turns, and records what happened.
+"""Sends the statements of one trial's transactions in their planned interleaving, and records the results.
 
 A transaction whose statement is blocked (`blocking.py`) loses its turns until the answer comes. A trial ran
 as planned unless something other than its own locks changed its order:
@@ -72,7 +72,7 @@ class Line(Struct, frozen=True, omit_defaults=True):
 
 
 class Script(Struct, frozen=True):
-    """A trial as it ran, for people to read and to paste."""
+    """The SQL statements of a trial in the order in which they ran, for people to read and to paste."""
 
     setup: tuple[str, ...]
     connections: tuple[str, ...]
@@ -132,7 +132,9 @@ class _Transaction:
 def step_through(
     database: Database, level: str, trial: Schedule, table: str, *, careful: bool = False
 ) -> Recording:
-    """Run a trial on a table with the initial rows. A `careful` run waits longer, to be sure what blocks.
+    """Run a trial's interleaved transactions on `table`, which has the initial rows. Return the record.
+
+    With `careful`, it waits longer for each answer, to be sure which statements are blocked.
 
     Raises:
         UndecidedError: a connection is lost, or gives no answer.
@@ -209,7 +211,7 @@ class _Stepper:
         )
 
     def _take_turn(self, own: _Transaction) -> None:
-        """Send the statements of one turn, or the rest of one that was blocked."""
+        """Send a transaction's statements for its next step, or finish a step that was blocked."""
         if own.invocation is None:
             if own.on_replica and not self._database.await_replica(self._table, self._replica_seconds):
                 self._upset("the replica lagged")
@@ -264,7 +266,7 @@ class _Stepper:
             self._upset("a statement got no answer, although it waited for no lock")
 
     def _check_answer(self, own: _Transaction, answer: Future[Answer], *, resumes: bool) -> None:
-        """Note if an answer shows that the trial has left its plan."""
+        """Mark the trial as not run as planned if an answer shows a timeout or a merely slow statement."""
         error = str(answer.exception() or "")
         if error and answer in self._deadlocked:
             return  # any way to end a deadlock will do
@@ -275,7 +277,7 @@ class _Stepper:
             self._upset("a statement was so slow that other transactions overtook it")
 
     def _check_error(self, own: _Transaction, send: _Send, error: StatementError) -> None:
-        """Note if the server has refused a statement for a reason that lies outside the trial."""
+        """Record a statement's error if it isn't explained by a conflict or a duplicate key in the trial."""
         has_rival = any(each.invocation for each in self._transactions if each is not own)
         may_insert = send.sql == "COMMIT" or (send.statement and send.statement.kind in ("insert", "upsert"))
         is_expected = (error.is_conflict and has_rival) or (may_insert and KEY_EXISTS.search(str(error)))

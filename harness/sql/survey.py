@@ -1,4 +1,4 @@
-"""Runs trials at each level of a database, counts their anomalies, and gives the verdict.
+"""Runs trials at each isolation level of a database, counts their anomalies, and gives the verdict.
 
 The known shapes are always tried, however short the time, and each gets three attempts to run as planned.
 With fewer `--runs` than there are shapes, a pass is UNKNOWN. Real time is not judged, so a stale read alone
@@ -62,7 +62,7 @@ class SqlWitness(NamedTuple):
 
 @dataclass
 class Column:
-    """The results of one level."""
+    """The results of testing one isolation level, which form one column of the printed table."""
 
     level: str
     definition: str
@@ -89,13 +89,13 @@ class Column:
     witnesses: dict[str, SqlWitness] = field(default_factory=dict)
 
     def forbids(self, anomaly: str) -> bool:
-        """Return whether the definition forbids an anomaly, or a trial with it broke the definition."""
+        """Return whether the claimed formal level forbids `anomaly`, or was violated by a trial with it."""
         weakest = ANOMALIES[anomaly].forbidden_from
         return anomaly in self.forbidden or not implied(self.definition).isdisjoint(weakest)
 
     @property
     def untried(self) -> list[str]:
-        """The anomalies that were not seen, and of which a known shape has not run as planned."""
+        """The anomalies that were not seen, and for which a standard trial has not yet run as planned."""
         left = {ANOMALY_OF_SHAPE[each] for each in self.shapes_left}
         return [each for each in POSSIBLE if not self.seen[each] and (each in left or not self.has_written)]
 
@@ -112,7 +112,7 @@ class Column:
 
     @property
     def held(self) -> list[str]:
-        """The strongest definitions that no trial broke, and whose anomalies were all tried."""
+        """The strongest formal isolation levels that no trial broke, and whose anomalies were all tried."""
         untested = {level for each in self.untried for level in ANOMALIES[each].forbidden_from}
         kept = [
             each for each in DEFINITIONS if each not in self.broken and untested.isdisjoint(implied(each))
@@ -120,7 +120,7 @@ class Column:
         return [each for each in kept if not any(each in implied(other) - {other} for other in kept)]
 
     def result(self) -> CheckResult:
-        """Return the verdict on whether the level keeps its definition."""
+        """Return the verdict on whether this isolation level satisfies the formal level claimed for it."""
         bad = [each for each in POSSIBLE if each in self.forbidden and each not in self.documented]
         shown = [each for each in bad if each in self.witnesses and self.witnesses[each].is_forbidden]
 
@@ -182,7 +182,10 @@ class Column:
 
 @dataclass(frozen=True)
 class Survey:
-    """The table of one database. `where` is the spec of its witnesses, without their level."""
+    """The results for one database: which anomalies each of its isolation levels showed.
+
+    `where` is the spec that its witnesses are stored with, apart from their isolation level.
+    """
 
     where: Spec
     columns: Sequence[Column]
@@ -220,10 +223,10 @@ def level_named(engine: Engine, name: str) -> str:
 
 
 def expectations(engine: Engine, asked: Sequence[str]) -> dict[str, str]:
-    """Return the definition that each of some levels must keep, from `LEVEL=DEFINITION` or `DEFINITION`.
+    """Parse `--consistency`, and return the formal level that each named isolation level must satisfy.
 
-    A definition alone is about the engine's level for it, or else its strongest. Snapshot isolation goes
-    by the name of repeatable read in many engines.
+    Each value is `LEVEL=DEFINITION` or `DEFINITION`. A definition alone applies to the engine's level that
+    claims it, or else to the strongest level. Many engines call snapshot isolation repeatable read.
 
     Raises:
         UsageError: a level or a definition doesn't exist, or a level is named twice.
@@ -250,9 +253,10 @@ def _plain(name: str) -> str:
 
 @dataclass(frozen=True)
 class Surveyor:
-    """Makes the table of a database.
+    """Tests the isolation levels of a database, and collects which anomalies each one shows.
 
-    Each level gets `trials` trials, or a share of `seconds`: a double one if the verdict is about it.
+    Each level gets `trials` trials, or a share of `seconds`. A level that the verdict depends on gets a
+    double share.
     """
 
     database: Database
@@ -264,7 +268,10 @@ class Surveyor:
     """Is told of each level that is finished."""
 
     def survey(self, levels: Collection[str], expected: Mapping[str, str]) -> Survey:
-        """Test some levels, or all. Without an expectation, the strongest must keep its own definition.
+        """Test the isolation `levels`, or all if none are given, and return the results.
+
+        `expected` gives the formal level that each must satisfy. If it is empty, the strongest level must
+        satisfy the one that its engine claims for it.
 
         Raises:
             UsageError: the database refuses a level that was asked for.
@@ -313,7 +320,10 @@ class Surveyor:
     def _try(
         self, column: Column, trial: Schedule, attempts: Counter[tuple[str, bool]], *, careful: bool
     ) -> bool:
-        """Run a trial, and return whether it ran as planned. Otherwise it counts only with an anomaly."""
+        """Run a trial, add its result to `column`, and return whether it ran as planned.
+
+        A trial that did not run as planned is counted only if it shows an anomaly.
+        """
         database = self.database
         if len(trial.programs) > database.most_open:
             column.deviation = f"only {database.most_open} of our transactions can be open at a time"

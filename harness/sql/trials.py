@@ -1,7 +1,8 @@
-"""Generates trials: the known shape of each anomaly, then their other interleavings and random ones.
+"""Generates trials, which here are interleavings of two or three small SQL transactions.
 
-Shapes find the common anomalies at once, which random trials may miss for a long time. Random trials find
-what no one has thought of.
+Each anomaly has standard trials that are known to bring it out, called its shapes. They come first, because
+they find the common anomalies at once, which random trials may miss for a long time. Their other
+interleavings and random trials follow. Random trials find what no one has thought of.
 """
 
 from __future__ import annotations
@@ -33,9 +34,10 @@ class Program(Struct, frozen=True):
 
 
 class Schedule(Struct, frozen=True):
-    """What one trial runs: transactions, and whose turn it is at each step.
+    """What one trial runs: some transactions, and the order in which their steps are interleaved.
 
-    A turn is a statement, or the end of a transaction.
+    Each entry of `turns` is the index of the transaction that takes the next step. A step is a statement, or
+    the end of a transaction.
     """
 
     programs: Annotated[tuple[Program, ...], Meta(min_length=1, max_length=MAX_TRANSACTIONS)]
@@ -57,7 +59,7 @@ def _turns(programs: Sequence[Program]) -> list[int]:
 
 
 def _trial(programs: Sequence[Program], turns: Sequence[int]) -> Schedule:
-    """Return a trial in which each write has a last digit of its own."""
+    """Return a `Schedule` of these transactions, in which each written value has a unique last digit."""
     digits = count(1)
 
     def numbered(each: Statement) -> Statement:
@@ -141,7 +143,7 @@ WEIGHTS: dict[Kind, int] = {
 
 
 def shapes(kinds: Collection[str]) -> list[Schedule]:
-    """Return the known shapes that need only these kinds of statements."""
+    """Return the standard trials for anomalies that use only these `kinds` of statements."""
     return [each for each in SHAPES if each.needs <= set(kinds)]
 
 
@@ -177,7 +179,7 @@ def random_trial(kinds: Collection[str], random: Random) -> Schedule:
 
 
 def _varied(shape: Schedule, kinds: Collection[str], random: Random) -> Schedule:
-    """Return a shape in which some reads are other reads, and some writes other writes."""
+    """Return a standard trial with some reads replaced by other reads, and some writes by other writes."""
 
     def other(statement: Statement) -> Statement:
         alike = [kind for kind in kinds if (kind in WRITES) == (statement.kind in WRITES)]

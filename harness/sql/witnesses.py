@@ -54,7 +54,7 @@ ATTEMPTS = 3
 
 
 class SqlFinding(NamedTuple):
-    """The anomaly of one trial, and the definitions that the trial breaks."""
+    """The anomaly that one trial showed, and the formal isolation levels that the trial violates."""
 
     anomaly: str
     breaks: frozenset[str]
@@ -92,7 +92,10 @@ def witness_of(database: Database, level: str, trial: Schedule, finding: SqlFind
 def repeat(
     database: Database, level: str, trial: Schedule, anomaly: str
 ) -> tuple[Recording, SqlFinding | None]:
-    """Run a trial carefully on fresh tables until it shows an anomaly, at most `ATTEMPTS` times."""
+    """Run a trial on fresh tables until it shows `anomaly`, at most `ATTEMPTS` times.
+
+    Return the recording and the finding of that run, or else of the run that came closest.
+    """
     runs = []
     for _ in range(ATTEMPTS):
         recording = step_through(database, level, trial, database.fresh_table(), careful=True)
@@ -104,7 +107,7 @@ def repeat(
 
 
 class Spec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """Where a stored witness ran, and what it is checked for. URLs have no passwords."""
+    """Which database a stored witness ran on, and what it is checked for. The URLs have no passwords."""
 
     system: str
     workload: str = "sql"
