@@ -62,7 +62,7 @@ class RealRevisions:
         self._commit = commit
 
     def _lend_adapter(self) -> None:
-        """Copy the adapter into a revision that is older than it is."""
+        """Copy the adapter from the user's checkout into a revision that is too old to have it."""
         for file in (file for root in roots_of(self.adapter) for file in code_files(root)):
             if not (copy := self.tree.place_of(file)).exists():
                 copy.parent.mkdir(parents=True, exist_ok=True)
@@ -81,7 +81,9 @@ class RealRevisions:
 
 @contextmanager
 def real_revisions(directory: RunDirectory, command: str | None) -> Iterator[RealRevisions]:
-    """Yield a stored run in a worktree of its system's repository. `command` replaces the adapter's build.
+    """Yield an object that repeats a stored real run on other commits, in a temporary Git worktree.
+
+    `command` replaces the adapter's build command.
 
     Raises:
         UsageError: it has no other revisions here, or there is no way to build them.
@@ -113,7 +115,7 @@ def real_revisions(directory: RunDirectory, command: str | None) -> Iterator[Rea
 
 @contextmanager
 def _path_in(tree: Tree) -> Iterator[None]:
-    """Let the PATH find each revision's programs before those that were built in the user's checkout."""
+    """During the block, make PATH find the worktree's programs before those in the user's checkout."""
     path = os.environ.get("PATH", os.defpath)
     folders = [
         (str(tree.place_of(Path(folder).resolve())), folder)

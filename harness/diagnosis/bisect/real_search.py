@@ -1,6 +1,6 @@
 """Bisection on real processes: repeats one fault plan on each revision, as often as its failure rate needs.
 
-A real run doesn't repeat, so each is a random sample for the model of `suspects.py`.
+A real run is not deterministic, so each run is a random sample for the Bayesian model in `suspects.py`.
 """
 
 from __future__ import annotations
@@ -30,7 +30,11 @@ MAX_RUNS_WITHOUT_EVIDENCE = 5
 
 @dataclass
 class RealBisection:
-    """A search for the commit that introduced the failure `wanted`. `progress` is as for `Bisection`."""
+    """A search, with runs on real processes, for the commit that introduced the failure `wanted`.
+
+    `progress` is called with the number of runs, the number of commits that are still likely, and the elapsed
+    seconds.
+    """
 
     revisions: RealRevisions
     suspects: Suspects
@@ -46,7 +50,7 @@ class RealBisection:
         self._broken: dict[int, str] = {}
 
     def find(self) -> Answer:
-        """Search for about `seconds`.
+        """Search for about `seconds`, and return the commits that most likely introduced the failure.
 
         Raises:
             UsageError: the bad revision doesn't show the failure, or it was introduced more than once.
@@ -116,7 +120,10 @@ class RealBisection:
         return parent if best and parent not in self._broken and self._passed[parent] < enough else None
 
     def _run(self, place: int) -> bool | None:
-        """Return whether a run of a revision fails. None: there is no telling, or the time is over."""
+        """Run the plan on the revision with index `place`, and return whether it shows the failure.
+
+        Return None if the revision can't be built, its runs give no evidence, or the time is up.
+        """
         try:
             self.revisions.check_out(self.suspects.ids[place])
         except UsageError as error:

@@ -40,7 +40,7 @@ EXTRA_SECONDS = 1.0
 
 
 class Shown(NamedTuple):
-    """The finding and kinds of violation of a run, or the reason why it could not be run."""
+    """What one run of a revision showed: its finding and kinds of violation, or why it couldn't be run."""
 
     finding: str = ""
     kinds: tuple[str, ...] = ()
@@ -52,13 +52,13 @@ class Shown(NamedTuple):
 
 @dataclass(frozen=True)
 class RevisionRuns:
-    """Runs of the revision that is checked out in `tree`."""
+    """A worker task that simulates numbered variants of `case` with the revision checked out in `tree`."""
 
     tree: Tree
     case: RunSpec
 
     def prepare(self) -> Callable[[int], Shown]:
-        """Return the function from a number to what its run shows."""
+        """Load the revision's code, and return a function that runs the case with a given number."""
         self.tree.use()
         try:
             resolved = resolve(self.case)

@@ -123,7 +123,7 @@ class Bisection:
         self._left = len(self.suspects.ids) - 1
 
     def find(self) -> Answer:
-        """Search for at most `seconds`.
+        """Search for at most `seconds`, and return the commits that most likely introduced the failure.
 
         Raises:
             UsageError: the bad revision doesn't show the failure, or it was introduced more than once.
@@ -217,9 +217,10 @@ class Bisection:
         return min((number for number, failed in self._seen[place].items() if failed), default=None)
 
     def _unconfirmed(self, best: int) -> int | None:
-        """Return the commit or its parent if it must still be run before the commit is named.
+        """Return the index of the commit `best` or of its parent, if that must still be run, or else None.
 
-        As evidence for the user, the same run has to fail with the commit and pass without it.
+        Before a commit is blamed, the same run has to fail with it and pass without it, as evidence for the
+        user.
         """
         before = self.suspects.before[best]
         number = self._failing(best)

@@ -36,13 +36,14 @@ class Commit(NamedTuple):
 
 
 class Suspects:
-    """The commits between a good revision and a bad one, identified by their index (place).
+    """The commits between a good and a bad revision, with the probability that each introduced the bug.
 
-    Place 0 is the good revision, which represents all older commits.
+    A commit is identified by its index, called its place. Index 0 is the good revision, which represents all
+    older commits.
     """
 
     def __init__(self, good: str, commits: Sequence[Commit]) -> None:
-        """Take the commits since `good`, parents first."""
+        """Set up the model for `commits`, which are those since `good`, listed with parents first."""
         self.ids = (good, *(commit.id for commit in commits))
         places = {commit_id: place for place, commit_id in enumerate(self.ids)}
         self._contains = [1]

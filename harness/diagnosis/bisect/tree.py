@@ -38,7 +38,10 @@ MAX_COMMITS = 3_000
 
 @dataclass(frozen=True)
 class Tree(Worktree):
-    """A working tree for any revision of the repository in `top`. Plain data: processes may share it."""
+    """A temporary Git worktree in which any revision of the repository at `top` can be checked out.
+
+    It is plain data, so it can be passed to other processes.
+    """
 
     imports: tuple[str, ...]
     """Where its code imports from: `sys.path`, with what belongs to the repository moved into the tree."""
@@ -48,11 +51,11 @@ class Tree(Worktree):
         return self.path / path.relative_to(self.top) if path.is_relative_to(self.top) else path
 
     def original(self, case: RunSpec) -> RunSpec:
-        """Return a case of the tree with its references to files back in the repository."""
+        """Return `case` with its file references moved from the worktree back to the user's checkout."""
         return with_references(case, lambda file: str(_moved(Path(file), self.path, self.top)))
 
     def use(self) -> None:
-        """Let this process import from the tree what it would import from the repository."""
+        """Make this process import the repository's modules from the worktree, not the user's checkout."""
         sys.path[:] = self.imports
         # Checkouts follow each other within a second, and cached bytecode has timestamps in seconds.
         sys.dont_write_bytecode = True
@@ -94,7 +97,7 @@ def other_revisions(case: RunSpec) -> Iterator[tuple[Tree, RunSpec]]:
 
 
 def _moved(path: Path, top: Path, tree: Path) -> Path:
-    """Return the corresponding path in the other tree, or the path itself if none exists."""
+    """Return the path below `tree` that corresponds to `path` below `top`, or `path` if there is none."""
     there = tree / path.relative_to(top) if path.is_relative_to(top) else path
     return there if there.exists() else path
 

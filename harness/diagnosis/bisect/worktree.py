@@ -25,14 +25,20 @@ SUBMODULE_MODE = "160000"
 
 @dataclass(frozen=True)
 class Worktree:
-    """Our folder `path` for the commits of the user's checkout `top`. `git_dir` has its HEAD and index."""
+    """A folder `path` of our own, into which commits of the user's checkout `top` are checked out.
+
+    `git_dir` holds the folder's HEAD and index.
+    """
 
     top: Path
     path: Path
     git_dir: Path
 
     def check_out(self, commit: str) -> None:
-        """Check out a commit, and remove all other files. Raises UsageError if a submodule lacks its part."""
+        """Check out a commit with its submodules, and remove all other files.
+
+        Raise `UsageError` if a submodule's commit is not available.
+        """
         self._git("checkout", "--quiet", "--force", "--no-recurse-submodules", "--detach", commit)
         self._git("clean", "--quiet", "--force", "--force", "-d", "-x")
         for entry in self._git("ls-files", "--stage", "-z").split("\0"):
@@ -65,7 +71,11 @@ class Worktree:
         submodule.check_out(commit)
 
     def _repository_of_submodule(self, folder: str) -> Path | None:
-        """Return the user's repository of a submodule. Git keeps it by name after a move or a removal."""
+        """Return the Git directory of a submodule in the user's checkout, or None if there is none.
+
+        If the submodule was moved or removed since, Git still keeps that directory under the submodule's
+        name.
+        """
         if (self.top / folder / ".git").exists():
             return self.top / folder / git(self.top / folder, "rev-parse", "--git-common-dir")
         with suppress(UsageError):

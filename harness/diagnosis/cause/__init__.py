@@ -1,5 +1,6 @@
 """Causality analysis: finds when a failure became inevitable by rerunning prefixes with new randomness.
 
-Repeating a run up to a step avoids copying a running world. Ranking lines by small alterations of the code
-was rejected: it gains nothing on bugs that it was not tuned on.
+A run is repeated up to a step, so that the state of a running simulation never has to be copied. Ranking
+lines of code by making small changes to them was rejected, because it gained nothing on bugs that it was not
+tuned on.
 """

@@ -1,8 +1,9 @@
-"""The share of a run's futures that fail, by branching step, and the lasting rises of that curve.
+"""Measures how the chance of a run's failure grows from step to step, and finds its lasting rises.
 
-A share may fall again: a client that asks while a leader is cut off is at risk only until it is answered.
-Only a lasting rise decides the run. So the measured shares are fitted by the nearest non-decreasing curve
-(isotonic regression), which also smooths sampling noise, and its largest steps are reported.
+The chance at a step is the share of reruns that fail if they follow the run up to that step and are random
+after it. It may fall again: a client that asks while a leader is cut off is at risk only until it is
+answered. Only a lasting rise decides the run. So the measured shares are fitted by the nearest non-decreasing
+curve (isotonic regression), which also smooths sampling noise, and its largest steps are reported.
 """
 
 from __future__ import annotations

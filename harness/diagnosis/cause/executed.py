@@ -31,7 +31,10 @@ RAISED = "raised"
 
 
 class Visit(NamedTuple):
-    """A function was entered, ran a line, or ended; `result` may be "True", "False", "None" or RAISED."""
+    """One traced event in the system's code: a function was entered, ran a line, or ended.
+
+    When a function ends, `result` may be "True", "False", "None" or `RAISED`.
+    """
 
     kind: str
     code: CodeType
@@ -59,7 +62,7 @@ class HandledEvent(NamedTuple):
 
     @property
     def handler(self) -> Origin | None:
-        """The beginning of the outermost function under which most of the step ran."""
+        """The first line of the top-level function in which most of this step ran, or None."""
         lengths: Counter[CodeType] = Counter()
         stack: list[CodeType] = []
         for visit in self.path:
@@ -80,7 +83,9 @@ def is_own(module: str) -> bool:
 def execute(
     case: RunSpec, resolved: Resolved, *, until: int | None = None, trace: bool = False
 ) -> tuple[SimulatedOutcome, list[HandledEvent]]:
-    """Simulate a case up to the virtual time `until` (nanoseconds), and return its steps too.
+    """Simulate a case up to the virtual time `until` (nanoseconds), and trace the system's code.
+
+    Return the outcome, and the lines that each step executed.
 
     Raises:
         HarnessError: a node raised before it was first ready.
@@ -99,13 +104,16 @@ def _runs_own_code(frame: FrameType) -> bool:
 
 
 def _origin(frames: Iterable[tuple[FrameType, int]]) -> Origin | None:
-    """Return the place in the system's code of a stack that is given from the outermost frame inwards."""
+    """Return the innermost line of the system's own code in a call stack, with its handler, or None.
+
+    `frames` are given from the outermost inwards.
+    """
     own = [(frame.f_code, line) for frame, line in frames if _runs_own_code(frame)]
     return Origin(own[0][0], *own[-1]) if own else None
 
 
 class _Recorder:
-    """Switches Python's tracing on for the length of each step."""
+    """Records the lines that each step of a node executes, by switching on Python's tracing for it."""
 
     def __init__(self, until: int | None, *, origins: bool) -> None:
         self.steps: list[HandledEvent] = []

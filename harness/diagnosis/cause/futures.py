@@ -81,7 +81,7 @@ def _spread_out(case: RunSpec, moment: int, length: int, random: Random) -> RunS
 
 
 def _with_faults_ended(case: RunSpec, began: Mapping[str, int], moment: int) -> RunSpec:
-    """End each fault at `moment` at the latest. `began` says when each one began."""
+    """Return `case` with each fault shortened to end by `moment`. `began` says when each one began."""
     so_far = {name: max(moment - since, ORDERING_GAP_NANOSECONDS) / SECOND for name, since in began.items()}
     shortened = [replace(fault, lasts=min(fault.lasts, so_far[fault.id])) for fault in case.plan.faults]
     return with_faults(case, shortened)
@@ -102,7 +102,7 @@ def another_chance(
 
 
 def natural(environment: Environment) -> Environment:
-    """Return the environment, with the usual network and disks if it has no jitter."""
+    """Return `environment`, with the usual network and disks in place of its own if it has no jitter."""
     if environment.network.spread or environment.disk.spread:
         return environment
     return replace(environment, network=USUAL.network, disk=USUAL.disk)

@@ -42,7 +42,10 @@ class Place(NamedTuple):
 
 @dataclass(frozen=True)
 class Located:
-    """A failing run with its steps, the places to look at (best first), and how many runs they rest on."""
+    """A failing run with its traced steps, and the functions most likely to blame, best first.
+
+    `failing` and `passing` count the similar runs on which that ranking is based.
+    """
 
     case: RunSpec
     outcome: SimulatedOutcome
@@ -54,7 +57,7 @@ class Located:
 
 
 def trace_lines(case: RunSpec) -> Located:
-    """Run a case once, for the lines that each step executes. No place is ranked.
+    """Run a case once, and return the lines that each step executes, without ranking any functions.
 
     Raises:
         UsageError: the case can't be run.
@@ -67,7 +70,7 @@ def trace_lines(case: RunSpec) -> Located:
 
 
 def locate(case: RunSpec, *, seconds: float = SECONDS) -> Located:
-    """Run a failing case and its neighbours, and rank the functions of the system.
+    """Rank the system's functions by suspicion, from a failing case and slight variations of it.
 
     Raises:
         UsageError: the case can't be run, or shows no violation.
@@ -116,7 +119,10 @@ class _Search:
         return [step for step in steps if end is None or step.time <= end]
 
     def _horizon(self, steps: Sequence[HandledEvent]) -> int | None:
-        """Return a virtual time soon after the violation at which runs may stop, if it shows by then."""
+        """Return a virtual time soon after the violation at which the compared runs may be stopped.
+
+        Return None if the violation doesn't show in a run that is stopped at that time.
+        """
         if not 0 < len(self._steps) < len(steps):
             return None
         beyond = steps[round(HORIZON_FACTOR * len(self._steps)) + HORIZON_STEPS :]

@@ -1,8 +1,9 @@
-"""Finds the steps at which a run's failure became inevitable, by trying futures from many steps.
+"""Finds the steps at which a run's failure became inevitable, by rerunning it from many steps.
 
-Each future is a separate run that repeats everything up to a step of the cluster and has new randomness from
-there on (`futures.py`). For each continuation, the share that still fails forms a curve (`curves.py`). A
-lasting rise marks a turning point. The curves are sampled coarsely at first, and then where they rise.
+Each rerun, called a future, repeats everything up to one step of the cluster and has new randomness from
+there on. `futures.py` has three ways to continue a run. For each of them, the share of reruns that still fail
+forms a curve over the steps (`curves.py`). A lasting rise of a curve marks a turning point. The curves are
+sampled coarsely at first, and then more finely where they rise.
 """
 
 from __future__ import annotations
@@ -176,7 +177,10 @@ def _numbers(curves: Mapping[Continuation, Curve]) -> Iterator[int]:
 
 
 def failing_case(case: RunSpec, kind: str | None) -> tuple[RunSpec, SimulatedOutcome, Assessment, str]:
-    """Return the case with its operations spelled out and without what came after its violation."""
+    """Return a failing case with its operations listed, and cut off after its violation if possible.
+
+    Its outcome, its assessment and the kind of its violation are returned with it.
+    """
     case, resolved = case.with_all_steps(), resolve(case)
     check_case(case, resolved)
     outcome = simulate(case, resolved, trace=True)
@@ -215,6 +219,6 @@ def completed_at(violation: Violation, outcome: SimulatedOutcome) -> int | None:
 
 
 def step_times(outcome: SimulatedOutcome) -> list[int]:
-    """Return when each step of a run with a trace was taken; 0 stands for its beginning."""
+    """Return the time of each step of a traced run, preceded by a 0 for the start of the run."""
     assert outcome.trace is not None
     return [0, *(entry.time for entry in outcome.trace.entries if entry.kind in STEPS)]
