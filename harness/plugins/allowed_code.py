@@ -60,7 +60,7 @@ CACHED = re.compile(r".+\.[a-z]+-\d+(\.opt-\d)?\.pyc")
 
 
 class Guard:
-    """Which code a command may load.
+    """Decides which of the user's code a command may load, and remembers what has been allowed.
 
     Args:
         references: those on the command line, "./mine.py:Class" or "package.module:Class".
@@ -87,7 +87,7 @@ class Guard:
         self._remembered = _remembered()
 
     def name(self, path: Path) -> None:
-        """Allow a possibly third-party file, or everything in a folder."""
+        """Allow a file, or everything in a folder, as `--allow` does. The code may be a third party's."""
         self._named.add(path.resolve())
         self._foreign.add(path.resolve())
         # A reader takes a working copy before a run's copy. Where they are alike, allowing one allows both.
@@ -100,7 +100,7 @@ class Guard:
     def admit(
         self, file: Path, root: Path, *, named_by: Path | None = None, module: str | None = None
     ) -> None:
-        """Remember the code in `root`, or raise `UsageError` if the file is not allowed.
+        """Raise `UsageError` unless `file` may be loaded. If it may, remember the code in `root` as allowed.
 
         Args:
             file: the file that holds the class.
@@ -128,7 +128,10 @@ class Guard:
         self._remember(digests)
 
     def admit_program(self, file: Path, arguments: Sequence[str]) -> None:
-        """Remember an executable, or raise `UsageError`. Arguments count: an interpreter may run them."""
+        """Raise `UsageError` unless an executable may be run with `arguments`, and remember it as allowed.
+
+        The arguments are part of what is allowed, because an interpreter may execute them.
+        """
         real = file.resolve()
         if self.names_system:
             self._named_programs.add(real)
@@ -143,7 +146,7 @@ class Guard:
         self._remember({key: real})
 
     def admit_beside(self, adapter: Path, files: Iterable[Path]) -> None:
-        """Remember the files that an adapter's servers use, or raise `UsageError` if one is not allowed."""
+        """Raise `UsageError` unless the files that an adapter's servers use are allowed. Remember them."""
         new = {key: each for each in files if (key := digest(each)) not in self._remembered}
         for file in new.values():
             if not self._is_trusted(adapter.resolve()) and not self._is_named(file.resolve()):
@@ -154,7 +157,10 @@ class Guard:
         self._remember(new)
 
     def admit_build_command(self, adapter: Path, command: str) -> None:
-        """Allow what an adapter's command builds, or raise `UsageError`. It runs files that we don't know."""
+        """Raise `UsageError` unless an adapter's build command may be run, and then allow what it builds.
+
+        The command needs its own permission, because it runs files that splitbrain doesn't know about.
+        """
         key = _sha256(repr(("build", str(adapter), command)).encode())
         if key not in self._remembered and not self._is_trusted(adapter):
             raise UsageError(
@@ -165,7 +171,11 @@ class Guard:
         self._remember({key: adapter})
 
     def _is_trusted(self, adapter: Path) -> bool:
-        """A checkout has programs of its own. Who allows a run's copy in it means that checkout's too."""
+        """Return whether the user has allowed an adapter, and with it the programs that it uses.
+
+        If the user has allowed a run's copy of the adapter, an identical adapter in the current checkout is
+        trusted too, with that checkout's own programs.
+        """
         from ..support.checkouts import checkout_of
 
         top = checkout_of(adapter)
@@ -193,12 +203,16 @@ class Guard:
             )
 
     def remember_build(self, build: str) -> None:
-        """Let stored runs use a build that was admitted, by its digest or absolute path."""
+        """Remember a server's image or path as allowed, by digest or absolute path, for stored runs."""
         self._builds.add(build)
         self._remember({_build_key(build): Path(build)})
 
     def remember_own_run(self, run: str, files: Iterable[Path]) -> None:
-        """Remember which files were named for a new run. Others may be a claim of the run that it repeats."""
+        """Remember which of a new run's `files` the user has named, so that its replays may load them.
+
+        The other files are not remembered, because they may have been named only by the run that is being
+        repeated.
+        """
         named = (file for file in files if self._is_named(file) or file in self._named_programs)
         self._remember({_own_key(run, file): file for file in named if not run_with_copy(file)})
 
@@ -221,13 +235,16 @@ class Guard:
 
 
 def run_with_copy(file: Path) -> Path | None:
-    """Return the run among whose copies of code a file lies, if it is such a copy."""
+    """Return the run directory whose `code` folder contains `file`, or None if it is no run's copy."""
     folders = (each.parent for each in (file, *file.parents) if each.name == CODE)
     return next((each for each in folders if os.path.isfile(each / "run.json")), None)  # noqa: PTH113  it never raises
 
 
 def _option_for(path: Path) -> str:
-    """Return the option that allows a file. For a run's copy it allows the others too, which it may need."""
+    """Return the `--allow` option for a file, or for the whole `code` folder if it is a run's copy.
+
+    A run's copy of one file may need the copies of the others.
+    """
     run = run_with_copy(path)
     return shlex.join([OPTION, str(path if run is None else run / CODE)])
 
@@ -255,7 +272,10 @@ _GUARD: ContextVar[Guard | None] = ContextVar("_GUARD", default=None)
 
 @contextlib.contextmanager
 def guard(arguments: Sequence[str]) -> Iterator[None]:
-    """Load only what may be loaded until the block ends; `arguments` are those of the command line."""
+    """During the block, refuse to load code that the user has not allowed.
+
+    `arguments` are those of the command line. Code that they name is allowed.
+    """
     found = Guard(
         _references(arguments),
         names_system=bool(arguments) and arguments[0] in NAME_SYSTEMS,
@@ -301,7 +321,10 @@ def is_named_by_user() -> bool:
 
 
 def systems_come_from_a_file() -> None:
-    """Require executables to be allowed from now on, whatever the subcommand."""
+    """Stop trusting executables merely because the subcommand usually takes its system from the user.
+
+    From now on they have to be allowed, as when a file names them.
+    """
     found = _GUARD.get()
     if found is not None:
         found.names_system = False
@@ -359,7 +382,7 @@ def _sha256(data: bytes) -> str:
 
 
 def _references(arguments: Sequence[str]) -> Iterator[str]:
-    """Yield the places in references such as ./mine.py:Class, --faults=kill,./mine.py:Freeze."""
+    """Yield each file or module that the command line names, as in `--faults=kill,./mine.py:Freeze`."""
     for argument in arguments:
         for part in argument.rpartition("=")[2].split(","):
             place, colon, attribute = part.rpartition(":")

@@ -29,7 +29,7 @@ def build_command_of(system: type) -> tuple[str, Path] | None:
 
 
 def build_once(system: type) -> None:
-    """Build a system's programs, unless this command has. A run's copy of them is built already.
+    """Build a system's programs, unless this command has built them already or they are a run's copies.
 
     Raises:
         UsageError: the build is not allowed, or fails.

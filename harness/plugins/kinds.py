@@ -99,9 +99,9 @@ def validated(kind: str, value: Any, reference: str) -> Any:
 
 
 def _check_serves(system: Any, reference: str) -> None:
-    """Raise `UsageError` if `serves` raises. Otherwise only the judge would call it, after the run.
+    """Raise `UsageError` if a system's `serves` raises, which would otherwise show only after the run.
 
-    Its conditions may short-circuit, so it is asked with each role whole, one short, and down.
+    Its conditions may short-circuit, so it is called with all, all but one, and none of each role's nodes up.
     """
     from splitbrain.systems.crash import describe_crash
     from splitbrain.systems.system import defines_serves

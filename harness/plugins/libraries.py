@@ -28,7 +28,7 @@ _RECORDED_SOURCE = re.compile(r"^[^.].*\.py,\w+=[\w-]+", re.MULTILINE)
 
 
 def imported_distributions(files: Collection[Path]) -> list[metadata.Distribution]:
-    """Return the Python packages that some files import, by name."""
+    """Return the installed Python packages that `files` import, sorted by name."""
     providers = cache(metadata.packages_distributions)  # it looks at every installed file
     modules = _imported_names(files) - {file.stem for file in files}
     found = {each.name: each for module in modules for each in _distributions_of(module, providers)}
@@ -97,7 +97,7 @@ def _required_by(distribution: metadata.Distribution) -> list[metadata.Distribut
 
 
 def _sources_of(module: str) -> list[Path] | None:
-    """Return the Python files of a top-level module without importing it. None: there is no such module."""
+    """Return the Python files of a top-level module without importing it, or None if it doesn't exist."""
     with suppress(ImportError, ValueError):
         if spec := find_spec(module):
             places = map(Path, spec.submodule_search_locations or [spec.origin or ""])
@@ -130,7 +130,10 @@ def _installed(name: str) -> metadata.Distribution | None:
 
 
 def _node_versions(file: Path) -> Iterator[str]:
-    """Look each package up as Node.js does: in the nearest `node_modules` that has it."""
+    """Yield the name and version of each npm package that a file imports.
+
+    Each is looked up as Node.js does it, in the nearest `node_modules` folder that has it.
+    """
     with suppress(OSError):
         for name in _NODE_IMPORT.findall(file.read_text(encoding="utf-8", errors="replace")):
             manifests = (folder / "node_modules" / name / "package.json" for folder in file.parents)

@@ -53,7 +53,7 @@ _Result = TypeVar("_Result")
 
 @contextmanager
 def one_version() -> Iterator[None]:
-    """Compare code with its files only at its first use, until the block ends."""
+    """During the block, keep the user's code as it was first loaded, even if its files are edited."""
     token = _SETTLED.set({})
     try:
         yield
@@ -62,24 +62,27 @@ def one_version() -> Iterator[None]:
 
 
 def keep_one_version() -> None:
-    """Begin `one_version` for the rest of a worker's process."""
+    """Keep the user's code as it is first loaded for the rest of this worker process, despite edits."""
     if _SETTLED.get() is None:
         _SETTLED.set({})
 
 
 def is_settled(code: object) -> bool:
-    """Return whether `settle` was called for a file or a class within this `one_version`."""
+    """Return whether a file or a class was already found up to date in this `one_version` block."""
     return code in (_SETTLED.get() or ())
 
 
 def settle(code: object) -> None:
-    """Take note that a file or a class is up to date."""
+    """Record that a file or a class is up to date, so that this `one_version` block doesn't recheck it."""
     if (settled := _SETTLED.get()) is not None:
         settled[code] = None
 
 
 def once_per_version(subject: object, compute: Callable[[], _Result]) -> _Result:
-    """Compute something about the code only once within this `one_version`."""
+    """Return `compute()`, cached under `subject` until the current `one_version` block ends.
+
+    Outside such a block, nothing is cached.
+    """
     settled = _SETTLED.get()
     if settled is None:
         return compute()
@@ -90,12 +93,12 @@ def once_per_version(subject: object, compute: Callable[[], _Result]) -> _Result
 
 
 def source_as_loaded(file: Path) -> bytes:
-    """Return what a file held when it was loaded. One that never was is read now."""
+    """Return what a file held when it was loaded, or its current content if it was never loaded."""
     return _SOURCES[file] if file in _SOURCES else file.read_bytes()
 
 
 def note_loading(sources: Mapping[Path, bytes]) -> None:
-    """Take note that some files are about to be executed, or have been."""
+    """Record the content of files that are being loaded, and clear the caches if any has changed."""
     if any(_SOURCES.get(file, source) != source for file, source in sources.items()):
         for clear in _CACHES:
             clear()
@@ -171,16 +174,17 @@ def _is_users(module: ModuleType, own_packages: set[str]) -> bool:
 
 
 def _is_plain_import(module: ModuleType) -> bool:
-    """Return whether Python's usual loader has imported a module, and we have not loaded it by its path.
+    """Return whether a module was imported by Python's usual loader, and not loaded by us from its path.
 
-    That leaves out a script and a module that pytest has rewritten: they are the test, not what it tests.
+    This excludes a script and a module that pytest has rewritten, since those are the test and not the code
+    under test.
     """
     is_ours_to_load = module.__name__.startswith(FILE_MODULE_PREFIX)
     return not is_ours_to_load and type(getattr(module.__spec__, "loader", None)) is SourceFileLoader
 
 
 def _names_imported_by(module: ModuleType) -> Iterator[str]:
-    """Yield every name that one of its imports may mean, relative or not, and the packages above those."""
+    """Yield every module name that the imports in `module` may refer to, with the packages above each."""
     from .siblings import imports_of  # `check` of a file loads this module, and has no use for that one
 
     own = module.__name__.split(".")

@@ -32,13 +32,13 @@ MAX_PATH_CHARS = 1024
 
 
 def adapter_files(system: type) -> list[Path]:
-    """List the files of an adapter and of its bases that aren't ours, its own first."""
+    """List the source files of an adapter and its base classes, in that order, except splitbrain's own."""
     files = (Path(source_of(each)).absolute() for each in system.__mro__ if not is_ours(each))
     return [each for each in dict.fromkeys(files) if each.is_file()]
 
 
 def texts_of(node: Mapping[str, Any]) -> Iterator[str]:
-    """Yield what may hold a path in the launch of a node."""
+    """Yield each text in a node's launch that may hold a path: commands, files and environment values."""
     of_faults = [command for commands in node["faults"].values() for command in commands.values()]
     for words in (node["start"], node["restart_command"], *node["prepare"], *of_faults, node["path"]):
         yield from map(str, words)
@@ -49,7 +49,7 @@ def texts_of(node: Mapping[str, Any]) -> Iterator[str]:
 
 
 def files_beside(adapters: Iterable[Path], texts: Iterable[str]) -> tuple[Path, ...]:
-    """Return the files that the texts name by an adapter's folder, and what those import from there."""
+    """Return the files below the adapters' folders that `texts` mention, and what they import from there."""
     folders = {str(each.parent) for each in adapters}
     named = {path for text in set(texts) for folder in folders for path in _paths(text, folder)}
     waiting = [file for path in named for file in (_programs_in(path) if path.is_dir() else [path])]
@@ -66,7 +66,10 @@ def files_beside(adapters: Iterable[Path], texts: Iterable[str]) -> tuple[Path, 
 
 
 def _paths(text: str, folder: str) -> Iterator[Path]:
-    """Yield the paths in a text that begin with a folder: the longest that exist, as one may have blanks."""
+    """Yield the existing paths in `text` that begin with `folder`.
+
+    At each mention the longest existing path is taken, because a path may contain spaces.
+    """
     for rest in text.split(folder)[1:]:
         ends = reversed([each.start() for each in END_OF_PATH.finditer(rest[:MAX_PATH_CHARS])])
         for tail in (rest[:end] for end in ends):
@@ -76,7 +79,10 @@ def _paths(text: str, folder: str) -> Iterator[Path]:
 
 
 def _programs_in(folder: Path) -> Iterator[Path]:
-    """Yield the executables, modules and packages directly in a folder. Deeper down may be a whole store."""
+    """Yield the executables, modules and packages directly in a folder.
+
+    Subfolders are not searched further, because they may hold a whole store.
+    """
     for each in folder.glob("*"):
         if os.path.isdir(each):  # noqa: PTH112  as above
             yield each / "__init__.py"

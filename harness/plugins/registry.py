@@ -113,10 +113,10 @@ UNLISTED = {
 
 @dataclass(frozen=True)
 class Plugin:
-    """A class and where it came from.
+    """A plug-in class, and where it came from.
 
-    `reference` finds it again from any directory: "module:Class", or "/path/file.py:Class", whose `file`
-    it is then.
+    `reference` finds the class again from any directory. It is "module:Class" or "/path/file.py:Class". In
+    the second case, `file` is that path.
     """
 
     name: str
@@ -125,7 +125,7 @@ class Plugin:
     value: Any
 
     def make(self) -> Any:
-        """Build it, without arguments.
+        """Return an instance of the class, created without arguments.
 
         Raises:
             UsageError: its constructor raises, or wants arguments.
@@ -149,7 +149,11 @@ def _registered(kind: str) -> list[EntryPoint]:
 
 
 def _findable(kind: str) -> list[EntryPoint]:
-    """Adapters of servers are systems too, but listed apart: loading one imports its client library."""
+    """Return the entry points in which a name of this `kind` is looked up.
+
+    Server adapters count as systems. They have their own group, because loading one imports its client
+    library.
+    """
     # Properties were checkers of notes in the first release.
     also = {"systems": "servers", "promises": "checkers"}.get(kind)
     return [*_registered(kind), *(_registered(also) if also else ())]
@@ -161,7 +165,7 @@ def names(kind: str) -> list[str]:
 
 
 def current_name(kind: str, name: str) -> str:
-    """Return the registered name for which an abbreviation or an old name stands; any other as it is."""
+    """Return the registered name that an abbreviation or an old name stands for, or else `name` itself."""
     return (ABBREVIATIONS | REGISTERED).get((kind, name), name)
 
 
@@ -236,7 +240,7 @@ def _find(kind: str, name: str, beside: type | Path | None, others: Collection[s
 
 
 def _is_executable(name: str) -> bool:
-    """Return whether a name is the path of a program. It may be gone, if an old run names it."""
+    """Return whether a name is the path of a program. It need not exist, since an old run may name it."""
     path = Path(name).expanduser()
     if ":" in name and not os.path.isfile(path):  # noqa: PTH113  unlike Path's, it never raises
         return False
@@ -258,7 +262,7 @@ def references(owner: type, named: Collection[str]) -> set[str]:
 
 @contextlib.contextmanager
 def lending(classes: Mapping[tuple[str, str], type]) -> Iterator[None]:
-    """Let `find` find these classes, by kind and reference, until the block ends."""
+    """During the block, make `find` return these already loaded classes, keyed by kind and reference."""
     token = LENT.set({**LENT.get(), **classes})
     try:
         yield
@@ -334,7 +338,7 @@ def shipped(value: type, reference: str) -> Shipment:
 
 
 def _lockstep_program(reference: str) -> Path | None:
-    """Return the program in a reference such as ./node:lockstep, None in any other."""
+    """Return the path of the program in a reference such as `./node:lockstep`, or None for any other."""
     if not reference.endswith(":lockstep"):
         return None
     program: Path | None = importlib.import_module(LOCKSTEP).executable_in(reference)

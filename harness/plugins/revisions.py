@@ -33,7 +33,7 @@ def why_no_revision(value: type) -> str:
 
 
 def checkout_of_class(value: type) -> Path | None:
-    """Return the checkout that a class is part of. An installed class or a run's copy is of none."""
+    """Return the Git checkout that a class is in, or None, as for an installed class or a run's copy."""
     file = file_of(value)
     top = checkout_of(file)
     if top is None or run_with_copy(file) or not {"site-packages", "dist-packages"}.isdisjoint(file.parts):
@@ -51,9 +51,10 @@ def file_of(value: type) -> Path:
 
 
 def trust_checkout_of(file: Path) -> None:
-    """Let Git read the checkout of a file whose code we run, if both have one owner.
+    """Let Git read the checkout around a file whose code we run, if file and checkout have the same owner.
 
-    Git refuses the checkout of another user, since its configuration can run commands. But so can that file.
+    Git refuses another user's checkout, because its configuration can run commands. But the file can run
+    commands too, and we already trust it.
     """
     with suppress(OSError):
         if (top := checkout_of(file)) and (top / ".git").stat().st_uid == file.stat().st_uid:
@@ -67,7 +68,7 @@ def is_tracked(file: Path) -> bool:
 
 
 def commits_since(before: str, value: type) -> list[str] | None:
-    """Return the commits of a class's checkout since a revision, the newest first. None: Git can't tell."""
+    """Return the commits in a class's checkout since `before`, newest first, or None if Git can't tell."""
     if not re.fullmatch(r"[0-9a-f]+", commit := before.removesuffix("-dirty")):
         return None
     listed = _git(
@@ -94,11 +95,12 @@ def is_part_of(commit: str, revision: str, folder: Path) -> bool | None:
 
 
 def lacks(revision: str, commit: str, folder: Path) -> bool:
-    """Return whether Git proves that a revision is without the changes of a commit.
+    """Return whether Git proves that `revision` does not contain the changes of `commit`.
 
-    It is not enough that it lacks the commit itself: a squash, a rebase or a cherry-pick makes another one.
-    So it must also have left alone every file that was changed on the commit's side since they parted, or
-    have been merged with the commit later. Nothing is known of uncommitted changes.
+    It is not enough that the commit itself is missing, because a squash, a rebase or a cherry-pick puts the
+    same changes into another commit. So the revision must also have changed none of the files that the
+    commit's branch changed since they diverged, or both must have been merged into HEAD. With uncommitted
+    changes, the answer is always False.
     """
     if not revision or "-dirty" in revision + commit or is_part_of(commit, revision, folder) is not False:
         return False
@@ -131,7 +133,7 @@ def advice_if_shallow(folder: Path) -> str:
 
 @cache
 def _revision(file: Path) -> tuple[str, str]:
-    """Return the revision of a file, or else why Git failed to tell it."""
+    """Return the Git revision of a file, and a sentence on the error if Git failed. Either may be ""."""
     if not file.is_file() or checkout_of(file) is None:
         return "", ""
     trust_checkout_of(file)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def siblings_of(file: Path, root: Path) -> dict[str, Path]:
-    """Return the siblings that a file imports, by module name. `root` is the file or its package."""
+    """Return the modules beside a file that it imports, by name. `root` is the file or its package."""
     folders = list(dict.fromkeys((file.parent, root.parent)))
     found: dict[str, Path] = {}
     seen = set(sys.stdlib_module_names)
@@ -39,7 +39,7 @@ def siblings_of(file: Path, root: Path) -> dict[str, Path]:
 
 
 def imports_of(file: Path, *, relative: bool = False) -> frozenset[str]:
-    """Return the dotted names that a file imports anywhere, those of relative imports only on request."""
+    """Return the dotted names that a file imports anywhere. Relative imports count only with `relative`."""
     return _imports(file.read_bytes(), relative) if file.suffix == ".py" and file.is_file() else frozenset()
 
 
@@ -94,7 +94,7 @@ def _is_installed(name: str) -> bool:
 
 
 class _SiblingFinder:
-    """Finds siblings after all other finders have failed."""
+    """An import finder for the modules beside a user's file. It is asked after all other finders."""
 
     def __init__(self) -> None:
         self.places: dict[str, Path] = {}
@@ -122,7 +122,10 @@ class _SiblingFinder:
 
 
 def _unload(name: str, place: Path) -> dict[str, ModuleType]:
-    """Take a sibling and its submodules out of `sys.modules`, and return them."""
+    """Remove the module `name` and its submodules from `sys.modules`, and return them.
+
+    Nothing is removed unless the module was loaded from `place`.
+    """
     module = sys.modules.get(name)
     if getattr(module, "__file__", None) != str(place) and str(place) not in getattr(module, "__path__", ()):
         return {}
@@ -133,9 +136,9 @@ _FINDER = _SiblingFinder()
 
 
 def make_importable(siblings: Mapping[str, Path], *, as_loaded: bool = False) -> bool:
-    """Make the siblings importable by name. Return whether one changed, so that all are reloaded.
+    """Make the modules beside a user's file importable by name, and return whether one has changed.
 
-    With `as_loaded`, changes are not looked for.
+    If one has, all of them are loaded again. With `as_loaded`, changes are not looked for.
     """
     if siblings and _FINDER not in sys.meta_path:
         sys.meta_path.append(_FINDER)

@@ -70,16 +70,17 @@ def package_of(file: Path) -> tuple[Path, str]:
 
 
 def roots_of(file: Path) -> list[Path]:
-    """Return all code that a file needs: itself or its package first, then the siblings that it imports."""
+    """Return all code that a file needs: itself or its package, then the modules it imports beside it."""
     root = package_of(file)[0]
     return list(dict.fromkeys([root, *siblings_of(file, root).values()]))
 
 
 def load_file(path: Path) -> Any:
-    """Return the module in a file; one that is part of a package is loaded as such.
+    """Load a Python file and return its module. A file in a package is loaded as part of that package.
 
-    It is loaded anew if it, its package or its siblings have changed (`loaded_code.py`), and only then. A
-    second copy has classes of its own, which `pickle` and `isinstance` tell from those of the first.
+    The file is loaded again only if it, its package or the modules beside it have changed (`loaded_code.py`).
+    A second copy has its own classes, which `pickle` and `isinstance` treat as different from the first
+    copy's.
     """
     root, name = package_of(path)
     # A name of its own for each path: a user's `random.py` must not shadow the library's, nor one
