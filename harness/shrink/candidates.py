@@ -45,7 +45,9 @@ def fails(case: RunSpec, resolved: Resolved, kind: str, finding: str = "") -> bo
 
 
 class Trier:
-    """Runs candidates that use the same system, workload and faults as `origin`.
+    """Runs the shrinker's candidate cases to see which still fail, in this process or in workers.
+
+    The candidates must use the same system, workload and faults as `origin`.
 
     Args:
         origin: the case whose names are resolved.

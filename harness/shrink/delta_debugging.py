@@ -25,7 +25,10 @@ Item = TypeVar("Item")
 
 
 def thin(items: Sequence[Item], rebuild: Callable[[Sequence[Item]], RunSpec], *, least: int = 1) -> Steps:
-    """Remove items, in parts down to `least` items, for as long as the rest still fails."""
+    """Yield cases built from ever fewer `items`, and keep each removal after which the case still fails.
+
+    Items are removed in ever smaller chunks, down to chunks of `least` items.
+    """
     kept = list(items)
     size = len(kept)
     while kept and size >= least:
@@ -67,7 +70,7 @@ def first_failing(case: RunSpec, candidates: Iterable[RunSpec]) -> Choice:
 
 
 def descend(case: RunSpec, simpler: Callable[[RunSpec], Iterable[RunSpec]]) -> Choice:
-    """Go on to the first simpler case that still fails, until none does. Return the last one."""
+    """Repeatedly move to the first of `simpler(case)` that still fails, and return the case that is left."""
     while (found := (yield from first_failing(case, simpler(case)))) is not case:
         case = found
     return case

@@ -18,7 +18,10 @@ if TYPE_CHECKING:
 
 
 def keeps_names(case: RunSpec, resolved: Resolved) -> bool:
-    """Return whether a Maelstrom program's nodes are n0, n1 and so on, which it may rely on."""
+    """Return False if the case is of a Maelstrom program and its nodes aren't named n0, n1 and so on.
+
+    Such a program may rely on those names.
+    """
     expected = tuple(f"n{number}" for number in range(len(case.names)))
     return case.names == expected or not can(resolved.system, UNDESCRIBED)
 

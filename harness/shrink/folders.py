@@ -1,7 +1,8 @@
-"""Starts a server on a data folder that a crash has left, to see whether that alone shows the bug.
+"""Starts a server on the data folder that a crash left behind, to see whether that alone shows the bug.
 
-It does if the server exits for the same cause, or keeps giving the same error. A wrong value is no such
-sign: whether it is wrong depends on what clients were told before, which is not in the folder.
+The folder shows the bug if the server exits for the same cause, or keeps giving the same error. A wrong value
+doesn't count, because whether it is wrong depends on what clients were told before, and that is not in the
+folder.
 """
 
 from __future__ import annotations
@@ -39,20 +40,26 @@ RETRY_NS = SECOND // 4
 
 
 def exits_again(spec: RunSpec, node: str, archive: Path, crash: Mapping[str, Any]) -> bool:
-    """Return whether a node that starts on this folder exits as in the evidence of a crash."""
+    """Return whether a node started on the data folder in `archive` exits for the same cause as `crash`."""
     ending, log, _ = _start_on(spec, node, archive, None)
     cause = cause_of(crash["status"], "\n".join(excerpt(log)))
     return crash["status"] in ending and cause.shape == cause_of(crash["status"], crash["log"]).shape
 
 
 def fails_again(spec: RunSpec, node: str, archive: Path, failed: Operation) -> bool:
-    """Return whether a node on this folder answers an operation with its error, for all its recovery time."""
+    """Return whether a node started on the data in `archive` keeps giving the error that `failed` got.
+
+    The operation is retried for the whole time that the system has to recover.
+    """
     _, _, errors = _start_on(spec, node, archive, failed)
     return bool(errors) and all(errors) and kind_of(str(errors[-1])) == kind_of(str(failed.error))
 
 
 def _start_on(spec: RunSpec, node: str, archive: Path, asked: Operation | None) -> tuple[str, str, list[Any]]:
-    """Return how the node ended if it did, its log, and the error or None of each try of an operation."""
+    """Start a node on the data folder in `archive`, and keep sending it the operation `asked`, if any.
+
+    Return how the node ended if it did, its log, and the error or None from each try of the operation.
+    """
     prepared = prepare_again(replace(spec, plan=Plan(spec.seed, 0.0)))
     with tempfile.TemporaryDirectory(prefix="splitbrain-folder-") as name:
         # The server may run as another user, who can read the copy only by its name.

@@ -1,8 +1,8 @@
-"""A shrinker pass for whole programs: replace the entire schedule by the evidence and one partition.
+"""A shrinking pass for whole programs that keeps only the witness's operations, and adds one partition.
 
 A program draws its timeouts from one random stream, so removing any operation changes all later elections.
-Removing parts one by one then rarely keeps the failure. But most stale reads and lost writes also appear on
-an even network, if one node is cut off right after one of the operations that prove them.
+Removing parts one by one then rarely keeps the failure. But most stale reads and lost writes also appear on a
+network without jitter, if one node is cut off right after one of the operations that prove them.
 """
 
 from __future__ import annotations
@@ -36,7 +36,10 @@ MAX_CUT_TIMES = 3
 
 
 def applies(case: RunSpec, system: type[System]) -> bool:
-    """Return whether a partition may replace the faults of a case: only if it already loses messages."""
+    """Return whether the shrinker may replace the faults of a case by one partition.
+
+    It may only for a cluster of Python programs, and only if the case already loses messages.
+    """
     allowed = PARTITION in case.faults or ("lossy" in case.faults and not not_promised(system, {PARTITION}))
     return allowed and len(case.members) > 1 and has_python_programs(system)
 

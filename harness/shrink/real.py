@@ -129,7 +129,7 @@ class PlanShrinker:
         return None
 
     def _first_failure(self, plan: Plan) -> tuple[int, int]:
-        """Run a plan until it fails, within a third of the budget. Return the failures and the runs."""
+        """Run a plan until it fails, within a third of the budget. Return the counts of failures and runs."""
         runs = 0
         while runs < ORIGINAL_TRIES and self._has_room(plan):
             spent = 3 * (self.clock() - self._began + self._cost(plan)) > (self.seconds or inf)
@@ -157,7 +157,10 @@ class PlanShrinker:
                 return True
 
     def _measure(self, plan: Plan) -> tuple[int, int]:
-        """Return the failures and the runs of a plan. Stops once a majority of failures is impossible."""
+        """Run a plan several times, and return how many runs failed and how many were made.
+
+        It stops early once a majority of failures is impossible.
+        """
         failed = runs = 0
         while runs < MEASURED and 2 * (runs - failed) < MEASURED and self._has_room(plan):
             outcome = self._run(plan)
@@ -224,7 +227,10 @@ def _ids(plan: Plan) -> frozenset[str]:
 
 
 def compact(plan: Plan, kept: Sequence[PlannedFault], gap: float) -> Plan:
-    """Return a plan with these faults only, which begins soon and idles for `gap` seconds at most."""
+    """Return `plan` with only the faults in `kept`, moved so that the first begins early.
+
+    The idle time between two faults is cut to at most `gap` seconds.
+    """
     if not kept:
         return Plan(plan.seed, min(plan.duration, WITHOUT_FAULTS), 0.0)
     if any(fault.at is None and _until(fault) is None for fault in kept):

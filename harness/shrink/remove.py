@@ -48,7 +48,7 @@ class Facts:
 
     @property
     def awaits_recovery(self) -> bool:
-        """Whether the run has to go on after its last fault, for long enough that service is due."""
+        """Whether the violation is an outage, so that the run must go on until the system should serve."""
         return self.kind in OUTAGE_KINDS
 
     def evidence(self) -> tuple[set[int], int]:
@@ -127,7 +127,7 @@ def tail(case: RunSpec, facts: Facts) -> Steps:
 
 
 def evidence(case: RunSpec, facts: Facts) -> Steps:
-    """Keep the operations that prove the violation, or those of their key, or none."""
+    """Try keeping no operations, only those that prove the violation, or only those on their keys."""
     if not case.operations:
         return
     positions, _ = facts.evidence()
@@ -191,7 +191,7 @@ def preemption(case: RunSpec, _facts: Facts) -> Steps:
 
 
 def threads(case: RunSpec, _facts: Facts) -> Steps:
-    """Use few client threads, numbered from 0."""
+    """Try running the operations on fewer client threads, numbered from 0."""
     if case.operations is None:
         return
     used = used_threads(case)
@@ -200,7 +200,7 @@ def threads(case: RunSpec, _facts: Facts) -> Steps:
     alone = on_threads(case, dict.fromkeys(used, 0))
 
     def size(other: RunSpec) -> tuple[int, int]:
-        """Fewer threads are simpler, and so are as many with smaller numbers."""
+        """Return a key by which a case is simpler if it has fewer threads, or else lower thread numbers."""
         return len(used_threads(other)), max(used_threads(other), default=0) + other.concurrency
 
     yield under_seeds((other for other in (alone, compact, *merged) if size(other) < size(case)), SEEDS)

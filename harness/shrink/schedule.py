@@ -1,4 +1,7 @@
-"""Shrinker passes that turn random network conditions into explicit overrides, and minimise those."""
+"""Shrinking passes that replace random network conditions by a list of delayed and lost messages.
+
+Further passes then simplify the entries of that list, the case's `overrides`.
+"""
 
 from __future__ import annotations
 

@@ -44,7 +44,7 @@ DEFAULT_TIME = 60.0
 
 
 class Pass(NamedTuple):
-    """A pass and its name, as progress shows it."""
+    """One step of shrinking: a function that yields simpler cases, and its name in the progress display."""
 
     name: str
     steps: Callable[[RunSpec, Facts], Steps]

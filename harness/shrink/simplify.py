@@ -29,10 +29,11 @@ SHORTEST_GAP = 50 * MILLISECOND
 
 
 def settings(case: RunSpec, facts: Facts) -> Steps:
-    """Put settings back to their defaults, all at once or one by one.
+    """Try resetting the case's settings to their defaults, all at once or one by one.
 
-    Only `variations` go, and only under faults that the system tolerates. Any other setting may be what makes
-    the system survive, and without it the same kind of violation would be no bug.
+    Only values from the system's `variations` are reset, and only under faults that the system tolerates. Any
+    other setting may be what lets the system survive, and without it the same kind of violation would not be
+    a bug.
     """
     system = facts.outcome.system
     varied = {} if not_promised(system, case.faults) else system.variations
@@ -127,7 +128,7 @@ def _with_plainer_point(number: int, case: RunSpec) -> list[RunSpec]:
 
 
 def counted(case: RunSpec, _facts: Facts) -> Steps:
-    """Try to remove an operation while a fault or delay that aims at the nth event aims at one earlier.
+    """Try removing an operation while also aiming a fault or delay at the previous occurrence of its event.
 
     Without an earlier operation, the third disk write becomes the second, so both must change together.
     """
