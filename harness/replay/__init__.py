@@ -1,1 +1,1 @@
-"""Replay files: recorded, checked against today's code, and repeated. A stored simulated run gets one."""
+"""Records failures as replay files, and repeats them against the current code to see if they are gone."""

@@ -1,8 +1,8 @@
-"""Tells whether `splitbrain replay` tests other code than a real run that failed. Only then is it a fix.
+"""Tells whether the code has changed since a real run failed. Only then can a passing replay show a fix.
 
-Only what the run loaded or executed counts, and not the rest of its checkout. `may_differ` compares the
-identities of two runs (`spec/code_identity.py`). `is_change_in_sight` compares that of one run with the files
-as they are now, before a new run is made.
+Only what the run loaded or executed counts, and not the rest of its checkout. `may_differ` compares the code
+identities of two runs (`spec/code_identity.py`). `is_change_in_sight` compares the identity of one run with
+the files as they are now, before a new run is made.
 """
 
 from __future__ import annotations
@@ -33,7 +33,10 @@ def may_differ(one: RunRecord, other: RunRecord) -> bool:
 
 
 def is_change_in_sight(record: RunRecord, system: type) -> bool:
-    """Return whether a new run may test other code than a recorded one, by this machine's files."""
+    """Return whether the files on this machine suggest that the code has changed since a recorded run.
+
+    It is also True if the run did not record which code it tested.
+    """
     if _is_unrecorded(record) or record.tested is None:
         return True
     loaded = [path for path, file in zip(record.originals, record.code, strict=True) if not file.program]

@@ -40,7 +40,7 @@ class Addressed(NamedTuple):
 
     @property
     def word(self) -> str:
-        """The type of the message or record."""
+        """The type of the message or record in the effect's name, such as "vote" in "send vote"."""
         return self.effect.partition(" ")[2]
 
 

@@ -56,7 +56,10 @@ class Expectation(Struct, frozen=True, forbid_unknown_fields=True):
 
 
 class Replay(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
-    """A replay file. `effects` are the names of what nodes did, sorted."""
+    """The contents of a replay file: a case, and what its run did when the file was written.
+
+    `effects` are the sorted names of the kinds of things that nodes did, such as "send vote".
+    """
 
     format: Literal["splitbrain-replay"] = "splitbrain-replay"
     version: Literal[3] = 3
@@ -89,7 +92,10 @@ def read_replay(path: Path) -> Replay:
 
 
 def read_with_code(path: Path) -> tuple[Replay, FoundCode]:
-    """Read a replay file, and say where its code was found. Raises as `read_replay` does."""
+    """Read a replay file, and return it with the place where its user code was found.
+
+    It raises the same errors as `read_replay`.
+    """
     document = load_json(path, "The replay file")
     if not isinstance(document, dict) or document.get("format") != FORMAT:
         raise UsageError(f"{path} is not a replay file: its `format` is not {FORMAT!r}.")
@@ -108,7 +114,7 @@ def portable(case: RunSpec, folder: Path) -> RunSpec:
 
 
 def located(case: RunSpec, folder: Path) -> RunSpec:
-    """Return a case from a replay file in that folder with its references to files absolute."""
+    """Return a case from a replay file in `folder`, with its file references made absolute."""
     return locate_code(case, (), folder, beside=folder).spec
 
 

@@ -1,4 +1,4 @@
-"""Follows a fix that has changed the disk calls at which a recorded plan aims.
+"""Re-aims the faults of a recorded plan after a fix has changed the disk calls that they were aimed at.
 
 A shrunk plan strikes at one call, and the usual fix removes that call or adds others around it. The plan
 would then never strike, or miss a bug that has only moved. So the replay also strikes before and after each
@@ -38,7 +38,7 @@ PASSES_AT_EACH_CALL = 2
 
 
 class Aim(NamedTuple):
-    """A call on the disk, the call that it follows, and whether a fault strikes before or after it."""
+    """Where to inject a fault: `phase` (before or after) a disk call, named with the call it follows."""
 
     effect: str
     follows: str

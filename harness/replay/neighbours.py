@@ -1,7 +1,8 @@
-"""Cases near a recorded one: the same operations and faults in their order, at other times and seeds.
+"""Makes variations of a recorded case: the same operations and faults in order, at other times and seeds.
 
-Only what a case may say anyway is changed. A node's timers are never forced to fire when they did in the
-recording: a fix may be a longer timeout, and the forced run would be one that the fixed code can't have.
+Only things that any case can specify are changed. A node's timers are never forced to fire when they did in
+the recording. A fix may be a longer timeout, and the forced run would then be one that the fixed code can't
+have.
 """
 
 from __future__ import annotations
@@ -177,7 +178,7 @@ class Neighbourhood:
         )
 
     def aligned(self, variation: Variation, times: Mapping[ScenarioEvent, int]) -> Variation:
-        """Return a variation whose operations and faults follow the nodes' steps as in the recording.
+        """Return `variation` retimed so that operations and faults follow the same node steps as recorded.
 
         Each keeps its recorded distance from the last step before it. `times` says when the recorded steps
         happened in the run of this variation.

@@ -53,7 +53,7 @@ MAX_UNDECIDED = 3
 
 
 class Rate(NamedTuple):
-    """In how many of how many runs a failure showed."""
+    """How often a failure showed: in `failed` out of `runs` runs."""
 
     failed: int
     runs: int
@@ -108,9 +108,10 @@ def repeat_failure(
     run_plan: Callable[[Plan], tuple[Verdict, RunDirectory]] | None = None,
     system: type | None = None,
 ) -> Answer:
-    """Repeat a failed run until there is an answer. No repetition begins after `seconds`.
+    """Repeat a failed real run until it fails again or has passed often enough, and return the result.
 
-    `run_plan` repeats it with another plan, and `system` is the class that the repetitions test.
+    No repetition begins after `seconds`. `run_again` repeats the run, and `run_plan` repeats it with another
+    plan. `system` is the class that the repetitions test.
     """
     record = stored_record(directory)
     repetitions = _Repetitions(directory, say, may_aim=run_plan is not None)
@@ -135,7 +136,7 @@ def repeat_failure(
 
 
 class _Repetitions:
-    """Counts the repetitions of a failed run."""
+    """Counts how the repetitions of a failed real run end, and decides when there is an answer."""
 
     def __init__(self, directory: RunDirectory, say: Callable[[str], object], *, may_aim: bool) -> None:
         self._record = record = stored_record(directory)
@@ -255,7 +256,9 @@ class _Repetitions:
 
 
 def rate_before(directory: RunDirectory) -> Rate:
-    """Count the run itself, the runs of its plan that `shrink` made, and its replays with unchanged code.
+    """Return how often a stored run's failure showed before the code was changed.
+
+    This counts the run itself, the runs of its plan that `shrink` made, and its replays with unchanged code.
 
     `shrink` stores that the shrunk plan failed in `failed` out `of` its runs, and the same pair for the
     `original` plan. It keeps a failing run of the shrunk plan as `shrunk-KIND`, inside the original run's

@@ -1,4 +1,4 @@
-"""A replay file as a regression test, which does not pass just because the code drifted from the recording.
+"""Retests a replay file's failure, without passing just because the run has drifted from the recording.
 
 A run that leaves its recorded schedule and breaks nothing proves little: the bug may be fixed, or the run may
 have missed it. So runs near it are searched. Each is aligned with the recorded scenario (`scenario.py`), and
@@ -268,7 +268,7 @@ class _Search:
         return self.reached >= MIN_PASSING_RUNS and len(self.seeds) >= MIN_PASSING_SEEDS
 
     def try_one(self) -> Repetition | None:
-        """Carry out one more run; return it if it fails."""
+        """Simulate one more variation of the recorded case. Return the run if it fails, or else None."""
         variation = self._next()
         self._seen.add(variation)
         case = self._around.case(variation)

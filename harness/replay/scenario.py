@@ -1,10 +1,11 @@
-"""The scenario of a run (its messages between faults), and how closely another run follows it.
+"""Describes a run by its main steps between faults, and measures how closely another run follows them.
 
-A harmless code change, such as one more random draw, gives a replay another schedule, and the digest shows
-only that something differs. The scenario shows what differs. It names steps by their content, never by their
-position in the run or in a random stream. A run is cut into phases wherever a fault begins or ends. A step is
-a node sending a message type to a peer or writing a record type, or the start or end of an operation, fault
-or delayed message. For steady traffic, such as heartbeats, only the start is a step.
+A harmless code change, such as one more random draw, gives a replay another schedule. The trace's digest then
+shows only that something differs, while this list of steps, the scenario, shows what differs. It names steps
+by their content, never by their position in the run or in a random stream. A run is cut into phases wherever
+a fault begins or ends. A step is a node sending a message type to a peer or writing a record type, or the
+start or end of an operation, fault or delayed message. For steady traffic, such as heartbeats, only the start
+is a step.
 """
 
 from __future__ import annotations
@@ -38,7 +39,10 @@ MAX_STEPS = 200
 
 
 class ScenarioEvent(Struct, frozen=True, array_like=True):
-    """A step at `at` nanoseconds, such as "n1: send vote to n2", and in which phase."""
+    """One step of a recorded run, such as "n1: send vote to n2", at `at` nanoseconds.
+
+    `phase` names the part of the run that it is in. A new part begins whenever a fault begins or ends.
+    """
 
     at: Count
     phase: str
@@ -59,7 +63,7 @@ class Following(NamedTuple):
 
 
 def scenario_of(case: RunSpec, outcome: SimulatedOutcome) -> tuple[ScenarioEvent, ...]:
-    """Return the steps of a run that kept its trace."""
+    """Return the main steps of a traced run, such as "n1: send vote to n2", for its replay file."""
     happened = _happened(case, outcome)
     steps = []
     before: Mapping[str, int] = {}

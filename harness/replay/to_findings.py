@@ -1,6 +1,6 @@
-"""Records in a store what `splitbrain replay` has shown of its findings, as a night does.
+"""Updates the findings in a store with the result of `splitbrain replay`, as a night does.
 
-So a known finding ends when its fix has been tried, and the bug's return fails the next night.
+A known finding is thus closed once its fix has been replayed, and the next night fails if the bug returns.
 """
 
 from __future__ import annotations
