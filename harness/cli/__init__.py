@@ -59,14 +59,14 @@ ALLOW = click.Option(
 
 
 class VerbGroup(click.Group):
-    """A group whose commands live in `splitbrain.cli.VERB` and are imported on first use."""
+    """The group of subcommands. Each lives in `splitbrain.cli.NAME`, and is imported on first use."""
 
     def list_commands(self, ctx: click.Context) -> list[str]:  # noqa: ARG002  click's signature
-        """Return the verbs in the order of the table."""
+        """Return the subcommands' names in the order of `VERBS`, followed by their earlier names."""
         return [*VERBS, *EARLIER_VERBS]
 
     def get_command(self, ctx: click.Context, cmd_name: str) -> click.Command | None:  # noqa: ARG002  click's signature
-        """Import a verb's command."""
+        """Import and return the subcommand with this name, or return None if there is none."""
         cmd_name = EARLIER_VERBS.get(cmd_name, cmd_name)
         if cmd_name not in VERBS:
             return None
@@ -86,7 +86,7 @@ class VerbGroup(click.Group):
         return loaded
 
     def format_commands(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
-        """List the main verbs, or all of them by task, without importing them."""
+        """List the main subcommands in the help, or all of them by task, without importing them."""
         if not shows_all(ctx):
             rows = [(name, VERBS[name].summary) for name in MAIN_VERBS]
             rows.append(("list KIND", f"List the {', '.join(LISTS[:-1])} or {LISTS[-1]}."))
@@ -101,7 +101,7 @@ class VerbGroup(click.Group):
             write_section(formatter, task, rows, f"{first} {verbs[first].example}")
 
     def shell_complete(self, ctx: click.Context, incomplete: str) -> list[CompletionItem]:
-        """Complete a verb without importing them all."""
+        """Complete a subcommand's name for the shell, without importing the subcommands."""
         from click.shell_completion import CompletionItem
 
         verbs = [
@@ -114,7 +114,7 @@ class VerbGroup(click.Group):
     def resolve_command(
         self, ctx: click.Context, args: list[str]
     ) -> tuple[str | None, click.Command | None, list[str]]:
-        """Name the known verbs where an unknown one is given."""
+        """Find the subcommand in `args`, also after `list`. For an unknown one, name those that exist."""
         if args[:1] == ["list"]:
             args = args[1:]
             if not args or args[0] not in LISTS:

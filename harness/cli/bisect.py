@@ -85,7 +85,10 @@ def bisect(failure: str, store: Path, *, json_output: bool, **options: Any) -> i
 def _in_simulation(
     path: Path, finding: Finding | None, options: Mapping[str, Any]
 ) -> tuple[Answer, Path, Path]:
-    """Return the answer, the repository, and the replay that tells the two revisions apart."""
+    """Bisect a simulated failure, and return the result, the repository's root and a replay's path.
+
+    If a commit was found, that replay fails with the commit and passes before it.
+    """
     case = case_to_shrink(path)
     seconds = options["seconds"] or DEFAULT_TIME
     kinds = () if path.is_dir() else read_replay(path).expect.kinds
@@ -105,7 +108,7 @@ def _in_simulation(
 def _on_processes(
     path: Path, finding: Finding | None, options: Mapping[str, Any]
 ) -> tuple[Answer, Path, Path]:
-    """Return the answer, the repository, and the run whose plan was repeated."""
+    """Bisect a real run's failure, and return the result, the repository's root and the run's path."""
     directory = RunDirectory(path)
     seconds = options["seconds"] or real_search.DEFAULT_TIME
     kind = violated(directory, finding.kind if finding else None)
@@ -132,7 +135,7 @@ def _suspects(top: Path, options: Mapping[str, Any]) -> Suspects:
 
 
 def _failure(name: str, store: Path) -> tuple[Path, Finding | None]:
-    """Return the replay file or run of a failure, and its finding if it was named by that."""
+    """Return the replay file or run that `name` refers to, and the finding if `name` is a finding's ID."""
     path = Path(name)
     if path.exists():
         return (path.parent if path.name == RUN else path), None

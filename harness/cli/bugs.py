@@ -145,7 +145,7 @@ def _list(systems: tuple[str, ...], *, json_output: bool) -> None:
 
 
 def _refuse_mistakes(systems: list[str], options: dict[str, Any]) -> None:
-    """Refuse options that would make every search fail, or lose the result after the last one."""
+    """Raise `UsageError` for options that would make every search fail, or the final page unwritable."""
     if options["html"] is not None:
         check_writable("--html", options["html"])
     for faults in options["faults"]:

@@ -1,4 +1,4 @@
-"""`splitbrain explain` of a simulated failure: its story and its lines, or with --cause what decided it."""
+"""`splitbrain explain` for a simulated failure: shows its story, its suspect lines of code, or its cause."""
 
 from __future__ import annotations
 

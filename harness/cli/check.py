@@ -141,7 +141,7 @@ def _opened(path: Path) -> Path:
 def answer(
     path: Path, asked: CheckOptions, written: Files, show: Callable[[Verdict], str], *, json_output: bool
 ) -> int:
-    """Check one file or run, print the verdict and write the files asked for; return the exit code."""
+    """Check one file or run, print the verdict, write the requested files, and return the exit code."""
     from ..analysis.pipeline import check_source
 
     path = _opened(path)

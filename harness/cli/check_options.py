@@ -38,7 +38,7 @@ def _initial(_context: click.Context, _parameter: click.Parameter, texts: tuple[
 def _pairs(
     _context: click.Context, _parameter: click.Parameter, texts: tuple[str, ...]
 ) -> tuple[tuple[str, str], ...]:
-    """Read `ours=theirs,..`."""
+    """Parse option values of the form `a=b,c=d` into pairs, as a click callback."""
     # The text of an error may have equals signs of its own, and commas, which a backslash escapes.
     pieces = (each.replace("\\,", ",") for text in texts for each in re.split(r"(?<!\\),", text) if each)
     pairs = [piece.rpartition("=") if "=" in piece else (piece, "", "") for piece in pieces]

@@ -35,7 +35,10 @@ RUN_SECONDS = 60.0
 
 
 class _Command(click.Command):
-    """Remembers how many words follow `--`, which click drops. They are options, and the others systems."""
+    """A command that records how many arguments follow `--`, since click drops the `--` itself.
+
+    The arguments after it are options for the job, and those before it are systems.
+    """
 
     def parse_args(self, ctx: click.Context, args: list[str]) -> list[str]:
         ctx.meta[AFTER_DASHES] = len(args) - args.index("--") - 1 if "--" in args else 0
@@ -140,7 +143,10 @@ def _warn_of_refusals(
 
 
 def _systems_and_options(system: str, rest: Sequence[str]) -> tuple[list[str], tuple[str, ...]]:
-    """Tell further systems from options. After a program, a word that names no system is its argument."""
+    """Split the command's arguments into the systems to test and the options for the job.
+
+    After a program, a word that names no system is taken as that program's argument.
+    """
     before_dashes = rest[: max(0, len(rest) - click.get_current_context().meta.get(AFTER_DASHES, 0))]
     is_program = (
         "/" in system and ":" not in system and not system.lower().endswith((".toml", ".yaml", ".yml"))
@@ -150,7 +156,10 @@ def _systems_and_options(system: str, rest: Sequence[str]) -> tuple[list[str], t
 
 
 def _night_options(system: str, options: Sequence[str]) -> tuple[str, ...] | None:
-    """Return the options of `run` that `explore` has too, as they were typed. None: it can't follow them."""
+    """Return those of the given `run` options that `explore` also has, for the nightly job.
+
+    Return None if `explore` can't test the same thing, because a program's argument is a relative path.
+    """
     typed, _, given = run.make_parser(click.Context(run)).parse_args([system, *options])
     shared = {flag for parameter in explore.params for flag in parameter.opts} - OF_ONE_RUN
     words = []
@@ -174,7 +183,7 @@ def _is_system(word: str) -> bool:
 
 
 def _parameters(command: click.Command, system: str, options: Sequence[str]) -> dict[str, Any]:
-    """Parse a job's command now, so that a mistake doesn't wait for the first CI job."""
+    """Parse a job's command line and return its parameters, so that mistakes show now and not in CI."""
     names = click.get_current_context().help_option_names  # click keeps the first that a command is given
     parsed = command.make_context(f"splitbrain {command.name}", [system, *options], help_option_names=names)
     refuse_secrets(parsed.params.get("at", ()), "A job's file")

@@ -134,7 +134,7 @@ def _undo(record: UndoRecord, report: _Report, *, is_here: bool) -> None:
 
 
 def _doubt(record: UndoRecord, command: str) -> str:
-    """Return why a command may not be aimed as it was in its run, or ""."""
+    """Return why `command` might now act on another target than in its run, or "" if nothing changed."""
     if record.surroundings is None:
         return "an earlier release did not record the run's variables"
     changed = record.surroundings.differences(command)

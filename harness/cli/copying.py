@@ -1,4 +1,4 @@
-"""The files of a reference system, as a package of the user's own."""
+"""Copies the files of a built-in reference system into a package that the user can edit."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ SUFFIXES = (".py", ".json")
 
 
 class Copy(NamedTuple):
-    """The texts of the files by their paths, and the reference that names the system's class in them."""
+    """A copied reference system: the text of each file by path, and the reference to its system class."""
 
     texts: dict[Path, str]
     reference: str
@@ -56,7 +56,10 @@ def _is_reference(name: str) -> bool:
 
 
 def _with_absolute_imports(source: str, inside: str, copied: str) -> str:
-    """Return the source of a module of the package `inside`, importing absolutely what is not `copied`."""
+    """Return `source` with its relative imports made absolute, unless they stay in the `copied` package.
+
+    `inside` is the package that the module is in.
+    """
 
     def rewritten(found: re.Match[str]) -> str:
         module = resolve_name(found[2], inside)

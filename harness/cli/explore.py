@@ -256,13 +256,13 @@ def _campaign(limits: Limits, store: Path, options: dict[str, Any], *, json_outp
 
 
 def _run_verdict(files: Iterable[str | None]) -> dict[str, Any] | None:
-    """Return the verdict of the run that the first of some replay files was kept in."""
+    """Return the verdict of the stored run that holds the first of the replay `files`, or None."""
     file = next(iter(files), None)
     return RunDirectory(Path(file).parent).read("verdict.json") if file else None
 
 
 def _worth_keeping(campaign: SearchResult) -> set[int]:
-    """Return the first seed of each kind, of each finding, and a few that decided nothing."""
+    """Return the seeds to store: the first of each violation kind and finding, and a few undecided ones."""
     first: dict[str, int] = {}
     for found in sorted(campaign.findings, key=campaign.is_known):
         for name in (*found.findings, *found.kinds):
@@ -273,7 +273,10 @@ def _worth_keeping(campaign: SearchResult) -> set[int]:
 
 
 def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:
-    """Keep a case with these violations, by kind, as a run of the store; return its replay file."""
+    """Store a case as a run, and return the path of its replay file.
+
+    `broken` describes the violations that it showed, by kind. Raise `HarnessError` if one does not recur.
+    """
     verdict, directory = keep_case(case, store, datetime.now(UTC))
     gone = {*broken} - {each.kind for each in verdict.violations}
     if gone:
@@ -286,7 +289,10 @@ def _keep(case: RunSpec, broken: Mapping[str, str], store: Path) -> str:
 
 
 def _write_down(campaign: SearchResult, kept: Collection[int], store: Path) -> None:
-    """Count the runs that are not kept, to know how rare a finding is and which faults were tried."""
+    """Record in the store how many runs were made but not kept, by verdict, findings and faults.
+
+    These counts show how rare a finding is, and which faults were tried.
+    """
     system = registry.find("systems", campaign.task.system).value
     now = datetime.now(UTC)
     alike = Counter(
@@ -331,7 +337,7 @@ def _every_crash(limits: Limits, store: Path, options: dict[str, Any], *, json_o
 
 
 def _case(limits: Limits, options: dict[str, Any]) -> RunSpec:
-    """Return the case to crash in: that of a file, of a seed, or a small one of the system.
+    """Return the case for `--every-crash`: that of a replay file or a seed, or else a small default one.
 
     Raises:
         UsageError: there is no such file, it is for another system, or it conflicts with an option.

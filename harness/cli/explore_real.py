@@ -72,7 +72,7 @@ def usual_backend(system: type[System]) -> str:
 
 
 def run_options(options: Mapping[str, Any]) -> RunOptions:
-    """Return what the user has fixed for every run of a search.
+    """Return the options that the user gave, which apply to every run of a search on real processes.
 
     Raises:
         UsageError: an option is for simulation.
@@ -87,7 +87,10 @@ def run_options(options: Mapping[str, Any]) -> RunOptions:
 
 
 def until_enough(search: RealSearch, is_enough: Callable[[Progress], bool]) -> Progress:
-    """Run a search. SIGTERM ends it as Ctrl-C does, so that its clusters are stopped."""
+    """Run a search until `is_enough` or its budget stops it, and return its progress.
+
+    SIGTERM ends it as Ctrl-C does, so that its clusters are stopped.
+    """
     before = signal.signal(signal.SIGTERM, ignoring_repeated_sigterm(signal.default_int_handler))
     try:
         return search.run(is_enough)
@@ -96,7 +99,7 @@ def until_enough(search: RealSearch, is_enough: Callable[[Progress], bool]) -> P
 
 
 def warm_main() -> Callable[[Sequence[str]], int]:
-    """Return the function behind the command line, once this process has loaded all that a run needs."""
+    """Import everything that a run needs, so that forks start quickly, and return the CLI's `main`."""
     for module in RUNS_NEED:
         import_module(f"splitbrain.{module}")
     with TemporaryDirectory() as folder:

@@ -91,7 +91,11 @@ def _sharing_prepared_folders() -> Iterator[None]:
 
 
 def _open(options: Mapping[str, Any]) -> tuple[RealSpace, Steps]:
-    """Choose the steps. An application has several roles that ask each other, and a store has one."""
+    """Validate a sweep's options, and return its search space and the steps at which it injects faults.
+
+    Without `--steps`, a system with one role is swept at its disk calls. One with several roles, which send
+    each other requests, is swept at its messages.
+    """
     system = registry.find("systems", options["system"]).value
     if not can(system, OWN_FILES) or is_simulated(options["on"] or ""):
         raise UsageError("--sweep is for servers and compose projects. In simulation, use --every-crash.")
@@ -129,7 +133,11 @@ def _digest(space: RealSpace, steps: Steps, lease: float | None) -> str:
 
 
 def _has_its_answer(sweep: Sweep) -> bool:
-    """A violation under the plain load settles the verdict, but the first tier may still show its cause."""
+    """Return whether a sweep has confirmed a violation, and has no more need to look for its cause.
+
+    A violation under the plain load, without any fault, settles the verdict. But the sweep then still
+    finishes its first tier of experiments, which may show the cause.
+    """
     causes = [experiment for _, experiment in sweep.grid.confirmed()]
     if any(causes) or not causes or sweep.is_learning:
         return any(causes)

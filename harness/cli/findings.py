@@ -156,7 +156,10 @@ def known(name: str, store: Path, *, until: date, why: str, in_repository: bool 
 
 
 def _finding_and_scope(store: Path, name: str) -> tuple[Finding | None, Scope | None]:
-    """Return a finding, and its scope as a known one: the one that it has, or that of its stored runs."""
+    """Return the finding with this name, and the scope that marking it as known would cover.
+
+    That is the scope which it already has, or else that of its stored runs. Either result may be None.
+    """
     if not store.is_dir():
         return None, None
     with open_findings(store) as (index, found):
@@ -289,7 +292,10 @@ def shrink(names: tuple[str, ...], store: Path, *, seconds: float | None) -> Non
 
 
 def _shrink_plan(finding: Finding, seconds: float | None, *, is_named: bool) -> bool:
-    """Shrink the plan of a real finding, if that is due; return whether it was."""
+    """Shrink the fault plan of a finding on real processes, and return whether that was done.
+
+    It is skipped if the user didn't name the finding and it is not worth shrinking.
+    """
     from ..search.real.shrink_run import can_be_shrunk, is_worth_shrinking
     from ..spec.record import read_record
     from .shrink import how_to_shrink
@@ -355,7 +361,7 @@ def replay(names: tuple[str, ...], store: Path, *, json_output: bool) -> int:
 
 
 def shrink_finding(store: Path, finding: Finding, seconds: float) -> Path:
-    """Make the replay of a finding that was seen in simulation smaller; return where it is.
+    """Shrink the replay of a finding that was seen in simulation, and return the new replay file's path.
 
     `seconds` are processor time, so that a busy machine gets as far as an idle one.
 
@@ -389,7 +395,10 @@ def _mark(store: Path, name: str, **marks: Any) -> None:
 
 
 def _mark_in_repository(store: Path, name: str, **marks: Any) -> None:
-    """A whole ID, as a job's log prints it, needs no store."""
+    """Write a finding's marks to the findings file in the user's checkout, for the user to commit.
+
+    No store is needed if `name` is a complete ID, as a CI job's log prints it.
+    """
     finding = current_id(name) if WHOLE_ID.fullmatch(name) else _find(store, name).id
     file = repository_file()
     change_remark_in(file, finding, **marks)

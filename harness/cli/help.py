@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 
 class Verb(NamedTuple):
-    """A subcommand's line in the list, and the arguments of an example."""
+    """A subcommand's entry in `--help`: its one-line summary, and the arguments of an example."""
 
     summary: str
     example: str = ""

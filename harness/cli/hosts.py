@@ -126,7 +126,7 @@ def _visit(
 def _show(
     reports: Mapping[str, Report], remarks: Sequence[str] = (), refusal: str = "", *, json_output: bool
 ) -> int:
-    """Print each host's report and what a run would say, and return the exit code for the hosts."""
+    """Print each host's report, with the remarks or refusal that a run would give. Return the exit code."""
     if json_output:
         emit(json.dumps({**hosts_document(reports), "remarks": remarks, "refusal": refusal or None}))
     else:

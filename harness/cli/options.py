@@ -29,7 +29,7 @@ class FiniteRange(click.FloatRange):
     name = "number"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """Convert a text, or fail with a sentence."""
+        """Parse the value as a number in the range, or fail with a readable message."""
         number: float = click.FLOAT.convert(value, param, ctx)
         assert self.min is not None
         assert self.max is not None
@@ -50,7 +50,7 @@ class Duration(FiniteRange):
     name = "duration"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> float:
-        """Convert a text, or fail with a sentence."""
+        """Parse the value as a duration in the range and return its seconds, or fail with a message."""
         try:
             float(value)
         except ValueError:
@@ -68,7 +68,7 @@ class WholeNumber(click.IntRange):
     name = "whole number"
 
     def convert(self, value: Any, param: click.Parameter | None, ctx: click.Context | None) -> int:
-        """Convert a text, or fail with a sentence."""
+        """Parse the value as a whole number in the range, or fail with a readable message."""
         try:
             number = int(value)
         except ValueError:
@@ -85,7 +85,7 @@ class WholeNumber(click.IntRange):
 
 
 def number_within(bounds: limits.Bounds) -> FiniteRange | WholeNumber:
-    """Return the type of a flag that takes such numbers."""
+    """Return the click type for an option that takes a number within `bounds`."""
     if bounds.kind is int:
         return WholeNumber(min=int(bounds.positive), max=None if bounds.most is None else int(bounds.most))
     return (Duration if bounds.is_duration else FiniteRange)(min=0, max=bounds.most, min_open=bounds.positive)
@@ -100,7 +100,10 @@ JOBS = WholeNumber(min=1, max=limits.JOBS.most)
 
 
 def completing(kind: str) -> Callable[[click.Context, click.Parameter, str], list[CompletionItem]]:
-    """Return a shell completion for the registered names of a kind; in a list, for its last name."""
+    """Return a shell completion function for the registered names of a `kind` of plug-in.
+
+    In a comma-separated list, it completes the last name.
+    """
 
     def complete(_context: click.Context, _parameter: click.Parameter, typed: str) -> list[CompletionItem]:
         from click.shell_completion import CompletionItem

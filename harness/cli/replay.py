@@ -298,7 +298,7 @@ def _night(change: Change, began: datetime, tries: int, reason: str) -> Night:
 
 
 def _tell_findings(replayed: Path, spec: RunSpec, shown: Night, passed: RunRecord | None = None) -> None:
-    """Record what a replay has shown of its findings. The verdict stands even if that fails."""
+    """Record a replay's result with its findings in the store. If that fails, only print a message."""
     try:
         for night in record_replay(replayed, spec, shown, passed):
             click.echo(f"The finding {night.finding} is recorded as {night.change}.", err=True)

@@ -132,7 +132,10 @@ def _is_known(verdict: Verdict, prepared: Prepared, store: Path) -> bool:
 
 
 def _conclude(verdicts: list[Verdict], store: Path, *, json_output: bool) -> int:
-    """Print the verdict on several runs, and return its exit code. With `--json` each line stays one run."""
+    """Record the combined verdict of several runs, print it, and return its exit code.
+
+    With `--json` it is not printed, so that each line of the output remains one run.
+    """
     from ..conclusion.stored import record_conclusion
     from ..conclusion.summary import conclude_series
     from ..report.text import terminal_width

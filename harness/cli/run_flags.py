@@ -34,7 +34,7 @@ def fault_names(
 
 
 def run_flag(name: str, text: str = "") -> Callable[[F], F]:
-    """Return the flag of an option. `text` is its help, where it means something else than for `run`."""
+    """Return the click option for the run option `name`. `text` replaces the help that `run` shows."""
     declared = OPTIONS[name]
     flag = flag_of(name)
     kind: Any = None

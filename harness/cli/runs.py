@@ -37,7 +37,7 @@ FORMATS = ("text", "json", "junit", "github")
 
 
 def moment(_context: click.Context, _parameter: click.Parameter, text: str | None) -> str | None:
-    """Read "7d" (ago) or a date, for click; return ISO 8601 in UTC."""
+    """Parse a date, or a time ago such as "7d", as a click callback. Return it as ISO 8601 in UTC."""
     if text is None:
         return None
     if match := re.fullmatch(r"(\d{1,6})([mhdw])", text):
@@ -53,7 +53,7 @@ def moment(_context: click.Context, _parameter: click.Parameter, text: str | Non
 
 
 def size(_context: click.Context, _parameter: click.Parameter, text: str | None) -> int | None:
-    """Read "10GB", for click."""
+    """Parse a size such as "10GB" into bytes, as a click callback."""
     if text is None:
         return None
     match = re.fullmatch(r"(\d{1,9}(?:\.\d+)?)\s*(MB|GB|TB)", text, re.IGNORECASE)
@@ -231,7 +231,7 @@ def _prunable(
 
 
 def _is_unchecked(run: RunDirectory) -> bool:
-    """Return whether a run was killed with a history that may show a violation."""
+    """Return whether a run has a history but no verdict, as after a kill. It may hold a violation."""
     return (
         not (run.path / "verdict.json").exists() and run.history.is_file() and run.history.stat().st_size > 0
     )

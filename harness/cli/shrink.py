@@ -102,7 +102,10 @@ def case_to_shrink(run: Path) -> RunSpec:
 
 
 def how_to_shrink(directory: RunDirectory) -> str:
-    """Advise the command that makes a real run of this system smaller. Servers can't be simulated."""
+    """Return a sentence that names the command with which a run on real processes can be shrunk.
+
+    Servers can't be simulated, so they get another command than systems that can.
+    """
     spec = read_record(directory).spec
     path = shlex.quote(str(directory.path))
     if spec.plan.trials:
@@ -117,7 +120,7 @@ def how_to_shrink(directory: RunDirectory) -> str:
 
 
 def hand_over(shrunk: Shrunk, output: Path, *, json_output: bool) -> int:
-    """Write and print the result of shrinking, and return the exit code."""
+    """Write the shrunk case with its story and diagram, print them, and return the exit code."""
     replayed, story = write_failure(shrunk.case, output)
     written = [output, output.with_suffix(".txt"), output.with_suffix(".svg")]
     run = output.with_suffix(RUN_SUFFIX)
@@ -159,12 +162,12 @@ class Progress:
         self._terminal = sys.stderr.isatty()
 
     def __call__(self, name: str, size: Size, runs: int) -> None:
-        """Say how small the case is by now, each time that it got smaller."""
+        """Show the current size of the case that is being shrunk, whenever it has become smaller."""
         text = f"{size}, {plural(size.nodes, 'node')}"
         self._show_progress(f"{text}  (try {runs}, now working on: {name})", text)
 
     def searching(self, runs: int, kinds: Mapping[str, int]) -> None:
-        """Say how many runs there were, every hundred."""
+        """Show how many runs a search has made and which violations it has seen, every hundred runs."""
         seen = ", ".join(f"{kind} in {many}" for kind, many in kinds.items()) or "nothing yet"
         self._show_progress(f"{plural(runs, 'run')}, {seen}", str(runs // 100))
 

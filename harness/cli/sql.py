@@ -155,7 +155,7 @@ def sql(urls: tuple[str, ...], store: Path, *, json_output: bool, **options: Any
 
 
 def _engine(name: str) -> tuple[str, Engine]:
-    """Return an engine, and the name by which a stored run finds it again."""
+    """Return the name under which a stored run can find this database engine again, and the engine."""
     if ":" not in name and name not in registry.names("engines"):
         raise UsageError(
             f"There is no engine {name!r}; choose from {', '.join(registry.names('engines'))}, or give"

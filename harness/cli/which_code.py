@@ -17,9 +17,10 @@ if TYPE_CHECKING:
 
 
 def say_which_code(path: Path, *, as_it_was: bool = False, of_old_copy: bool = True) -> None:
-    """Say which code goes with a run or a replay file, if it has any of the user's.
+    """Print which copy of the user's code will be used for a run or a replay file, if it has any.
 
-    A command that never runs the copy in a run says nothing `of_old_copy`.
+    A command that never runs the copy stored in a run sets `of_old_copy` to False. Nothing is then printed if
+    only that copy was found.
     """
     found = None
     with suppress(UsageError):  # the command says why it can't be read
