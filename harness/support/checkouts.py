@@ -29,7 +29,7 @@ Of those that `git rev-parse --local-env-vars` lists, only settings such as `saf
 
 
 def without_repository_variables() -> dict[str, str]:
-    """Return our environment for a command in which Git has to use the repository of its folder."""
+    """Return our environment without the variables that could point Git at another repository."""
     return {name: value for name, value in os.environ.items() if name not in REPOSITORY_VARIABLES}
 
 

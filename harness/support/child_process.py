@@ -31,7 +31,7 @@ def call_in_child(
     prefix: Sequence[str] = (),
     environment: Mapping[str, str] | None = None,
 ) -> Result:
-    """Return the result of a function that can be pickled, or raise its exception.
+    """Call a picklable function in a fresh Python process, and return its result or raise its exception.
 
     `prefix` is a command that starts the child, and `environment` is added to its own.
 
@@ -56,7 +56,10 @@ def call_in_child(
 
 
 def _run_to_end(command: Sequence[str], environment: Mapping[str, str]) -> int:
-    """Return the status of a command. Ctrl-C reaches it too, so it may clean up until a second one comes."""
+    """Run a command and return its exit status.
+
+    Ctrl-C reaches the command too, so it is given time to clean up. A second Ctrl-C kills it.
+    """
     with subprocess.Popen(command, env=environment) as child:  # noqa: S603  this module
         try:
             try:
@@ -69,7 +72,7 @@ def _run_to_end(command: Sequence[str], environment: Mapping[str, str]) -> int:
 
 
 def call_pinned(seed: str, function: Callable[..., Result], *arguments: Any, **options: Any) -> Result:
-    """Call a function in a process with that hash seed, as whole Python programs need."""
+    """Call a function in a fresh process whose hash seed is `seed`, as simulated Python programs need."""
     environment = {VARIABLE: seed, "PYTHONPATH": os.pathsep.join(sys.path)}
     return call_in_child(partial(function, *arguments, **options), environment=environment)
 

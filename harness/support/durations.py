@@ -23,7 +23,7 @@ def seconds_in(text: str) -> float | None:
 
 
 def as_seconds(value: float | str, option: str) -> float:
-    """Return the seconds of an option that is a number already, or a text.
+    """Return the value of `option` in seconds. It may be a number, or a text such as "5m".
 
     Raises:
         UsageError: the text is no duration.

@@ -7,15 +7,15 @@ from hashlib import sha256
 
 
 def slug(name: str) -> str:
-    """Return a name as an ID has it."""
+    """Return `name` in lower case with hyphens for other characters, as it appears in a finding's ID."""
     return re.sub(r"[^a-z0-9]+", "-", name.lower()).strip("-")
 
 
 def symptom_digest(system: str, kind: str, shape: str) -> str:
-    """Return the `3f9a2c` of `minio-lin-3f9a2c-81be`."""
+    """Return the part of a finding's ID that hashes its symptom: the `3f9a2c` of `minio-lin-3f9a2c-81be`."""
     return sha256(f"{system}\n{kind}\n{shape}".encode()).hexdigest()[:6]
 
 
 def signature_digest(shape: str, *, without_faults: bool) -> str:
-    """Return the `81be` of `minio-lin-3f9a2c-81be`."""
+    """Return the part of a finding's ID that hashes its signature: the `81be` of `minio-lin-3f9a2c-81be`."""
     return sha256(f"{shape}\n{without_faults}".encode()).hexdigest()[:4]

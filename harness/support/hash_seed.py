@@ -43,7 +43,10 @@ def allow_restart() -> None:
 
 
 def pin_hash_seed(seed: str) -> None:
-    """Start the command again with that hash seed, unless it has it. Call it before doing anything else."""
+    """Restart the `splitbrain` command with the hash seed `seed`, unless it already has that seed.
+
+    Call this before doing anything else.
+    """
     pid = os.getpid()
     is_command = pid in _restartable and threading.current_thread() is threading.main_thread()
     if is_command and not is_pinned(seed) and os.environ.get(RESTARTED) != str(pid):

@@ -24,7 +24,7 @@ def internal_error(error: Exception) -> str:
 
 
 class OptionalSteps:
-    """Takes the steps on which no verdict depends. `remarks` tells the user of those that failed."""
+    """Runs steps on which no verdict depends, and catches their errors. `remarks` describes each failure."""
 
     def __init__(self) -> None:
         self.remarks: list[str] = []

@@ -1,4 +1,4 @@
-"""Reads the logs of unknown servers: the time of each line, and its kind.
+"""Reads the logs of unknown servers, and finds each line's time and its kind (its constant words).
 
 Servers write times in many formats, but nearly all have HH:MM:SS near the start of a line. The time zone is
 taken from a log's first such line, which was written within minutes of the run's start.
@@ -45,7 +45,10 @@ def kind_of(text: str) -> str:
 
 
 def timed(lines: Iterable[str], began: float) -> Iterator[tuple[float | None, str]]:
-    """Yield each line, without colours, with its seconds since the Unix time `began`; None until one has."""
+    """Yield each line's time in seconds since the Unix time `began`, and the line without colour codes.
+
+    A line without a time stamp gets the time of the line before it, or None before the first stamp.
+    """
     time: float | None = None
     for line in map(without_colours, lines):
         if found := _TIME_OF_DAY.match(line):
@@ -96,7 +99,7 @@ def lines_near(log: Path, began: float, moment: float) -> Iterator[str]:
 
 
 def _lines_from(file: BinaryIO, block: int, length: int) -> list[str]:
-    """Return the lines that begin within the first bytes of a block."""
+    """Return the lines of a file that begin within the first `length` bytes of the block number `block`."""
     file.seek(max(0, block * BLOCK_BYTES - 1))
     if block:
         length -= len(file.readline(length + 1)) - 1  # that line began in the block before

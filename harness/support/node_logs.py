@@ -1,4 +1,4 @@
-"""Puts the lines of the nodes' logs on the run's clock, and chooses those that tell most.
+"""Puts the lines of the nodes' logs on the run's clock, and chooses the most informative ones.
 
 Every excerpt of a span of time is made here: for the story of a failure, an outage, or a trial of a sweep.
 
@@ -88,7 +88,10 @@ class NodeLog(NamedTuple):
         ]
 
     def last_lines(self, moment: float) -> list[LogLine]:
-        """Return the end of a log as if it had come at a moment. Older runs may know no time of any line."""
+        """Return the last lines of the log, all with the time `moment`.
+
+        This is for older runs, in which the time of no line may be known.
+        """
         return list(self._by_arrival([self.path.stat().st_size], [moment], moment))
 
     def _arrivals(self) -> tuple[list[int], list[float]]:
@@ -121,7 +124,10 @@ class NodeLog(NamedTuple):
             offset += len(line)
 
     def news_since(self, moment: float, most: int) -> list[str]:
-        """Return the most telling errors and new kinds of line from a second of the run on, each once."""
+        """Return up to `most` of the errors and new kinds of line that were logged from second `moment` on.
+
+        Each kind of line is returned only once.
+        """
         logged = self.lines_around(moment)
         news = dict[str, LogLine]()
         logged = logged or self.last_lines(moment)
@@ -136,19 +142,19 @@ class NodeLog(NamedTuple):
 
 
 class RunClocks(Protocol):
-    """When a run began, as its outcome has it."""
+    """The time at which a run began, by several clocks, as the run's outcome records it."""
 
     @property
     def wall_clock(self) -> float | None:
-        """The Unix time."""
+        """The Unix time at which the run began, if it is known."""
 
     @property
     def clock(self) -> int:
-        """This machine's monotonic time."""
+        """This machine's monotonic time when the run began."""
 
     @property
     def origins(self) -> Mapping[str, int]:
-        """The monotonic time of each node that is on another host."""
+        """For each node on another host, that host's monotonic time when the run began."""
 
 
 def logs_of_run(run: Path, clocks: RunClocks) -> list[NodeLog]:
@@ -217,7 +223,7 @@ def most_telling(
     closeness: Callable[[LogLine], int],
     events: Sequence[float] = (),
 ) -> list[LogLine]:
-    """Choose among some of the `logged` lines, and keep their order.
+    """Return the `most` most informative of `lines`, in their order. `logged` has all lines of the logs.
 
     `closeness` says how closely a line belongs to the failure, from 0 up. A kind of line that is logged more
     than `ROUTINE_PER_SECOND` times is left out, unless it is close. No node repeats a kind until all other

@@ -42,12 +42,12 @@ class ProgramDigest(Struct, frozen=True, order=True, omit_defaults=True):
 
     @property
     def place(self) -> tuple[Kind, str, str]:
-        """All that tells it from other programs."""
+        """The kind, path and node, which together identify the program."""
         return self.kind, self.path, self.node
 
 
 def changed_programs(earlier: Iterable[ProgramDigest], later: Iterable[ProgramDigest]) -> list[str]:
-    """Name the programs that both have, with different digests."""
+    """Return the names of the programs that are in both `earlier` and `later`, with different digests."""
     digests = {program.place: program.digest for program in earlier}
     return sorted(
         NAMES[program.kind].format(path=program.path, node=program.node)

@@ -42,9 +42,11 @@ def python_command(*words: str, is_sent_path: bool = True) -> list[str]:
 
 @contextmanager
 def safe_spawning() -> Iterator[None]:
-    """Do the same for the command's workers, for which `multiprocessing` takes no options.
+    """During the block, keep `multiprocessing` workers from importing modules from the current folder.
 
-    A user's script keeps Python's default, by which `plugins/siblings.py` tells the script's own folder.
+    It sets an environment variable, since `multiprocessing` takes no options for Python. That is done only
+    for the `splitbrain` command. A user's script keeps Python's default, by which `plugins/siblings.py`
+    recognises the script's own folder.
     """
     if Path(sys.argv[0]).name == "splitbrain":
         os.environ.setdefault(SAFE_PATH, SET_BY_US)
@@ -55,6 +57,9 @@ def safe_spawning() -> Iterator[None]:
 
 
 def end_safe_spawning() -> None:
-    """Keep the variable from the programs under test. A worker calls this when it has started."""
+    """Unset `PYTHONSAFEPATH` if we set it, so that the programs under test don't inherit it.
+
+    A worker calls this when it has started.
+    """
     if os.environ.get(SAFE_PATH) == SET_BY_US:
         del os.environ[SAFE_PATH]

@@ -29,7 +29,7 @@ DISKS = ("posix", "ext4")
 
 
 def names_running_system(settings: Iterable[str]) -> bool:
-    """Return whether some settings, as they are typed, name a running system."""
+    """Return whether settings, typed as NAME=VALUE, include the `--at` URLs of a running system."""
     return any(word.partition("=")[0] == AT for word in settings)
 
 
@@ -40,7 +40,7 @@ def is_running_system_setting(name: str) -> bool:
 
 
 def only_for_projects(setting: str, system: str) -> UsageError:
-    """Return the error for one of the `PROJECT_OPTIONS` with another kind of system."""
+    """Return the error for using a compose project's option, such as `--load`, with another system."""
     with_at = "" if setting == WITHOUT else "; a running system takes it with --at"
     return UsageError(
         f"{setting.replace('server.', '--')} is for a compose file, and {system} is not one{with_at}."
@@ -48,7 +48,10 @@ def only_for_projects(setting: str, system: str) -> UsageError:
 
 
 def is_build_setting(name: str) -> bool:
-    """Return whether a setting chooses a build. `server.image.ROLE` is for a role with its own image."""
+    """Return whether a setting chooses a server's image or program, or is one of a compose project.
+
+    That includes `server.image.ROLE`, for a role with its own image.
+    """
     return name in (*BUILD_SETTINGS, COMPOSE, *PROJECT_OPTIONS) or name.startswith(f"{IMAGE}.")
 
 
@@ -64,7 +67,7 @@ def skip_idle_seconds(settings: Mapping[str, Any]) -> float:
 
 
 def disk_model(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the further arguments of each power cut, for the faulty disk.
+    """Return the arguments that `--disk` and `--spare` add to each power cut on the faulty disk.
 
     Raises:
         UsageError: there is no such disk, or a pattern can't match.

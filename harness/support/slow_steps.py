@@ -31,7 +31,7 @@ _display: ContextVar[Display | None] = ContextVar("display", default=None)
 
 @contextmanager
 def shown_by(display: Display | None) -> Iterator[None]:
-    """Have the slow steps of a block shown."""
+    """During the block, show the progress of slow steps through `display`, or not at all if it is None."""
     token = _display.set(display)
     try:
         yield
@@ -41,7 +41,7 @@ def shown_by(display: Display | None) -> Iterator[None]:
 
 @contextmanager
 def slow_step(title: str) -> Iterator[SlowStep]:
-    """Mark a block as one step. Steps within it are not shown."""
+    """Mark a block as slow work whose `title` and progress may be shown. Nested steps are not shown."""
     step = SlowStep(title)
     display = _display.get()
     if display is None:

@@ -7,12 +7,18 @@ from pathlib import Path
 
 
 def state_folder() -> Path:
-    """Return it; it may not exist yet. Raises RuntimeError if the user has no home."""
+    """Return splitbrain's folder for the user's state, which may not exist yet.
+
+    Raises RuntimeError if the user has no home.
+    """
     return _base_folder("XDG_STATE_HOME", ".local/state") / "splitbrain"
 
 
 def cache_folder() -> Path:
-    """Return it; it may not exist yet. Raises RuntimeError if the user has no home."""
+    """Return splitbrain's folder for the user's caches, which may not exist yet.
+
+    Raises RuntimeError if the user has no home.
+    """
     return _base_folder("XDG_CACHE_HOME", ".cache") / "splitbrain"
 
 

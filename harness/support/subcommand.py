@@ -36,7 +36,7 @@ POLL_SECONDS = 0.01
 
 
 class Subcommand:
-    """A running `splitbrain INVARIANTS --store STORE --json`, which is expected to take `seconds`.
+    """A child process that runs `splitbrain ... --store STORE --json`, and is expected to take `seconds`.
 
     If it is overdue or prints no verdict, its verdict has `"error": "harness"` and says so in `reason`.
 
@@ -121,7 +121,7 @@ class Subcommand:
 
 
 class _Fork:
-    """A function in a forked process and a session of its own, with as much of `Popen` as is used here."""
+    """Runs a function in a forked process with its own session, and offers a part of `Popen`'s methods."""
 
     def __init__(self, function: Callable[[], int], output: IO[bytes], log: IO[bytes]) -> None:
         def run() -> None:
@@ -156,7 +156,10 @@ class _Fork:
 
 @contextmanager
 def _lock_to_pass_on(store: Path) -> Iterator[list[int]]:
-    """Lock a store for a child. If we are killed, the lock tells others that the child still works there."""
+    """Lock a store, and yield the lock's file descriptors for a child process to inherit.
+
+    If this process is killed, the lock tells others that the child is still working there.
+    """
     import fcntl
 
     descriptors = []
@@ -172,7 +175,10 @@ def _lock_to_pass_on(store: Path) -> Iterator[list[int]]:
 
 
 def _has_one_thread() -> bool:
-    """Return whether that is known. A fork has no other thread, but has any lock that one of them held."""
+    """Return whether this process is known to have only one thread, so that it is safe to fork.
+
+    A fork has none of the other threads, but inherits any lock that one of them held.
+    """
     return len(list(Path("/proc/self/task").glob("*"))) == 1
 
 

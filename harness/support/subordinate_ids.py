@@ -12,7 +12,10 @@ MAP_ALL = ("unshare", "--user", "--map-auto", "--map-root-user")
 
 @cache
 def with_subordinate_ids() -> tuple[str, ...]:
-    """Return the prefix that runs a command as root of those IDs. It is empty for root, or without them."""
+    """Return a command prefix that runs a command as root of a user namespace with our subordinate IDs.
+
+    It is empty if we are root already, or if the user has no such IDs.
+    """
     if os.geteuid() == 0:
         return ()
     try:

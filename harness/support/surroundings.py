@@ -55,7 +55,7 @@ DIGEST_CHARACTERS = 5
 
 @dataclass(frozen=True)
 class Surroundings:
-    """Where a run was made. `current` makes one."""
+    """The working folder and environment variables of a run. Most variables are kept only as digests."""
 
     folder: str
     salt: str
@@ -64,7 +64,7 @@ class Surroundings:
 
     @classmethod
     def current(cls) -> Surroundings:
-        """Return those of this process."""
+        """Return the working folder and environment variables of this process."""
         own = cls(str(Path.cwd()), secrets.token_hex(8))
         for name, value in {**os.environ, **_contexts(os.environ)}.items():
             if STORED.fullmatch(name):
@@ -83,7 +83,7 @@ class Surroundings:
         return kept | self.values
 
     def differences(self, command: str) -> list[str]:
-        """Return the names of the variables that `environment` can't give a command as the run had them."""
+        """Return the names of the variables that would have other values for `command` than in the run."""
         environment = self.environment()
         now = {name: self._digest(value) for name, value in {**environment, **_contexts(environment)}.items()}
         named = set(re.findall(r"\$\{?(\w+)", command))
@@ -114,7 +114,10 @@ class Surroundings:
 
 
 def _contexts(environment: Mapping[str, str]) -> dict[str, str]:
-    """Return the current contexts of kubectl and docker, which are kept in files and aim those programs."""
+    """Return the current contexts of kubectl and docker, read from their configuration files.
+
+    A context decides which cluster or host those programs act on.
+    """
     home = Path(environment.get("HOME", "/"))
     contexts = dict[str, str]()
     files = {

@@ -112,7 +112,7 @@ def overwrite_line(stream: TextIO, text: str = "") -> None:
 
 
 def write_commands(stream: TextIO, commands: str) -> None:
-    """Write workflow commands for GitHub's runner, one a line. Only their leading `::` stays live."""
+    """Write workflow commands for GitHub's runner, one per line. All but their leading `::` is escaped."""
     lines = [line.removeprefix("::") for line in commands.splitlines()]
     _write_unfiltered(stream, "".join(f"::{plain(line)}\n" for line in lines))
 

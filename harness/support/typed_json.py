@@ -60,7 +60,7 @@ class MisfitError(UsageError):
     """A document does not match its schema. `path` locates the value, and `sentence` explains."""
 
     def __init__(self, what: str, message: str) -> None:
-        """`what` names the document, and `message` is msgspec's error."""
+        """Build the error from msgspec's `message`. `what` names the document that did not match."""
         self.sentence = f"{_explained(message)}."
         super().__init__(f"{what}: {self.sentence}")
         found = re.match(_PLACE, message)

@@ -96,7 +96,7 @@ def in_order(job: Job, tasks: Iterable[Any], jobs: int, ahead: int = 4096) -> Ge
 
 
 class Pool:
-    """Workers that stay while one series of tasks after the other is given to them.
+    """A pool of worker processes that can be given one series of tasks after another.
 
     Args:
         job: what the workers do.
@@ -162,14 +162,14 @@ class Pool:
                 heard = monotonic()
 
     def offer(self, task: Any) -> bool:
-        """Give one task to an idle worker, if there is one."""
+        """Give one task to an idle worker, and return whether there was one."""
         idle = next((worker for worker in self._workers if not worker.open), None)
         if idle is not None:
             idle.give([task])
         return idle is not None
 
     def queue(self, task: Any) -> None:
-        """Give one task to the worker that has the fewest."""
+        """Give one task to the worker that has the fewest unfinished tasks."""
         min(self._workers, key=lambda worker: len(worker.open)).give([task])
 
     def collect(self, timeout: float | None) -> Iterator[tuple[Any, Any]]:
@@ -276,7 +276,7 @@ class _Worker:
 
 
 def _work(pipe: Connection, job: Job, inherited: list[Connection]) -> None:
-    """Serve the parent until it closes the pipe."""
+    """Run a worker process: receive tasks and send back their results until the parent closes the pipe."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     signal.signal(signal.SIGTERM, signal.SIG_DFL)
     end_safe_spawning()
