@@ -132,13 +132,14 @@ def _check_invariants(nodes: Sequence[type]) -> None:
     from splitbrain.systems.earlier_names import attribute_of
 
     for node in nodes:
-        words = attribute_of(node, "checked_invariants")
-        if not isinstance(words, tuple | list) or not all(is_a(invariant, INVARIANT) for invariant in words):
+        invariants = attribute_of(node, "checked_invariants")
+        is_sequence = isinstance(invariants, tuple | list)
+        if not is_sequence or not all(is_a(invariant, INVARIANT) for invariant in invariants):
             raise UsageError(
                 f"`checked_invariants` of {node.__name__} must be a tuple of subclasses of Invariant, "
-                f"not {words!r}."
+                f"not {invariants!r}."
             )
-        for invariant in words:
+        for invariant in invariants:
             about = getattr(invariant, "about", None)
             labels = (about,) if isinstance(about, str) else about
             if not isinstance(labels, tuple | list) or not labels or not all(map(_is_label, labels)):
