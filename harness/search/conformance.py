@@ -1,4 +1,7 @@
-"""Checks that a program follows the lockstep protocol. Whether its system is correct is `explore`'s question.
+"""Checks that an external program follows the lockstep protocol, by which the simulator drives it.
+
+In that protocol the program gets one event at a time, and answers with its effects. Whether the distributed
+system that the program implements is correct is not checked here, but by `splitbrain explore`.
 
 A few runs are simulated, and the events that each process gets are recorded. Those events are then sent to
 new processes: unchanged, with an unknown field, and as a restart with a torn record.
@@ -158,7 +161,11 @@ def _record(space: Space, seed: int, incarnations: list[_Incarnation]) -> bool:
 def _each(
     check: Callable[[_Incarnation, Callable[[], Process]], None], incarnations: Sequence[_Incarnation]
 ) -> None:
-    """Check each incarnation. `check` gets a function that starts processes, which are killed afterwards."""
+    """Call `check` on each of the recorded `incarnations` of a program.
+
+    `check` also gets a function that starts a new process of the program. Those processes are killed
+    afterwards.
+    """
     for incarnation in incarnations:
         with ExitStack() as started:
 
@@ -218,7 +225,7 @@ def _exits(incarnation: _Incarnation, launch: Callable[[], Process]) -> None:
 
 
 def _records(incarnation: _Incarnation) -> list[Json]:
-    """Return a node's log at the end of an incarnation."""
+    """Return the records that a node had persisted when this incarnation of it ended."""
     records = list(incarnation.events[0]["records"])
     for effect in (answered for effects in incarnation.answers for answered in effects):
         if isinstance(effect, Persist):

@@ -63,7 +63,11 @@ class Crash(NamedTuple):
 
 @dataclass(frozen=True)
 class CrashSearch:
-    """The result of a crash search. `points` counts all crash points, `tried` those that were run."""
+    """The result of running one case many times, each time with a crash at another point.
+
+    `points` is the number of all crash points, and `tried` the number of those that were run. `harmful` has
+    the crashes that led to a violation.
+    """
 
     case: RunSpec
     points: int
@@ -122,7 +126,10 @@ def scenario(space: Space, seed: int = 0) -> RunSpec:
 def crash_points(
     case: RunSpec, resolved: Resolved, *, ways: Sequence[bool] = (False, True)
 ) -> list[CrashPoint]:
-    """Return all crash points of a case. In `ways`, True is a power cut and False a kill."""
+    """Simulate a case once, and return a crash point for the moment after each effect of each node.
+
+    Each point is returned once for each item of `ways`, in which True means a power cut and False a kill.
+    """
     census = simulate(case, resolved, census=True).census or {}
     return [
         CrashPoint(node, label, ordinal, power, DOWN, seed=ordinal)
@@ -134,7 +141,10 @@ def crash_points(
 
 
 def crash_at(case: RunSpec, resolved: Resolved, point: CrashPoint, *, follows_up: bool = True) -> Crash:
-    """Run a case with one more crash."""
+    """Simulate a case with an added crash at `point`, and return the judged result.
+
+    With `follows_up`, a run with a suspected outage is repeated for longer, to prove or clear the outage.
+    """
     outcome = simulate(replace(case, crash_points=(*case.crash_points, point)), resolved)
     if follows_up:
         outcome, assessment, _ = settle(resolved, outcome)
@@ -155,7 +165,11 @@ def crash_everywhere(
     ways: Sequence[bool] = (False, True),
     progress: Callable[[int, int, int], object] = lambda _tried, _points, _harmful: None,
 ) -> CrashSearch:
-    """Crash once at each point of a case, for at most `seconds` of real time."""
+    """Run a case once for each of its crash points, with a crash at that point, and return the results.
+
+    The search stops after `seconds` of real time. No crash is tried if the case turns out to be
+    nondeterministic.
+    """
     begun = monotonic()
     resolved = resolve(case)
     divergence = compare_traces(case, resolved, hash_seeds=HASH_SEEDS[:1])

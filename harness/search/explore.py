@@ -48,14 +48,14 @@ def search_task(
     seconds: float | None = None,
     progress: Callable[[float], object] = lambda _seconds: None,
 ) -> Task:
-    """Return the task of a search whose time limit is `seconds`.
+    """Prepare a simulated search of `system`, and return the `Task` from which workers run its seeds.
 
-    A few pilot runs are made first, to learn which messages and effects the system has.
-
-    `progress` is called with the seconds so far, also in the middle of a pilot run.
+    A few pilot runs are made first, to learn which messages and effects the system has. `seconds` is the time
+    limit of the search, which also limits those runs. `progress` is called with the seconds so far, also in
+    the middle of a pilot run.
 
     Raises:
-        UsageError: something that it names does not exist.
+        UsageError: the system, a seeded bug or a name in `limits` does not exist.
         StuckError: a step did not end, or the runs are too slow for the time limit.
     """
     # Building a program may take any time.
@@ -80,7 +80,10 @@ def search_task(
 
 
 def within(seconds: float | None, what: str) -> AbstractContextManager[None]:
-    """Return a context that raises `StuckError` if `what` takes longer than `seconds`, if they are given."""
+    """Return a context manager that raises `StuckError` if its body takes longer than `seconds`.
+
+    `what` names the work in the error message. If `seconds` is None, there is no limit.
+    """
     if seconds is None:
         return nullcontext()
     return time_limit(after(seconds), f"{what} took more than {seconds:g} s: raise --time-limit.")

@@ -61,13 +61,21 @@ def states_of(outcome: SimulatedOutcome) -> frozenset[State]:
 
 
 def has_telling_states(outcome: SimulatedOutcome) -> bool:
-    """Return whether the nodes wrote more than one kind of note of their own in a run."""
+    """Return whether a run's notes are varied enough to measure the coverage of a search by them.
+
+    That is so if the nodes wrote at least two kinds of note, besides those that splitbrain writes for any
+    node.
+    """
     return len({note.kind for notes in outcome.notes.values() for note in notes} - FRAMEWORK_NOTES) > 1
 
 
 @dataclass
 class Extent:
-    """The runs so far by their number of nodes, and for each state the first run that reached it."""
+    """The coverage of a search so far.
+
+    `sizes` counts the runs by their number of nodes. `first` maps each abstract state (see `states_of`) to
+    the number of the first run that reached it. `faults` has the names of the faults that were used.
+    """
 
     sizes: Counter[int] = field(default_factory=Counter)
     first: dict[Hashable, int] = field(default_factory=dict)
@@ -98,7 +106,10 @@ class Extent:
 
 
 def _simulable(system: type[System], nodes: int) -> Iterator[str]:
-    """Yield the faults that a simulation of this many nodes supports. A blackout counts as a power cut."""
+    """Yield the names of the faults that can be simulated for `system` on a cluster of `nodes` nodes.
+
+    The fault `blackout` is left out, because it counts as a power cut.
+    """
     for name in registry.names("faults"):
         with suppress(UsageError):
             fault = registry.find("faults", name).make()

@@ -1,4 +1,4 @@
-"""A Hypothesis strategy for cases, and `explore` with the signature that earlier releases had here."""
+"""A Hypothesis strategy that generates cases, and a wrapper of `explore` for code from earlier releases."""
 
 from __future__ import annotations
 

@@ -76,12 +76,12 @@ LAST_TO_COVER_WHOLE_RUNS = (0, 10, 0)
 def marks_for_search(
     store: Path, also_known: Mapping[str, dt.date] | None = None, *, before: str | None = None
 ) -> Marks:
-    """Return what the user has declared about a store's findings, for a search to recognise known bugs.
+    """Load the user's marks on the findings of a store, so that a search can recognise known bugs.
 
-    A known finding may lack a record of which failures it covers: if it is from an earlier release, was made
-    known without the store, or is from a campaign file (`also_known`). That record is first derived from the
-    finding's stored runs, if it has any. Only runs from `before` a time are used, since the later ones are to
-    be judged.
+    Each known finding has a scope, which says which failures it covers. The scope may be missing or
+    incomplete if the finding is from an earlier release, was marked without the store, or is from a campaign
+    file (`also_known`). It is then derived from the finding's stored runs, if there are any, and saved. Only
+    runs from before the time `before` are used for that, since the later ones are still to be judged.
 
     Raises:
         UsageError: the known findings can't be understood, or the store can't be written.
@@ -108,10 +108,14 @@ def marks_for_search(
 def completed_scope(
     finding: str, grouping: Grouping, store: Path, *, is_marked: bool = False
 ) -> Scope | None:
-    """Return which failures a known finding covers, with any missing parts derived from its stored runs.
+    """Return the scope of a known finding, which says which later failures count as that finding.
 
-    `is_marked` says that the finding was declared known earlier. It then goes on covering all the violations
-    that it covered in the runs of earlier releases.
+    Parts that are missing from the stored scope are derived from the finding's stored runs. If it has no
+    runs, the stored scope is returned as it is, or None.
+
+    `is_marked` says that the finding was already marked as known. In earlier releases, a known finding
+    covered all violations of its runs, so the scope then includes all violations of the runs from those
+    releases.
     """
     scope = grouping.marks.scope_of(finding)
     if _is_complete(scope):
@@ -125,18 +129,25 @@ def completed_scope(
 
 
 def _is_complete(scope: Scope | None) -> bool:
-    """Return whether a scope has symptoms, needs and consequences. Earlier releases stored fewer or none."""
+    """Return whether the record of which failures a known finding covers (its scope) has all three parts.
+
+    The parts are the symptoms, the faults that are needed, and the violations that follow. Earlier releases
+    stored fewer parts, or no scope at all.
+    """
     return scope is not None and scope.consequences is not None
 
 
 def _was_covered_whole(run: Path) -> bool:
-    """Return whether a run is from a release in which a known finding could cover all its violations."""
+    """Return whether a run was made by an old release, in which one known finding could cover a whole run.
+
+    In those releases, the run's other violations then counted as known too.
+    """
     release = RunDirectory(run).read("run.json").get("splitbrain", "")
     return tuple(map(int, re.findall(r"\d+", release)[:3])) <= LAST_TO_COVER_WHOLE_RUNS
 
 
 def _failures_of(finding: str, grouping: Grouping) -> dict[str, Failure]:
-    """Return the violation by which each stored run shows a finding."""
+    """Return the stored runs of a finding, as a map from each run's path to the violation that shows it."""
     failures: dict[str, Failure] = {}
     listed_under = grouping.of_id(finding)  # another ID, if it was merged or its runs were shrunk
     for path, failures_of_run in grouping.failures.items():
@@ -168,7 +179,12 @@ def _consequences(
 
 
 def _symptoms_and_needs(finding: str, failures: Mapping[str, Failure], store: Path) -> Scope:
-    """Return the symptoms of a finding's failures and the faults that they need. `failures` is by run."""
+    """Return a `Scope` that says what a finding's violations look like, and which faults the bug needs.
+
+    `failures` maps the path of each of the finding's runs to its violation. If some of the runs can be
+    replayed exactly, the needed faults are found by experiment. Otherwise they are guessed from the faults of
+    the runs.
+    """
     symptoms = tuple(sorted({failure.symptom for failure in failures.values()} - {""}))
     failed_under = [groups_of(failure.faults) for failure in failures.values()]
     simplest_first = sorted(failures, key=lambda path: len(failures[path].faults))
@@ -221,7 +237,10 @@ class _Experiments:
         return tuple(islice(filter(self._is_needed, choices), 1))
 
     def _try_alone(self, fault: str) -> None:
-        """Run new cases that have only this fault, and record whether one of them shows the finding."""
+        """Simulate new cases with no other fault than `fault`, to see whether it alone can trigger the bug.
+
+        If a case shows the finding, its faults are added to `_failed_under`.
+        """
         first = self._cases[0]
         is_shown = any(groups <= {fault} for groups in self._failed_under)
         if is_shown or fault not in resolve(first).system.tolerates:
@@ -240,11 +259,15 @@ class _Experiments:
         return surveyed(self._cases[0].system, self._cases[0].bugs, Limits()).vocabulary
 
     def _was_always_met(self, need: Need) -> bool:
-        """Return whether every run that has shown the finding had a fault from one of these groups."""
+        """Return whether every run that has shown the finding had one of the kinds of fault in `need`."""
         return not any(groups.isdisjoint(need) for groups in self._failed_under)
 
     def _is_needed(self, need: Need) -> bool:
-        """Return whether each failing run had one of these groups of faults, and none fails without them."""
+        """Return whether the bug shows only if a run has one of the kinds of fault in `need`.
+
+        That is so if every failing run so far had such a fault, and the failing cases no longer show the bug
+        when they are simulated without those faults.
+        """
         if not self._was_always_met(need):
             return False
         for attempt in range(RUNS_FOR_A_FAULT):

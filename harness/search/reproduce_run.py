@@ -59,7 +59,10 @@ class Tries:
     base: RunSpec
 
     def prepare(self) -> Callable[[int], tuple[str, ...]]:
-        """Return the function from the number of a try to the kinds of violation that it showed."""
+        """Return a function that simulates the variation with a given number.
+
+        That function returns the kinds of violation that the simulated run had.
+        """
         resolved = resolve(self.base)
 
         def run(number: int) -> tuple[str, ...]:
@@ -138,9 +141,10 @@ def search(
 
 
 def variation(base: RunSpec, number: int) -> RunSpec:
-    """Return the variation of a case that has this number, with another load, network and timing.
+    """Return a copy of the case `base` with another load, network and timing of faults.
 
-    Number 0 is the case itself under a lighter load.
+    The copy depends only on `base` and `number`. Number 0 has the original faults, the usual network and a
+    lighter load.
     """
     load = draws(base.seed, "try", number, "load")
     densest = min(DENSEST, base.rate) if base.rate else DENSEST

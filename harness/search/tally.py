@@ -48,7 +48,7 @@ class SearchResult(Tally):
     """The run with the longest outage that did not count as a violation."""
 
     def is_known(self, run: RunResult) -> bool:
-        """Return whether a run failed only for findings that are marked as known."""
+        """Return whether a run failed, and all of its findings are marked as known."""
         return bool(run.findings) and self.known.issuperset(run.findings)
 
     def add(self, run: RunResult) -> None:

@@ -86,12 +86,11 @@ class Task:
         number: int,
         case: RunSpec,
     ) -> RunResult:
-        """Run a case as the run with this number, and then the additional cases of that seed.
+        """Simulate `case` and the extra cases of the seed `number`, and return one result for that seed.
 
-        The additional cases (`generate/chases.py`, `generate/extra_cases.py`) only add a chance to find a
-        violation or an outage. If they find none, the result is that of the first case.
-
-        A run in which a step hung has the verdict `FAILED`.
+        The extra cases (`generate/chases.py`, `generate/extra_cases.py`) only add a chance to find a
+        violation or an outage. If they find none, the result is that of `case`. A run in which a step hung
+        has the verdict `FAILED`.
         """
         covered = self.sample > 0 and number % self.sample == 0
         try:
@@ -114,9 +113,10 @@ class Task:
     def _result(
         self, space: Space, case: RunSpec, patterns: Mapping[str, NotePattern], *, covered: bool = False
     ) -> RunResult:
-        """Run a case. If it seems to show a known bug, prove that it passes without that bug's faults.
+        """Simulate and judge a case, and make sure that a known finding does not hide a new bug in it.
 
-        A case that still fails without them shows another bug, and its run is the result.
+        If the run seems to show a known finding, the case is run again without the faults which that finding
+        needs. If that run has a finding that is not known, its result is returned instead.
         """
         run = summarise(space, case, patterns, covered=covered, marks=self.marks)[0]
         for finding in filter(self.marks.is_known, run.findings):
@@ -140,14 +140,18 @@ class Task:
 
 
 def worst_of(first: RunResult, further: Iterable[RunResult], marks: Marks) -> RunResult:
-    """Return the one result that is reported for a seed that has several cases.
+    """Choose the one result to report for a seed, from those of its main case (`first`) and its extra cases.
 
-    It is the first result with a new violation. Failing that, it is the first with an unproved outage or a
-    malformed reply, and then the first with a known violation.
+    In order of preference, the result is that of the first run with:
 
-    If all cases passed, it is the first in which a suspected outage was cleared, or else `first`. That result
-    then gets the longest outage that did not count, from any of the cases. It also gets the fault
-    `crash-stop` if any case had it, since `first` never does.
+    1. a violation that is not marked as known,
+    2. an unproved outage or a malformed reply,
+    3. a known violation,
+    4. a suspected outage that a longer run has cleared.
+
+    If there is no such run, the result is `first`. A result that passed is given the longest excused outage
+    of all the runs. It also lists the fault `crash-stop` if any run had that fault, since the main case never
+    does.
     """
     known = None
     suspicious = None
@@ -277,7 +281,10 @@ def repeats(task: Task, seed: int, hash_seeds: Sequence[str] = HASH_SEEDS[:1]) -
 
 
 def reached(outcome: SimulatedOutcome, patterns: Mapping[str, NotePattern]) -> tuple[str, ...]:
-    """Return the names of the milestones, such as an election, that the nodes' notes in a run show."""
+    """Return the names of the expected events, such as an election, that happened in a run.
+
+    `patterns` maps the name of each event to the note by which a node reports it.
+    """
     return tuple(
         name
         for name, pattern in patterns.items()

@@ -35,7 +35,7 @@ SEEDS_SHOWN = 50
 
 
 def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]:
-    """Return the verdict of a search; `files` are replay files by seed."""
+    """Return the verdict of a simulated search as JSON. `files` maps seeds to their replay files."""
     space = search.task.space()
     beyond = not_promised(space.described, [split_aim(name)[0] for name in space.faults])
     known = about_known(sum(map(search.is_known, search.findings)))
@@ -92,8 +92,9 @@ def verdict_of(search: SearchResult, files: Mapping[int, str]) -> dict[str, Any]
 def conclude_search(search: SearchResult, *, may_be_short: bool = False) -> Summary:
     """Return the verdict of a simulated search.
 
-    With `may_be_short`, fewer than `LEAST_RUNS` runs can pass, and need not reach the milestones. That is
-    for campaigns and tests, whose authors choose a length that fits their suite.
+    With `may_be_short`, a search of fewer than `LEAST_RUNS` runs can pass, even if its runs missed an
+    expected event such as an election. That is for campaigns and tests, whose authors choose a length that
+    fits their suite.
     """
     kinds = ", ".join(
         map(kind_in_words, dict.fromkeys(kind for run in search.findings for kind in run.kinds))
@@ -129,12 +130,15 @@ def _shortfalls(search: SearchResult, *, may_be_short: bool) -> Iterator[Doubt]:
 
 
 def article(name: str) -> str:
-    """Return the name of a milestone with its article: "an election", "a snapshot"."""
+    """Return `name` with "a" or "an" before it, such as "an election" or "a snapshot"."""
     return f"{'an' if name[:1] in 'aeiou' else 'a'} {name}"
 
 
 def verdict_of_crashes(search: CrashSearch, files: Mapping[str, str]) -> dict[str, Any]:
-    """Return the verdict of crashes at each point of a case; `files` are the replay files, by kind."""
+    """Return, as JSON, the verdict of a search that ran one case with a crash at each possible point.
+
+    `files` maps each kind of violation to its replay file.
+    """
     system = registry.find("systems", search.case.system).value
     beyond = not_promised(system, {*search.case.faults, "kill", "power-cut"})
     return {
@@ -153,9 +157,10 @@ def verdict_of_crashes(search: CrashSearch, files: Mapping[str, str]) -> dict[st
 
 
 def _conclude_crashes(search: CrashSearch) -> Summary:
-    """Return the verdict of a crash search.
+    """Return the verdict of a search that ran one case with a crash at each possible point.
 
-    A pass speaks for every crash point, so a single one that was skipped or undecided makes it UNKNOWN.
+    VALID would mean that a crash is harmless at every point. So if no violation was found, but even one point
+    was skipped or its run was inconclusive, the verdict is UNKNOWN.
     """
     tally = search.tally
     doubts = []

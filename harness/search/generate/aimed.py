@@ -1,10 +1,13 @@
-"""Targeted cases for what random faults rarely cause: stale messages, partial phases, lasting removals.
+"""Generates cases for situations that random faults rarely cause.
 
-An aimed case is a short case with many faults (a dense case), plus a network adversary
-(`backends/sim/adversary.py`). Each message type is treated separately, so one phase of a protocol fails
-repeatedly while the others work: elections succeed but nothing is replicated, or Paxos promises arrive but
-proposals reach one node each. Some cases keep their faults. Most replace them with a periodic plan
-(`periodic_plans.py`), which gives the adversary time to act.
+Examples are very old messages that arrive late, a protocol phase that reaches only some nodes, and nodes that
+are removed for good.
+
+Each case starts as a short case with many random faults. It then gets rules by which the simulated network
+drops, delays or copies messages (`backends/sim/adversary.py`). Each message type is treated separately, so
+one phase of a protocol fails repeatedly while the others work: elections succeed but nothing is replicated,
+or Paxos promises arrive but proposals reach one node each. Some cases keep their random faults. Most replace
+them with regularly repeated faults (`periodic_plans.py`), which gives the network's rules time to act.
 
 No rule is specific to a protocol. Only faults that the system tolerates, or that the user named, are used.
 """
@@ -92,7 +95,11 @@ NEXT_INCARNATION_PROBABILITY = 0.4
 
 
 def aim(space: Space, seed: Seed, case: RunSpec, cluster: Cluster) -> RunSpec:
-    """Return the case with the message interference and faults of the kind that its seed selects."""
+    """Return `case` adapted to the kind of case that its seed selects (see `kinds.py`).
+
+    Depending on the kind, the network gets rules that drop, delay or copy certain types of message, and the
+    random faults may be replaced by regularly repeated ones.
+    """
     these = draws(seed, "aim")
     kind = kind_of(seed)
     if (
@@ -167,7 +174,11 @@ def _paced(
 
 
 def smallest_settings(space: Space, these: Draws) -> dict[str, Any]:
-    """Draw settings at their smallest variation: short timeouts and low thresholds make more happen."""
+    """Return the lowest value to try for a random three quarters of the system's numeric settings.
+
+    The values come from the system's `variations`. With short timeouts and low thresholds, more happens in a
+    run.
+    """
     numeric = {
         name: values
         for name, values in sorted(space.described.variations.items())
@@ -199,7 +210,10 @@ def _phases(space: Space, these: Draws) -> list[Interference]:
 
 
 def _saved(space: Space, these: Draws) -> list[Interference]:
-    """Draw the types of message that a partition delays instead of dropping them."""
+    """Draw network rules by which a partition delays some types of message instead of dropping them.
+
+    Most cases get no such rules.
+    """
     if "reorder" not in space.faults or not these.sometimes(SAVED):
         return []
     cues: tuple[Cue, ...] = these.choice([("turns",), ("turns", "anyone", "later")])
@@ -223,10 +237,10 @@ def _rare(space: Space, these: Draws) -> str:
 
 
 def _losses(space: Space, these: Draws) -> list[Interference]:
-    """Draw a type of message that is mostly lost.
+    """Draw a network rule that drops most messages of one type. The list may also be empty.
 
-    Without a common one, such as a heartbeat, the system recovers again and again. Without a rare one, its
-    decisions reach few nodes.
+    If a common type is dropped, such as heartbeats, the system has to recover again and again. If a rare type
+    is dropped, the protocol's decisions reach only a few nodes.
     """
     how = these.weighted([("common", 6.0), ("rare", 2.0), ("none", 2.0)])
     if how == "none" or "lossy" not in space.faults:
@@ -240,7 +254,10 @@ def _losses(space: Space, these: Draws) -> list[Interference]:
 
 
 def _delays(space: Space, these: Draws) -> list[Interference]:
-    """Draw types of message that take about as long as a timeout, so that rounds of several nodes overlap."""
+    """Draw network rules that delay some types of message by about as long as a timeout.
+
+    The protocol rounds that different nodes have started then overlap.
+    """
     share = these.choice([0.0, 0.3, 0.6]) if "reorder" in space.faults else 0.0
     return [
         Interference("delay", kind, 1.0, these.sometimes(0.5), round(these.spread(0.03, 0.5) * SECOND))

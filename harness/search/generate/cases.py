@@ -93,7 +93,10 @@ def draw_case(system: str, bugs: tuple[str, ...], seed: Seed, *, limits: Limits 
 
 @lru_cache(maxsize=32)
 def surveyed(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
-    """Return the result of `survey`, cached for the process."""
+    """Return the search space of a system, with the effects that its nodes showed in a few pilot runs.
+
+    This is `survey` with a cache, so that a process makes the pilot runs only once.
+    """
     space = open_space(system, bugs, limits)
     if space.has_python_programs or (bugs, limits) == ((), Limits()):
         return survey(system, bugs, limits)
@@ -105,7 +108,11 @@ forget_on_reload(surveyed.cache_clear)
 
 
 def survey(system: str, bugs: tuple[str, ...], limits: Limits) -> Space:
-    """Return what a search of a system may vary, with the effects that pilot runs without bugs showed."""
+    """Load a system, learn which effects its nodes have, and return the space from which its cases are drawn.
+
+    The effects, such as the types of message that nodes send, are learnt from a few simulated runs without
+    seeded bugs.
+    """
     space = open_space(system, bugs, limits)
     # A program may work only with the workload, arguments and faults that the user gave.
     if space.has_python_programs:
@@ -327,7 +334,11 @@ def _environment(space: Space, seed: Seed, names: tuple[str, ...]) -> Environmen
 
 
 def draw_rates(clocks: Draws, names: tuple[str, ...], bound: float) -> dict[str, float]:
-    """Draw clock rates: either independently, or one against all others at the largest tolerated drift."""
+    """Draw the speed of each node's clock, within `bound` of 1.
+
+    Either each speed is drawn independently, or one clock is as fast or as slow as `bound` allows and all
+    others are at the opposite extreme.
+    """
     if clocks.sometimes(0.5):
         return {name: round(1 + clocks.uniform(-bound, bound), 6) for name in names}
     odd = clocks.choice(names)
@@ -364,7 +375,10 @@ def _nanoseconds(milliseconds: float) -> int:
 
 
 def draw_crash_points(space: Space, seed: Seed, nodes: tuple[str, ...]) -> tuple[CrashPoint, ...]:
-    """Draw the effects right after which nodes crash. Early occurrences of an effect are favoured."""
+    """Draw the moments at which nodes crash in a case, such as right after a node has sent its second vote.
+
+    The first occurrences of an effect are chosen more often than later ones.
+    """
     crashes = [name for name in ("kill", "power-cut") if name in space.faults]
     if not crashes or not space.vocabulary.labels:
         return ()

@@ -1,10 +1,10 @@
-"""Cases in which a partition follows the node that serves (`faults/chase.py`).
+"""Generates cases in which a partition keeps moving to whichever node serves the clients.
 
-Such a case is called a chase. The cluster is small and its network is fast, since a chase needs a successor
-to serve within a second. Many clients with short timeouts keep asking both sides of the cut. Each case has
-one of three themes, whose ingredients would seldom meet if each were drawn by itself:
+Such a case is called a chase (`faults/chase.py`). The cluster is small and its network is fast, since another
+node has to take over within a second. Many clients with short timeouts keep asking both sides of the
+partition. Each case has one of three themes, which combine conditions that would seldom meet by chance:
 
-    moves          the cut alone, so that logs diverge and each new leader has to choose among them
+    moves          only the partition, so that logs diverge and each new leader has to choose among them
     late answers   old answers reach the deposed leader, whose clock is slow, after its successor has served
     members        members are removed on either side, and low thresholds make snapshots replace their logs
 """
@@ -75,9 +75,9 @@ MEMBERS = Theme(
 
 
 def has_chase(space: Space, seed: int) -> bool:
-    """Return whether a seed also has a case whose partition follows the serving node.
+    """Return whether a seed gets an extra case, in which a partition keeps moving to the node that serves.
 
-    A Python program never has one, since its timeouts are too long.
+    A Python program never gets such a case, since its timeouts are too long.
     """
     if seed % PERIOD != PERIOD - 1:
         return False

@@ -127,7 +127,7 @@ def _with_slow_links(case: RunSpec, seconds: dict[tuple[str, str], float], durat
 
 
 def _tiny(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Return a case with a few operations, in which nodes restart right after their first effects.
+    """Return a case with a few operations, in which nodes crash and restart right after their first messages.
 
     The crashes are so early that they all fall within one operation.
     """
@@ -150,9 +150,10 @@ def _tiny(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _smallest(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Return a case on the smallest cluster allowed, whose nodes restart after their first effects.
+    """Return a case on the smallest cluster that the system allows, with crashes early in the run.
 
-    Any kind of effect counts, not only messages, since a single node sends none.
+    A node crashes and restarts right after one of its first effects. That may be any kind of effect, such as
+    a write to disk, since a cluster of one node sends no messages.
     """
     members = space.described.members({role: sizes[0] for role, sizes in space.sizes().items()})
     case = replace(case, members=places(members))
@@ -171,7 +172,11 @@ def _smallest(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 def _early_crashes(
     space: Space, nodes: tuple[str, ...], effects: Sequence[str], random: Draws
 ) -> Iterator[CrashPoint]:
-    """Crash nodes right after their first effects of some of these kinds."""
+    """Yield random crashes of nodes early in a run.
+
+    Some kinds of effect are picked from `effects`. A node may crash right after each of its first
+    `FIRST_EFFECTS` effects of a picked kind.
+    """
     crashes = [name for name in ("kill", "power-cut") if name in space.faults]
     for effect in effects:
         if not random.sometimes(CRASHING_KINDS):

@@ -118,10 +118,11 @@ def draw_plan(space: Space, seed: Seed, cluster: Cluster, duration: float, *, pa
 
 
 def with_aims(space: Space, seed: Seed, plan: Plan, cluster: Cluster) -> Plan:
-    """Return the plan with a target drawn for each fault that is confined to a role, as `kill@worker` is.
+    """Return the plan with a target drawn for each fault that is limited to a role, as `kill@worker` is.
 
-    Such a fault also gets its plain name, `kill`. Crash points, outage patterns and the network adversary
-    look faults up by their plain names, so they never use a confined fault.
+    In the result, such a fault has its plain name, `kill`. The other sources of faults in a case (crash
+    points, `outages.py` and the network's rules) look faults up by their plain names, so they never use a
+    limited fault.
     """
     faults = []
     for number, entry in enumerate(plan.faults):
@@ -140,7 +141,11 @@ def with_aims(space: Space, seed: Seed, plan: Plan, cluster: Cluster) -> Plan:
 
 
 def _aimed(space: Space, cluster: Cluster, recipe: Recipe, node: str) -> Recipe:
-    """Return a fault's recipe changed to hit `node`, or to wait for its triggering effect on that node."""
+    """Return a copy of `recipe`, the description of a fault, that is aimed at `node`.
+
+    If the fault has a trigger, the trigger waits for its effect on `node`. Otherwise the fault hits `node`,
+    if that is a valid target for it.
+    """
     if recipe.when is not None:
         return recipe._replace(when=replace(recipe.when, node=node))
     if space.faults[recipe.fault].name != "partition":
@@ -154,7 +159,7 @@ def _aimed(space: Space, cluster: Cluster, recipe: Recipe, node: str) -> Recipe:
 
 
 def _once(space: Space, faults: list[PlannedFault]) -> list[PlannedFault]:
-    """Drop repetitions of the faults whose effects add up."""
+    """Return `faults` with only the first of each kind whose repetitions would add up (`Fault.adds_up`)."""
     kept: list[PlannedFault] = []
     for fault in faults:
         repeated = any(earlier.fault == fault.fault for earlier in kept)
@@ -164,7 +169,11 @@ def _once(space: Space, faults: list[PlannedFault]) -> list[PlannedFault]:
 
 
 def _entry(recipe: Recipe, own: Draws, number: int, at: float, longest: float | None) -> PlannedFault:
-    """Plan one fault from a recipe, starting at `at`. With `longest`, it lasts at least half that long."""
+    """Return a planned fault with the target and parameters of `recipe`, and a random duration.
+
+    It starts at the second `at`, or when the recipe's trigger fires. If `longest` is given, the duration is
+    between half of `longest` and all of it.
+    """
     if longest is not None:
         lasts = own.uniform(0.5, 1.0) * longest
     else:
@@ -244,7 +253,10 @@ def _target(own: Draws, cluster: Cluster, *, triggered: bool) -> Target:
 
 
 def _trigger(own: Draws, space: Space, cluster: Cluster) -> tuple[Trigger, int]:
-    """Draw an effect that triggers a fault, and a bound on how many of its kind may be skipped first."""
+    """Draw a trigger, which starts a fault when a node has a certain effect, such as sending a vote.
+
+    Returns the trigger, and an upper bound on how many matching effects it may let pass before it fires.
+    """
     # The rare effects are the decisions: votes, truncations, snapshots.
     kind = own.weighted(
         [(candidate, candidate.runs * candidate.most**-0.5) for candidate in space.vocabulary.effects]

@@ -53,7 +53,11 @@ The returning group therefore hears nothing from the other.
 
 
 def outages(space: Space, seed: Seed, nodes: tuple[str, ...], duration: float) -> list[PlannedFault]:
-    """Draw the faults of repeated leader failures, blackouts and handovers. Each occurs in some runs only."""
+    """Draw the faults of three patterns that some cases get in addition to their random faults.
+
+    The leader fails again and again, all nodes lose power at once, or some nodes return just as all others go
+    down.
+    """
     return [
         *_churn(space, seed, nodes, duration),
         *_blackouts(space, seed, duration),
@@ -154,9 +158,10 @@ def partly_connected(
 def _forced_elections(
     space: Space, random: Draws, others: tuple[str, ...], at: float, until: float
 ) -> Iterator[PlannedFault]:
-    """Yield faults that force elections, by taking out the leader or all the `others`.
+    """Yield kills or pauses that force elections, between the seconds `at` and `until`.
 
-    The `others` are all nodes but the partly connected one. None of them is campaigning when they return.
+    Each fault hits the leader or all of `others`, which are all nodes except the one that is partly cut off.
+    When `others` return together, none of them is in the middle of an election.
     """
     kinds = faults_like(space.faults, "kill", "pause")
     if not kinds:

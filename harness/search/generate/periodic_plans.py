@@ -57,7 +57,10 @@ def crashes(space: Space, these: Draws, cluster: Cluster, duration: float) -> It
 
 
 def absences(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
-    """Take one node after the other out for about as long as it takes to replace it."""
+    """Yield partitions, pauses or kills that take out one node at a time.
+
+    Each lasts about as long as the other nodes need to replace a leader.
+    """
     ways = faults_like(space.faults, "partition", "partition", "pause", "kill")
     victims = [_victim(these, cluster) for _ in range(these.randint(1, 3))]
     way = these.choice(ways or ["kill"])
@@ -67,7 +70,7 @@ def absences(space: Space, these: Draws, cluster: Cluster, duration: float) -> I
 
 
 def changes(space: Space, these: Draws, cluster: Cluster, duration: float) -> Iterator[PlannedFault]:
-    """Ask for the changes that the system supports, such as moving shards, again and again."""
+    """Yield repeated faults that ask the system for a change which it supports, such as moving a shard."""
     for name, fault in space.faults.items():
         if fault.needs is None or not these.sometimes(fault.search_weight / ALWAYS):
             continue

@@ -1,7 +1,7 @@
-"""Fits generated cases to a whole program, whose timers may be seconds long.
+"""Slows generated cases down for a Python program whose timers may be seconds long.
 
-Cases are drawn for timeouts below a second. A run without faults shows how much slower a program is, and all
-times in its cases are multiplied by that: the setting `time_scale`.
+Cases are drawn for systems with timeouts below a second. A run without faults shows how much slower a program
+is. All times in its cases are multiplied by that factor, which is the setting `time_scale`.
 """
 
 from __future__ import annotations
@@ -56,11 +56,12 @@ Each takes milliseconds of processor time, and short runs try more faults per se
 
 
 def measure_time_scales(space: Space, case: RunSpec) -> tuple[int, ...]:
-    """Measure how slow a program's timers are, and return the factors by which its cases may be slowed.
+    """Measure how slow a program is, and return the factors by which its cases may be slowed down.
 
-    The case is run without faults until the program has served. The time until then gives the smallest
-    factor. The program's timers give a larger one, though they may only be idle timeouts. A deadline that the
-    program polls for shows in neither, so some cases always have at least `UNSEEN_TIMER_SCALE`.
+    `case` is run without faults until the first write succeeds. The time that this takes gives the smallest
+    factor. The program's timers may give a larger factor, though they may only be idle timeouts. A deadline
+    that the program polls for shows in neither measurement, so the last factor is always at least
+    `UNSEEN_TIMER_SCALE`.
 
     Raises:
         UndecidedError: no operation succeeded.
@@ -125,8 +126,8 @@ def fit(space: Space, case: RunSpec, *, lasting: bool) -> RunSpec:
     """Return a case slowed down to suit a program's timers, with the options that its workload needs.
 
     Times are multiplied by a drawn factor, and the rate is divided by it, so the number of operations stays
-    the same. A `lasting` case has to outlast the time that the program may take to recover, so it grows by
-    the same factor as that time.
+    the same. `lasting` says that the case tests progress under long faults. Those faults must outlast the
+    program's recovery time, so the case is then stretched by the same factor as the recovery time.
     """
     resolved = space.resolved[case.workload]
     given = space.settings.get(TIME_SCALE, 0)

@@ -111,7 +111,10 @@ def _workloads_for_dead_node(space: Space) -> list[str]:
 
 
 def lowest_settings(space: Space, names: Collection[str]) -> dict[str, Any]:
-    """Return the lowest variation of each of these settings that a system has, unless the user fixed it."""
+    """Return the settings in `names` at the lowest values that the system's `variations` list for them.
+
+    The settings that the user has fixed are included, and take precedence.
+    """
     variations = space.described.variations
     return {name: min(variations[name]) for name in names if variations.get(name)} | dict(space.settings)
 
@@ -143,7 +146,10 @@ class _Script:
         return at + lasts
 
     def spare_nodes(self, needed: Collection[str]) -> tuple[str, ...]:
-        """Return as many nodes as the system claims to serve without, none of them among the `needed`."""
+        """Return a random set of nodes that can all be down while the system, by its own claim, still serves.
+
+        The set has no node of `needed`. Nodes are added to it for as long as the system can spare them.
+        """
         members = self._case.members_of(self._space.described)
         up = set(self._case.names)
         for node in self._random.sample(self._case.names, len(up)):
@@ -169,9 +175,9 @@ class _Script:
 
 
 def _calm_end(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Return a case in which a node returns and catches up under load, with no further fault.
+    """Return a case in which a node is taken out once, and then has to catch up under load.
 
-    So no election helps the node by restarting its transfer.
+    No further fault follows, so no election can hide a stuck transfer of state by starting it again.
     """
     script = _Script(space, case, random)
     behind = random.choice(case.names)
@@ -197,7 +203,8 @@ def _hurt_again(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 def _dead_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
     """Return a case in which a node is killed for good.
 
-    All other faults end, so under them a failover that needs the lost node only looks slow.
+    This exposes a failover that can't finish without the lost node. Under any other fault the node comes
+    back, so such a failover only looks slow.
     """
     case = replace(case, workload=_workloads_for_dead_node(space)[0])
     if not implies_crash_stop(space.described, case.members_of(space.described), has_final_operations=False):
@@ -211,7 +218,11 @@ def _dead_node(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _bare_majority(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Return a case that takes a node out once or twice, and then kills others so that it is needed."""
+    """Return a case that tests whether a node has really recovered from a fault.
+
+    The node is taken out once or twice. Then as many other nodes are killed as the system can spare, so that
+    it can't serve without that node.
+    """
     script = _Script(space, case, random)
     hurt = random.choice(case.names)
     at = SETTLED
@@ -245,10 +256,10 @@ def _hurt_newcomer(space: Space, case: RunSpec, random: Draws) -> RunSpec:
 
 
 def _forgotten(space: Space, case: RunSpec, random: Draws) -> RunSpec:
-    """Remove a leader that is stopped in the middle of a step, and replace another machine.
+    """Return a case in which a removed leader wakes up and talks to a machine that has been replaced.
 
-    When the old leader goes on, it reaches all but its successor. It still takes the new machine for the old
-    one. In order:
+    The old leader then reaches all nodes but its successor, and mistakes the new machine for the one that it
+    replaced. In order:
 
     1. The leader is paused just after it has sent its commonest message, and is cut off.
     2. The others elect a successor, and the old leader is removed.

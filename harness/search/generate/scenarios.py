@@ -86,7 +86,7 @@ def draw_scenario(space: Space, seed: Seed, cluster: Cluster) -> Scenario | None
 
 
 class _Script:
-    """The faults of a scenario, as they are drawn."""
+    """Collects the faults of a case that tests one kind of failure, and helps to draw them."""
 
     def __init__(self, space: Space, cluster: Cluster, these: Draws) -> None:
         self.space = space
@@ -103,13 +103,16 @@ class _Script:
             self.faults.append(entry)
 
     def way(self) -> str:
-        """Draw a way to take a node out."""
+        """Draw the name of a fault that takes a node out, such as a partition, a pause or a kill."""
         faults = self.space.faults
         ways = [(way, weight) for plain, weight in WAYS.items() for way in faults_like(faults, plain)]
         return self._these.weighted(ways)
 
     def effect(self, nodes: Collection[str]) -> str | None:
-        """Draw something that these nodes do in the course of their ordinary work."""
+        """Draw a kind of effect that `nodes` often have, such as "send append", for use as a fault's trigger.
+
+        Returns None if the pilot runs showed no effect of these nodes.
+        """
         options = [
             (
                 candidate.effect,

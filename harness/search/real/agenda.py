@@ -55,7 +55,7 @@ class FollowUp(NamedTuple):
 
     @staticmethod
     def due_after(run: RunResult, fixed: RunOptions) -> FollowUp:
-        """Rebuild from a run's line in the journal the repeat that is to check the run's suspected outage.
+        """Rebuild the follow-up that `run` still needs, from the run's line in the store's journal.
 
         `fixed` are the options that the user gave to the search.
         """
@@ -86,7 +86,11 @@ class Agenda:
         self._has_given_up = False
 
     def add(self, follow_up: FollowUp) -> None:
-        """Queue the repeat of a run, if it is worth running. One outage is decided before the next."""
+        """Queue a follow-up, or give up on its outage if the follow-up is not worth running.
+
+        A run's second follow-up goes before any first one, so that one outage is decided before the next is
+        begun.
+        """
         if follow_up.planned.is_worth_running:
             self._waiting.append(follow_up)
             self._waiting.sort(key=lambda waiting: -waiting.planned.number)
@@ -95,9 +99,9 @@ class Agenda:
 
     @property
     def may_pass(self) -> bool:
-        """Whether the search can still end as valid.
+        """Whether the search can still end as VALID: it has no new finding, and has given up on no outage.
 
-        If it can't, repeating a run with a suspected outage can only add a finding.
+        Otherwise, the only use of repeating a run with a suspected outage is that it may add a finding.
         """
         return not (self._has_given_up or self._progress.has_new_finding)
 

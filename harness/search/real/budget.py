@@ -1,4 +1,4 @@
-"""How much a search on real processes may do, and which run still fits into its time."""
+"""The limits of a search on real processes, such as its time, and an estimate of each run's overhead."""
 
 from __future__ import annotations
 
@@ -45,10 +45,10 @@ class Budget:
     """Whether a run is ended when the time is over. A follow-up is always finished."""
 
     def end_of_new_cases(self, spent_on_follow_ups: float) -> float:
-        """Return by how many seconds into the search its new cases should end.
+        """Return the time, in seconds from the start of the search, by which runs of new cases should end.
 
-        Time that was spent on repeating runs with suspected outages makes that later, by up to half of
-        `overtime`.
+        That is the time limit plus the seconds that were spent on follow-ups, but at most half of `overtime`
+        is added.
         """
         return inf if self.seconds is None else self.seconds + min(spent_on_follow_ups, self.overtime / 2)
 
@@ -66,7 +66,10 @@ class Budget:
 
 
 class Overhead:
-    """The `seconds` that a run takes beyond its faults: a guess at first, and then as measured."""
+    """An estimate of how many `seconds` a real run takes in addition to its faults, such as to start up.
+
+    It is a guess at first, and then follows the median of the latest runs.
+    """
 
     def __init__(self, system: type[System], *, is_dense: bool) -> None:
         self.seconds = START_SECONDS + min(system.recovery, START_SECONDS)

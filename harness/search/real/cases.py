@@ -101,7 +101,10 @@ class RealCase:
 
     @property
     def is_dense(self) -> bool:
-        """Whether the case's faults may hide each other, so that only its run can tell which were tested."""
+        """Whether the case has faults that follow each other without waiting for the system to recover.
+
+        One fault may then hide another, so only the record of the run can tell which faults took effect.
+        """
         return self.load is not None or any(episode.length == DENSE for episode in self.episodes)
 
     @property

@@ -1,7 +1,7 @@
-"""Plans a partition that follows the serving node (`faults/chase.py`), for a search on real processes.
+"""Plans a partition that keeps moving to whichever node serves, for a search on real processes.
 
-Fewer other faults accompany it than in simulation. A real run needs each fault to be seen to take effect, and
-a stranded leader never confirms the removal of a member.
+`faults/chase.py` carries it out. Fewer other faults accompany it than in simulation. In a real run each fault
+must be seen to take effect, and a leader that is cut off never confirms the removal of a member.
 """
 
 from __future__ import annotations

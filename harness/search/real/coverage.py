@@ -25,7 +25,10 @@ MOST_LOG_LINES = 50_000
 
 
 class Feature(NamedTuple):
-    """One observation from a run: its sort, such as `LOG_LINE`, and an identifying name."""
+    """One item of coverage that a run reached, such as a kind of log line or a crash point.
+
+    `sort` is the category, such as `LOG_LINE`, and `name` identifies the item within it.
+    """
 
     sort: str
     name: str
@@ -49,7 +52,10 @@ def features_of(run: Path, verdict: Mapping[str, Any]) -> frozenset[Feature]:
 
 
 def assertions_in(seen: Collection[Feature]) -> dict[str, bool]:
-    """Return each assertion that some runs had to satisfy at least once, and whether any run did."""
+    """Return the assertions that must hold at least once in a search, each with whether it held in any run.
+
+    `seen` is the coverage of the search's runs.
+    """
     return {name: Feature(SATISFIED, name) in seen for sort, name in sorted(seen) if sort == ASSERTION}
 
 

@@ -1,8 +1,10 @@
-"""Ends some cases with a node that stays dead, if the system has to serve while one is killed.
+"""Adds a last fault to some cases, which kills a node for good.
 
-Other faults end, so a failover that needs the lost node merely looks slow. The node dies after all other
-faults, and the run then waits for service as usual. A workload that ends by asking for all data loses no
-node, since some of that data may exist only there.
+This is done for systems that claim to serve while a node is killed. It exposes a failover that can't finish
+without the lost node. Under any other fault the node comes back, so such a failover merely looks slow.
+
+The node dies after all other faults, and the run then waits for service as usual. No node is killed for good
+if the workload ends by reading all data, since some of that data may exist only on that node.
 """
 
 from __future__ import annotations
@@ -25,9 +27,10 @@ SECONDS = 1.0
 
 
 def with_dead_node(space: RealSpace, case: RealCase, number: int) -> RealCase:
-    """Return the case with a final fault that kills a node for good, if it is this case's turn.
+    """Return the case with an added last fault that kills a node for good, or return it unchanged.
 
-    `number` counts the cases from 0, without those that are taken from the simulator.
+    One case in `PERIOD` gets that fault, if the system and the workload allow it. `number` is the index of
+    the case in its search, not counting the cases that are taken from the simulator.
     """
     workload = space.usual[case.workload].resolved.workload
     if not space.final or number % PERIOD != 1 or workload.has_final_operations():

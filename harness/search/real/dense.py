@@ -1,13 +1,14 @@
-"""Runs the simulator's cases on real processes, for nodes that report their effects to our runtime.
+"""Converts the simulator's cases so that they can run on real processes.
 
-The simulated search finds far more than faults that wait for a recovery each. Its clusters are small, its
-thresholds low and its keys few, and its faults overlap or strike right after a rare message. Processes can
-have all that as it is. What only a simulator has becomes faults:
+This works for nodes that run on splitbrain's own runtime, which reports their effects. The simulator's cases
+find far more bugs than plans that wait for a recovery after each fault. Their clusters are small, their
+thresholds low and their keys few, and their faults overlap or strike right after a rare message. All of that
+works on processes too. The things that only a simulator can do are replaced by faults:
 
-    the network and the disks     a fault on all nodes for the whole run
-    a crash point                 a fault with a trigger
-    the adversary's old messages  duplicates and reordered messages that are seconds late
-    its partitions by phase       a node is cut off right after the first message of a phase
+    a slow or lossy network, slow disks    a fault on all nodes for the whole run
+    a crash point                          a fault with a trigger
+    old messages that arrive again         duplicates and reordered messages that are seconds late
+    a phase that reaches only a minority   a node is cut off right after the first message of the phase
 
 A simulated node computes in no time, but a real one may fall behind for good under short client timeouts and
 tiny batches. So such a case tests only safety. Some cases have the usual settings and a light load instead,
@@ -75,7 +76,8 @@ LATENESS = (0.1, 3.0)
 def has_dense_cases(space: RealSpace) -> bool:
     """Return whether the simulator's cases can be run on a system's real processes.
 
-    That needs plain nodes of our runtime, whose effects a trigger can wait for.
+    The nodes must be node classes that run on splitbrain's own runtime, not external programs, so that a
+    fault can be triggered by one of their effects.
     """
     system = space.system
     is_plain = not any(issubclass(role.node, External | Program) for role in system.roles.values())

@@ -1,18 +1,20 @@
-"""Repeats a real run whose outage was not proved, so that it is proved or cleared.
+"""Repeats a real run whose outage was not proved, so that the outage is proved or cleared.
 
-The follow-up has the same seed, settings and faults. A fault under which the system did not serve lasts long
-enough for a proof, and the run waits for the recovery. If the machine was busy, the clients get longer
+The follow-up has the same seed, settings and faults. Each fault under which the system did not serve is made
+long enough for a proof, and the run waits for the recovery. If the machine was busy, the clients get longer
 timeouts.
 
-If the machine then excuses the outage again, a second follow-up has a control beside it: the same cluster
-and load without any fault. If that serves throughout, the machine is no excuse. The first has none, since it
-would double the load on a machine that may only have been busy with our own runs.
+If a busy machine may again be the cause of the outage, a second follow-up is made, with a control run beside
+it: the same cluster and load without any fault. If the control serves throughout, the machine is not the
+cause. The first follow-up has no control, since that would double the load on a machine that may only have
+been busy with the search's other runs.
 
 In a harsh case, with random settings and a heavy load (`dense.py`), the system need not serve, so no outage
-can be proved. If one comes back there, the second follow-up has the same faults with the usual settings and a
-light load, under which it must serve.
+can be proved. If the outage of such a case comes back, the second follow-up has the same faults with the
+usual settings and a light load, under which the system must serve.
 
-An outage that came back for no such reason is not repeated until a run happens to pass. It stays open.
+If an outage comes back for none of these reasons, it stays undecided. Repeating it further would only wait
+for a run that passes by luck.
 """
 
 from __future__ import annotations
@@ -68,7 +70,11 @@ class PlannedRun:
 
     @property
     def is_worth_running(self) -> bool:
-        """Whether a search should make this run without being asked."""
+        """Whether a search should make this run by itself.
+
+        It should not if the outage has already had `MAX_FOLLOW_UPS` follow-ups, or has already come back
+        under the same conditions.
+        """
         return self.number <= MAX_FOLLOW_UPS and not self.is_futile
 
     def follow_up(self, verdict: Mapping[str, Any], system: type[System], timeout: float) -> PlannedRun:
@@ -143,10 +149,11 @@ def for_a_plan(options: RunOptions) -> RunOptions:
 
 
 def was_swamped(verdict: Mapping[str, Any], usual_rate: float) -> bool:
-    """Return whether a complete run under heavy load had a throughput below even the usual rate.
+    """Return whether a heavy load overwhelmed the system: the run's throughput was below even `usual_rate`.
 
-    The extra clients then only waited in queues, and their retries may be what delayed each recovery. A run
-    that was cut off doesn't show that, since its outage may have been for good.
+    The extra clients then only waited in queues, and their retries may be what delayed each recovery. The
+    result is False for an interrupted run, whose low throughput may come from an outage that would never have
+    ended.
     """
     throughput = verdict.get("measurements", {}).get("throughput")
     is_whole = Cause.INTERRUPTED not in verdict.get("causes", ())

@@ -1,13 +1,14 @@
-"""Generates and mutates cases. No rule here knows a server or a bug.
+"""Generates and mutates the cases of a search on real processes, in the same way for every system.
 
-Every fault comes early, then on each role, and then every pair of them. A real run takes half a minute, so a
-search has dozens of them, not thousands, and plain random choice would repeat itself before it had tried
-everything once. Two techniques make the most of few runs:
+Each fault is tried early, then on each role, and then together with each other fault. A real run takes half a
+minute, so a search has dozens of runs, not thousands. Plain random choice would repeat itself before it had
+tried everything once. Two techniques make the most of few runs:
 
-- Combinatorial testing (AETG, Cohen et al. 1997): of several random episodes, the one is taken whose
-  combinations of fault, target, length, companions and load were tried least.
-- Swarm testing (Groce et al. 2012): each case uses only some maintenance tasks, since one that always runs
-  can hide a bug, as compaction hides those that need a long log.
+- Combinatorial testing (AETG, Cohen et al. 1997): several groups of overlapping faults are drawn at random.
+  The group is taken whose combinations of fault, target, length, accompanying faults and load were tried
+  least.
+- Swarm testing (Groce et al. 2012): each case uses only some maintenance tasks, since a task that always runs
+  can hide a bug. For example, compaction hides the bugs that need a long log.
 """
 
 from __future__ import annotations
@@ -86,7 +87,11 @@ ALONE_SECONDS = 0.6
 
 
 class CaseGenerator:
-    """Makes the cases of one search. It remembers which combinations it has handed out."""
+    """Generates the cases of one search on real processes.
+
+    It counts the combinations of faults, targets and loads that it has used, and prefers the least tried
+    ones.
+    """
 
     def __init__(self, space: RealSpace, seed: int, points: Points | None = None) -> None:
         self._points = Points() if points is None else points
@@ -104,7 +109,8 @@ class CaseGenerator:
     def opening(self, seconds: float) -> RealCase | None:
         """Return the first case for a system with several roles: a heavy load, and many lost messages.
 
-        Races and careless retries need no more than that, and show within seconds.
+        That is enough to expose races and unsafe retries within seconds. Returns None if the system has only
+        one role, or if the search has no fault that breaks connections.
         """
         space = self.space
         strikes = [name for name, fault in space.faults.items() if fault.strikes_connections]
@@ -118,7 +124,10 @@ class CaseGenerator:
         return _arranged(case, episodes)
 
     def blank(self, *, may_be_heavy: bool = True, is_plain: bool = False) -> RealCase:
-        """Return a case without faults. A plain one has the default workload, size, settings and load."""
+        """Return a new case without faults, with a randomly chosen workload, cluster size, settings and load.
+
+        With `is_plain`, it has the default for each of those instead.
+        """
         space = self.space
         random = self._random
         self._cases += 1
@@ -138,7 +147,11 @@ class CaseGenerator:
         return case
 
     def lightened(self, case: RealCase) -> RealCase:
-        """Return a case with a light load, unless the user has chosen its rate, or it is to be heavy."""
+        """Return the case with its rate of operations lowered to `LIGHT_RATE`.
+
+        The case is returned unchanged if it is meant to have a heavy load, if its rate is that low already,
+        or if the search may not vary the load.
+        """
         may_slow_down = self.space.varies_load and self.space.usual[case.workload].spec.rate > LIGHT_RATE
         return replace(case, rate=LIGHT_RATE) if may_slow_down and not case.is_heavy else case
 
@@ -182,10 +195,12 @@ class CaseGenerator:
         return case
 
     def restart_of_all(self, case: RealCase, *, cuts_power: bool = True) -> list[Episode]:
-        """Return an episode that takes all nodes of a cluster down at once, if the system tolerates that.
+        """Return a list with one brief fault that takes all nodes down at once, wrapped as an `Episode`.
 
-        As long as one node stays up, it makes up for whatever the others get wrong when they start. Without
-        `cuts_power` a kill is preferred, which spares the run the cost of the faulty disk.
+        The list is empty if the search has no such fault. All nodes go down because a single node that stayed
+        up would repair whatever the others get wrong when they start. The fault is a power cut if possible.
+        If `cuts_power` is false, a kill is preferred, which spares the run the cost of the faulty file
+        system.
         """
         space = self.space
         can_kill = space.is_cluster and Kill.name in space.faults and Kill.name in space.system.tolerated()
@@ -196,7 +211,11 @@ class CaseGenerator:
         return [Episode((kill,), "blink")] if can_kill else []
 
     def _with_chase(self, case: RealCase, seconds: float) -> RealCase:
-        """Append a partition that follows the serving node, if it is this case's turn and it fits."""
+        """Return the case, sometimes with an added last partition that keeps moving to the node that serves.
+
+        One case in `CHASE_PERIOD` gets the partition, if it has at least three nodes and the partition fits
+        into `seconds`.
+        """
         cluster = self.space.rooms[case.nodes][0].cluster
         self._tried[CHASE,] += 1
         is_due = self._tried[CHASE,] % CHASE_PERIOD == 2 and len(cluster.members) >= 3
@@ -231,7 +250,12 @@ class CaseGenerator:
     def mutate(
         self, parent: RealCase, seconds: float = float("inf"), *, may_be_heavy: bool = True
     ) -> RealCase:
-        """Return a variation of a case: one of its groups of faults, with another load, length or context."""
+        """Return a new case that keeps one group of overlapping faults from `parent`, and changes one thing.
+
+        The change is to the load and settings, to the faults that accompany the main fault, or to the main
+        fault's length, or it adds a second group. If no group of `parent` can be used, a wholly new case is
+        returned.
+        """
         random = self._random
         case = replace(parent, seed=next(self.seeds), episodes=())
         fitting = [
@@ -359,14 +383,18 @@ class CaseGenerator:
         return hits_all and fault.stops_nodes and not isinstance(fault, Pause | FullDisk)
 
     def seconds_of(self, length: str) -> float:
-        """Draw how long a fault of one of the `LENGTHS` lasts."""
+        """Draw the seconds that a fault lasts. `length` is "blink", "short" or "long" (see `LENGTHS`)."""
         recovery = self.space.system.recovery
         unit = recovery if length == "long" else min(recovery, SHORT_FAULTS_UNIT_SECONDS)
         seconds = unit * self._random.uniform(*LENGTHS[length])
         return min(max(seconds, SHORTEST_SECONDS), LONGEST_SECONDS)
 
     def _episode(self, case: RealCase, main: PlannedFault, length: str, tasks: Sequence[str]) -> Episode:
-        """Add maintenance and up to two overlapping faults, each outlasting the previous, to a main fault."""
+        """Return a group of overlapping faults that is built around the fault `main`.
+
+        Up to two further faults are added, each of which ends later than the one before it. The maintenance
+        `tasks` run alongside.
+        """
         random = self._random
         recovery = min(self.space.system.recovery, SHORT_FAULTS_UNIT_SECONDS)
         faults = [main]
@@ -418,7 +446,11 @@ class CaseGenerator:
         has_leader: bool = True,
         turn: int | None = None,
     ) -> PlannedFault:
-        """Plan a fault that draws its own target and parameters, made more severe than in a routine run."""
+        """Plan the fault `name` to start at the second `at`, with a random target and random parameters.
+
+        They are drawn to be more severe than in a plain `splitbrain run`. With `may_be_wild`, the fault
+        sometimes hits more nodes than the system can spare.
+        """
         random = self._random
         fault = self.space.faults[name]
         room = random.choice(self.space.rooms[case.nodes])

@@ -1,7 +1,8 @@
-"""The crash points that a search has seen in any of its runs, and what leads to each.
+"""Tracks the crash points that a search has seen, and the maintenance and settings that lead to each.
 
-One run sees a rare point once or twice, and may have no fault waiting for it then. So a later run repeats the
-maintenance and the settings that led there, and its faults prefer the points that were never hit.
+A run reaches a rare crash point only once or twice, and may have no fault ready at that moment. So a later
+run repeats the maintenance and the settings that led there, and its faults prefer the points that were never
+hit.
 """
 
 from __future__ import annotations

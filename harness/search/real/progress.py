@@ -47,13 +47,17 @@ class CaseRun:
 
     @property
     def findings(self) -> list[Fingerprint]:
-        """A finding for each distinct violation of the run, the one that opens its verdict first."""
+        """The run's findings, one for each distinct violation. That of the main violation comes first."""
         if self.finding is None:
             return []
         return [self.finding, *self.other_findings]
 
     def with_verdict(self, verdict: Mapping[str, Any], ended: float, marks: Marks) -> CaseRun:
-        """Return the run once it has `ended`, with what `splitbrain run --json` printed."""
+        """Return a copy of this record, completed with the result of the finished run.
+
+        `verdict` is what `splitbrain run --json` printed. `ended` is when the run ended, in seconds from the
+        start of the search.
+        """
         findings = marks.findings_in(self.result.system, verdict.get("violations") or (), self.result.faults)
         context = verdict.get("context") or {}
         coverage = verdict.get("coverage", {})
@@ -122,7 +126,7 @@ class Progress:
 
     @property
     def tally(self) -> Tally:
-        """The sums over the runs so far."""
+        """A `Tally` of the results of all runs so far, from which the search's verdict is drawn."""
         tally = Tally.of(
             [*self.unsettled, *(case_run.result for case_run in self.case_runs)], interrupted=self.interrupted
         )

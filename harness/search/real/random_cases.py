@@ -52,7 +52,10 @@ class RandomCases:
         self.begin(space, seed)
 
     def begin(self, space: RealSpace, seed: int) -> None:
-        """Start generating cases from a space. This is called again if a host turns out to lack a fault."""
+        """Reset this source, so that it generates cases from `space`, starting with `seed`.
+
+        This is called again with a smaller space if a host turns out not to support some fault.
+        """
         self._space = space
         self._generator = CaseGenerator(space, seed, self._progress.points)
         self._random = Random(seed)
@@ -65,7 +68,7 @@ class RandomCases:
         self._dense = cache(partial(DenseCases, space))
 
     def go_on_from(self, seed: int) -> None:
-        """Give the next case this seed, and keep all that was learnt."""
+        """Continue numbering the cases from `seed`, without forgetting the coverage of the earlier runs."""
         self._generator.seeds = count(seed)
 
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase:
@@ -137,9 +140,11 @@ class RandomCases:
 
 
 def _special_case(generator: CaseGenerator, turn: int, seconds: float) -> RealCase | None:
-    """Return a case with lasting network or disk trouble, a scripted scenario, or freely overlapping faults.
+    """Return a case of a special kind if one is due as the search's case number `turn`, or else None.
 
-    These kinds take turns. The first and the last `turn` of each round return None, and get ordinary cases.
+    The special kinds are lasting network or disk trouble, a scripted series of faults, and freely overlapping
+    faults. They are used in rotation. The first and the last place of each rotation are left to ordinary
+    cases.
     """
     space = generator.space
     a_round: list[Callable[[CaseGenerator, int, float], RealCase] | None] = [

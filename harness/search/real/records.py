@@ -26,7 +26,7 @@ class Records(Protocol):
     """
 
     def scratch(self, seed: int, follow_up: int) -> Path:
-        """Return a new store for one run."""
+        """Return the path of a temporary store, in which one run or one follow-up of this seed is made."""
 
     def add(
         self, result: RunResult, verdict: Mapping[str, Any], folder: Path | None, /
@@ -36,7 +36,11 @@ class Records(Protocol):
 
 @dataclass
 class StoreRecords:
-    """Records the runs of `explore`. Each is made in `work` and journaled in `store`, which keeps some."""
+    """Stores the runs of `splitbrain explore`.
+
+    Each run is made in the temporary folder `work`. Its result is added to the journal of `store`, and its
+    folder is moved there if the search wants to keep it.
+    """
 
     store: Path
     work: Path
@@ -73,5 +77,5 @@ def keep_failed_start(result: RunResult, logs: Path, target: Path) -> RunResult:
 
 
 def moved(result: RunResult, folder: Path, target: Path) -> RunResult:
-    """Return a result whose reason names a folder by its new path."""
+    """Return `result` with each mention of the path `folder` in its `reason` replaced by `target`."""
     return replace(result, reason=result.reason.replace(str(folder), str(target)))

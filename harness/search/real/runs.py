@@ -1,4 +1,4 @@
-"""The plan file of a real run, and the decision of how many may run in parallel."""
+"""Decides how many real runs a search makes at once and under what load, and writes their plan files."""
 
 from __future__ import annotations
 
@@ -59,12 +59,14 @@ def write_plan(path: Path, plan: Plan) -> str:
 
 
 class Capacity:
-    """Fits a search to its machine: how many clusters run at once, unless `jobs` says, and under what load.
+    """Decides how many clusters a search runs at once, and how much load they get, to suit the machine.
 
-    A cluster that is starting, or whose clients wait out a fault, leaves the machine idle for a while. So one
-    more starts only if there is also room on average, by what clusters have needed while they were at work.
-    Only a whole run shows that, so a search of servers begins with at most one cluster for each core, and may
-    have one more for each run that has ended.
+    If `jobs` is given, it fixes the number of clusters. Otherwise another cluster starts when cores are idle.
+
+    A cluster that is starting, or whose clients wait out a fault, leaves the machine idle only for a while.
+    So there must also be room on average, judged by the CPU that clusters have needed while their clients
+    were active. That average is known only after a whole run. A search of servers therefore begins with at
+    most one cluster for each core, and may have one more for each run that has ended.
     """
 
     def __init__(self, jobs: int | None, pace: Pace = OF_SERVERS) -> None:
@@ -81,7 +83,11 @@ class Capacity:
         """How many times the usual load a run may have."""
 
     def has_room(self, running: int, *, are_at_work: bool = True, ended: float = math.inf) -> bool:
-        """Return whether another cluster may start beside the running ones, after some runs have `ended`."""
+        """Return whether the machine has room for one more cluster beside the `running` ones.
+
+        `are_at_work` says whether the clients of all running clusters have begun. `ended` is the number of
+        runs that have finished so far.
+        """
         if self._jobs is not None:
             return running < self._jobs
         now = monotonic()
@@ -103,9 +109,10 @@ class Capacity:
         return running < self._most and spare >= pace.spare and fits
 
     def back_off(self, clusters: int, options: RunOptions, usual: RunSpec, *, has_served: bool) -> None:
-        """Reduce the load or the number of clusters, because the machine was busy during a run.
+        """Reduce the load or the number of clusters of later runs, because the machine was busy during a run.
 
-        A heavy load is halved anyway. The usual load and the clusters are reduced only after an outage.
+        A heavy load is always halved, down to a minimum. The usual load and the number of clusters are
+        reduced only if the run also had an outage, that is, if `has_served` is false.
         """
         factor = options.rate / usual.rate if options.rate and usual.rate else 1.0
         least = LEAST_HEAVY_FACTOR if has_served else LEAST_LOAD_FACTOR if clusters == 1 else 1.0
@@ -133,7 +140,11 @@ class Capacity:
         self._load_factor = min(self._load_factor, 1.0)
 
     def fitted(self, options: RunOptions, usual: RunSpec) -> RunOptions:
-        """Return the options of a run, with no more load than the machine has served."""
+        """Return `options` with the rate and the number of clients lowered to the current limit on the load.
+
+        There is a limit only once an earlier run has overloaded the machine or the system. It is a multiple
+        of the rate of `usual`.
+        """
         rate = options.rate or usual.rate
         clients = options.concurrency or usual.concurrency
         if not usual.rate or rate <= self._load_factor * usual.rate:

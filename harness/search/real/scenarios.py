@@ -93,7 +93,7 @@ def cut_off_leader(generator: CaseGenerator, case: RealCase, random: Draws) -> I
 
 
 def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
-    """Yield replacements of one node after another, with a restart of all nodes after every second one.
+    """Yield groups of faults that each replace one node. After every second group, all nodes restart.
 
     The restarts matter because a node reads the members from its log or its snapshot only when it starts.
     """
@@ -107,7 +107,11 @@ def changes(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator
 def _change(
     generator: CaseGenerator, case: RealCase, random: Draws, tasks: list[str], *, has_company: bool
 ) -> Episode:
-    """Replace a node. Other faults end before it joins, since a server may refuse to join among them."""
+    """Return a group of faults that replaces one node while the maintenance `tasks` run.
+
+    With `has_company`, short random faults come meanwhile. They end before the new node joins, since a server
+    may refuse to join during a fault.
+    """
     lasts = generator.seconds_of("short") * (2 if has_company else 0.5)
     faults = [generator.fault(case, ServerMembership.name, 0.0, lasts, may_be_wild=False)]
     if has_company:
@@ -117,9 +121,10 @@ def _change(
 
 
 def failing_disks(generator: CaseGenerator, case: RealCase, random: Draws) -> Iterator[Episode]:
-    """Yield rounds in which calls fail on the disks of all nodes.
+    """Yield `FAILING_ROUNDS` groups of faults, in each of which disk calls fail on all nodes.
 
-    Each node has its own series of errors. Its disk chooses the calls, the rare and risky ones first.
+    Each node has its own series of errors. The faulty disk chooses which calls fail, and prefers rare and
+    risky ones.
     """
     del random
     space = generator.space

@@ -1,4 +1,4 @@
-"""The search loop: runs the cases of a source while there is time and CPU."""
+"""The main loop of a search on real processes, which starts runs while there is time and free CPU."""
 
 from __future__ import annotations
 
@@ -270,7 +270,11 @@ class RealSearch:
                 yield process, with_what_was_recorded(verdict, process.store)
 
     def _cut_off(self) -> Iterator[tuple[Subcommand, Mapping[str, Any]]]:
-        """End the runs whose time is over, and yield those that have a verdict or seem to have an outage."""
+        """Interrupt the runs that are still going after the search's deadline, except for follow-ups.
+
+        Yields each interrupted run with its verdict, if that is VALID or INVALID or the run seems to have an
+        outage. The other interrupted runs don't count.
+        """
         progress = self.progress
         deadline = OVERTIME_FACTOR * self._budget.end_of_new_cases(self._agenda.spent)
         is_first_run = self.warning_about_time() and not progress.case_runs
@@ -390,9 +394,10 @@ class RealSearch:
     def _take_up(
         self, case_run: CaseRun, planned: PlannedRun, verdict: Mapping[str, Any], folder: Path | None
     ) -> RunResult:
-        """Queue a repeat if a run's outage is neither proved nor cleared.
+        """Queue a follow-up if a finished run has an outage that is neither proved nor cleared.
 
-        Returns the run's result, with the repeat and the command for it added.
+        Returns the run's result, to which the follow-up and the command that makes it are added. If the
+        machine was busy during the run, the load of later runs may be reduced too.
         """
         case, result = case_run.case, case_run.result
         usual = self._space.usual[case.workload].spec
@@ -447,9 +452,10 @@ class RealSearch:
         return True
 
     def _with_news_first(self, verdict: Mapping[str, Any]) -> Mapping[str, Any]:
-        """Rewrite a verdict to open with a violation that no earlier run opened with, if it has one.
+        """Return the verdict, reordered so that a violation which is new to this search comes first.
 
-        Otherwise a frequent bug would hide all others.
+        A violation is new if no earlier run had one like it as its main violation. The stored run is updated
+        too. Without this, a frequent bug would hide all others.
         """
         known = {case_run.finding.shape for case_run in self.progress.case_runs if case_run.finding}
         if not verdict.get("violations") or (shape := hidden_shape(verdict["violations"], known)) is None:
@@ -477,20 +483,23 @@ class RealSearch:
 
 
 def _what_is_left(verdict: Mapping[str, Any], store: Path) -> Path | None:
-    """Return the directory of the one run of a store, or else the logs of its failed start."""
+    """Return the folder that a finished run has left in its temporary `store`, or None.
+
+    That is the run's directory, or the folder with its logs if the cluster did not start.
+    """
     if verdict.get("run"):
         return Path(verdict["run"])
     return next(chain(store.glob(f"*/{FAILED_START}"), (run.path for run in runs_in(store))), None)
 
 
 def _is_at_work(store: Path) -> bool:
-    """Return whether the clients of the one run of a store have begun."""
+    """Return whether the run in the temporary `store` has begun to send operations."""
     with suppress(OSError):  # a run that fails to start removes its folder
         return any(history.stat().st_size for history in store.glob("*/latest/history.jsonl"))
     return False
 
 
 def _is_torn_down(store: Path) -> bool:
-    """Return whether the one run of a store has ended, so that only its check is left."""
+    """Return whether the run in the temporary `store` has stopped its cluster, and only has to be checked."""
     run = next(store.glob("*/latest"), None)
     return run is not None and (run / "history.jsonl").exists() and not RunDirectory(run).is_going_on()

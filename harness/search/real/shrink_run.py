@@ -98,7 +98,7 @@ class _Reruns:
         self._numbers = count(1)
 
     def with_setting(self, name: str, value: str) -> _Reruns:
-        """Return a runner for the same failure, with one of the disk's settings changed."""
+        """Return a copy of this object whose runs have the setting `name` changed to `value`."""
         spec = replace(self.spec, settings={**self.spec.settings, name: value})
         reruns = _Reruns(spec, self._kind, self._anomalies, self._store, self._progress)
         reruns._numbers = self._numbers
@@ -140,14 +140,19 @@ class _Reruns:
 
 
 def can_be_shrunk(spec: RunSpec) -> bool:
-    """Return whether a run is shrunk by real runs. A system that can be simulated is shrunk in simulation."""
+    """Return whether a run is one that is shrunk by running it again on real processes.
+
+    That is not so for a simulated run or a run of a sweep. A system that can be simulated is shrunk in the
+    simulator instead.
+    """
     return not (is_simulated(spec.on) or spec.plan.trials) and can(resolve(spec).system, FOREIGN)
 
 
 def is_worth_shrinking(run: RunDirectory, finding: str, kind: str) -> bool:
-    """Return whether to shrink a finding that the user has not asked about.
+    """Return whether a finding's run should be shrunk automatically, without the user asking for it.
 
-    That of a running system is not, since it must get no runs that nobody has planned.
+    A run is not shrunk twice for one kind of violation. A run against a system that somebody else has started
+    is never shrunk automatically, since that system must get only the runs that the user has planned.
     """
     spec = read_record(run).spec
     return not (spec.endpoints or UNDER in finding or kind in read_shrunk(run)) and can_be_shrunk(spec)
@@ -235,7 +240,11 @@ def _seen_before_faults(violations: Sequence[Mapping[str, Any]]) -> float | None
 
 
 def _on_ext4(reruns: _Reruns, shrunk: ShrunkPlan) -> tuple[int, int] | None:
-    """Run a plan with power cuts on the milder ext4 disk, and return its failures and its number of runs."""
+    """Test whether a failure under power cuts also happens on a disk that loses only what ext4 would lose.
+
+    The shrunk plan is run until it fails, at most `EXT4_RUNS` times. Returns the number of failed runs and of
+    all runs, or None if the test doesn't apply or was interrupted.
+    """
     faults = resolve(replace(reruns.spec, plan=shrunk.plan)).faults.values()
     has_cuts = any(isinstance(fault, PowerCut) for fault in faults)
     if not (has_cuts and shrunk.failed) or reruns.spec.settings.get(DISK) == "ext4" or reruns.interrupted:
@@ -352,11 +361,12 @@ def _points(plan: Plan, records: Sequence[FaultRecord]) -> list[PlannedFault]:
 
 
 def anomalies_to_repeat(violations: Sequence[Mapping[str, Any]]) -> dict[str, bool]:
-    """Return the anomalies among violations of one kind, each with whether shrinking must preserve it.
+    """Map each anomaly in `violations` to whether a shrunk run that shows it counts as the same failure.
 
-    Shrinking preserves the first violation. Another anomaly may be easier to show, and would lead away from
-    that. But anomalies that show at the same moment count too: one loss of data shows on several keys at
-    once, as a stale read here and an empty one there, and which came first is chance.
+    The anomaly of the first violation counts. Others mostly don't, because an anomaly that is easier to
+    trigger would lead shrinking away from the original failure. The exception is anomalies that appeared at
+    the same moment as the first. One loss of data shows on several keys at once, as a stale read here and an
+    empty one there, and which of them came first is chance.
     """
     if not violations:
         return {}
@@ -374,9 +384,10 @@ def _seen(violation: Mapping[str, Any]) -> float:
 
 
 def _anomaly(violation: Mapping[str, Any]) -> str:
-    """Return what tells a violation from others of its kind.
+    """Return a name that distinguishes a violation from others of the same kind, or "" if there is none.
 
-    An outage has nothing of the sort, since its errors depend on the faults.
+    The name is the anomaly in its evidence, or else the shape in its signature. The shape of an outage is not
+    used, since the errors of an outage depend on the faults.
     """
     evidence = violation.get("evidence", {})
     is_signed = violation["kind"] != "LIVE" and SIGNATURE in evidence

@@ -1,4 +1,7 @@
-"""What a search asks of the source of its cases: `random_cases.py`, `usual_cases.py`, or a sweep."""
+"""The interface of the objects that supply cases to a search on real processes.
+
+It is implemented in `random_cases.py`, in `usual_cases.py` and by sweeps.
+"""
 
 from __future__ import annotations
 
@@ -16,7 +19,10 @@ class CaseSource(Protocol):
     """Where the cases of a search come from."""
 
     def next_case(self, seconds: float, *, may_be_heavy: bool) -> RealCase | None:
-        """Return a case whose faults should fit into `seconds`, or None if there is none until a run ends."""
+        """Return the next case to run. Its faults should fit into `seconds`.
+
+        None means that no case is available until one of the current runs has ended.
+        """
 
     def keeps(self, case_run: CaseRun) -> bool:
         """Return whether the run of a case stays in the store."""

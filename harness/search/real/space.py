@@ -86,7 +86,7 @@ class RealSpace:
 
     @property
     def outage_faults(self) -> list[str]:
-        """The faults that only keep nodes away from the others."""
+        """The names of the faults that only keep nodes away from the others, so that those fall behind."""
         return [name for name, fault in self.faults.items() if fault.makes_outage]
 
     @property
@@ -96,7 +96,7 @@ class RealSpace:
 
     @property
     def pairs(self) -> list[frozenset[str]]:
-        """The pairs of faults that can be on at the same time. One of the two must allow that."""
+        """The pairs of faults that can be on together, since one of the two lets others overlap it."""
         return [
             frozenset(pair)
             for pair in combinations(self.faults, 2)
@@ -182,10 +182,10 @@ def _faults(asked: Sequence[str] | None, run: Prepared) -> dict[str, Fault]:
 
 
 def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> dict[str, Fault]:
-    """Return the faults that may stay on all nodes for long: loss, delay and slow disks.
+    """Return the faults that a case may keep on all nodes for a long time: loss, delay and slow disks.
 
-    They must be among the `faults`, or with `may_add` follow from the system's claims. A fault that is
-    confined to some roles is left out.
+    Such a fault is included if it is among `faults`. With `may_add`, it is also included if the system's
+    claims imply that it is tolerated. A fault that is confined to some roles is left out.
     """
     system = run.resolved.system
     weather = {}
@@ -201,10 +201,10 @@ def _weather(faults: Mapping[str, Fault], run: Prepared, *, may_add: bool) -> di
 
 
 def _final(faults: Mapping[str, Fault], run: Prepared, usual: Mapping[str, Prepared]) -> dict[str, Fault]:
-    """Return the fault `crash-stop` by its name, if a case may end by killing a node for good.
+    """Return `{"crash-stop": fault}` if cases may end by killing a node for good, or else an empty dict.
 
-    That is so if the system's tolerance of `kill` implies it under some workload. Otherwise the result is
-    empty.
+    They may if the system tolerates `kill`, and under some workload that implies that it must also survive a
+    node that never returns.
     """
     system = run.resolved.system
     is_implied = Kill.name in faults and implies_crash_stop(

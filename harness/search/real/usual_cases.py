@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, kw_only=True)
 class UsualCase(RealCase):
-    """The run that `splitbrain run` makes of some options."""
+    """A case that is exactly the run that `splitbrain run` would make with the options `asked`."""
 
     asked: RunOptions
     prepared: Prepared
@@ -60,8 +60,8 @@ def usual_space(options: RunOptions) -> RealSpace:
 class UsualCases(RandomCases):
     """A source of cases that are plain runs of `splitbrain run`, with each workload in turn.
 
-    If the space leaves anything to search, generated cases get half of the time. None of them is longer than
-    the options' time limit.
+    If the search may vary more than the seed, randomly generated cases get half of the time. No generated
+    case is longer than the time limit in `options`.
     """
 
     def __init__(self, options: RunOptions, space: RealSpace, seed: int, progress: Progress) -> None:

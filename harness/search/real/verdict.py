@@ -242,9 +242,10 @@ def _members(space: RealSpace, nodes: str | None) -> Sequence[Member]:
 
 
 def _coverage(space: RealSpace, progress: Progress) -> dict[str, Any]:
-    """Return the coverage of a search, such as the workloads, faults and pairs of faults that it tried.
+    """Return the coverage of a search as JSON.
 
-    Those count only in valid runs. What was seen, such as kinds of log line, counts in all runs.
+    The workloads, faults and pairs of faults that were tried are counted only in valid runs. Observations,
+    such as kinds of log line, are counted in all runs.
     """
     valid = _valid(progress)
     groups = [group for case_run in valid for group in _tested(case_run)]

@@ -1,8 +1,8 @@
-"""Cases with lasting loss, delay or slow disks on all nodes, and quick faults meanwhile.
+"""Generates cases with lasting loss, delay or slow disks on all nodes, and short faults on top of that.
 
-A partition leaves each side in agreement with itself. Under loss on all links, each single write can reach
-another subset of the replicas, which is what a read that skips its write-back needs to go wrong. No system
-has to serve meanwhile, so the faults don't wait for it to recover.
+Under a partition, the replicas on each side still agree with each other. Under loss on all links, each write
+can reach a different subset of the replicas, which exposes bugs such as a read that skips its write-back. No
+system has to serve meanwhile, so the short faults don't wait for it to recover.
 
 Otherwise such a case is like any other: it varies the workload and the settings, has maintenance, and goes on
 with ordinary faults once the system has recovered.
