@@ -1,4 +1,8 @@
-"""An administrator's request as an entry of a fault plan, so that a test which sends one can be replayed."""
+"""A fault that sends an administrator's request to a node, such as one to add a member.
+
+The request is modelled as a fault so that it is stored in the fault plan, from which the test can be
+replayed.
+"""
 
 from __future__ import annotations
 

@@ -36,9 +36,9 @@ POOLED_SANITY_CHECKS = ("operations-completed", "requests-answered")
 class Assessment:
     """The results of checking one simulated run.
 
-    One short run tests too little to meet the sanity checks, so those on how much was tested are pooled over
-    all runs of a search (`conclusion/doubts.py`). If a sanity check on whether the system served has failed,
-    the run has an unproved `outage`.
+    One short run does too little to pass the sanity checks on how much was tested. Those are therefore
+    applied to all runs of a search together (`conclusion/doubts.py`). The sanity checks on whether the system
+    served still apply to each run. If one of them has failed, `outage` describes the suspected outage.
     """
 
     checks: Sequence[CheckResult]
@@ -59,7 +59,11 @@ class Assessment:
 
     @cached_property
     def outage(self) -> str:
-        """A sentence on an outage that was not proved. "" if there is none, or another defect explains it."""
+        """A sentence that describes an outage which the run suggests but does not prove.
+
+        It is "" if there is no such outage. It is also "" if the run has a crash, a proved outage or
+        malformed replies, any of which would explain the lack of service.
+        """
         judgement = self.judgement
         has_its_violation = not OUTAGE_KINDS.union(["CRASH"]).isdisjoint(self.kinds)
         has_malformed_replies = any(check.cause == Cause.MALFORMED_REPLY for check in self.checks)
@@ -109,7 +113,11 @@ class Assessment:
 
 
 def assess(resolved: Resolved, outcome: SimulatedOutcome) -> Assessment:
-    """Judge a run. If it had an outage that clients with longer timeouts don't see, judge it without that."""
+    """Check a simulated run, and return its violations and the reasons why it may be inconclusive.
+
+    A run with an outage may be repeated with longer client timeouts. If the repeat shows that the system was
+    only slow, the outage does not count as a violation.
+    """
     run = outcome.as_finished(resolved)
     judgement = judge_run(run, timeout=CHECK_TIMEOUT)
     if repeat := repeat_with_longer_timeouts(outcome, resolved, judgement.checks):

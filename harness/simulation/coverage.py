@@ -55,10 +55,11 @@ Table = Mapping[str, Mapping[Under, int]]
 
 @dataclass(frozen=True)
 class Coverage:
-    """Counts of rule calls, notes and milestones over `runs` runs, by name, workload and fault.
+    """Counts of what `runs` simulated runs have reached, by name, workload and active fault.
 
-    An event during several faults is counted under each. Rules and milestones that were never reached have
-    an empty entry.
+    `rules` counts the calls of the nodes' public methods, `notes` the nodes' notes, and `milestones` the
+    events that the system wants its tests to reach, such as an election. An event during several faults is
+    counted under each. A method or milestone that was never reached has an empty entry.
     """
 
     runs: int = 0
@@ -68,7 +69,10 @@ class Coverage:
 
     @property
     def unreached(self) -> tuple[str, ...]:
-        """The names of the milestones, and then of the nodes' methods, that no run reached, each sorted."""
+        """The names of the expected events (`milestones`) and of the nodes' methods that no run reached.
+
+        The events come first. Each of the two lists is sorted.
+        """
         return tuple(
             name
             for table in (self.milestones, self.rules)
@@ -77,9 +81,10 @@ class Coverage:
         )
 
     def to_json(self, seen: Collection[str] = ()) -> dict[str, Any]:
-        """Return plain data, with unreached names first and counts by workload, then by fault.
+        """Return the counts as JSON, by workload and then by fault, with a list of what was not reached.
 
-        `seen` are the milestones that any run reached, including runs that were not sampled.
+        Coverage is measured in only some runs of a search. `seen` names the expected events that any run
+        reached, and those are not listed as unreached.
         """
         return {
             "runs": self.runs,
@@ -115,15 +120,19 @@ def merge(parts: Iterable[Coverage]) -> Coverage:
 
 
 def milestones_of(system: type[System]) -> Mapping[str, NotePattern]:
-    """Return the patterns of notes that a search should reach: `milestones`, or else those of `progress`."""
+    """Return the events that a search of `system` should reach, each as a name and a pattern of notes.
+
+    They are the system's `milestones`, such as an election. If it declares none, its `progress` patterns are
+    used.
+    """
     return system.milestones or {pattern.kind: pattern for pattern in system.progress}
 
 
 def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
     """Return whether a note only states a node's initial state, at its first start or a restart.
 
-    Such a note reaches no milestone. It equals one of the node's very first notes, and has the time of a
-    start. `series` are all notes of its node.
+    That is so if it equals one of the node's very first notes, and was written at the moment of a start. Such
+    a note does not count as reaching an expected event. `series` are all notes of the same node.
     """
     first_notes = takewhile(lambda other: other.time == series[0].time, series)
     if not any((other.kind, other.fields) == (note.kind, note.fields) for other in first_notes):
@@ -132,10 +141,11 @@ def is_initial(note: NodeNote, series: Sequence[NodeNote]) -> bool:
 
 
 def rules_of(node: type[BaseNode]) -> dict[str, str]:
-    """Return the protocol's public methods in a node class (its rules), as name to "module.method".
+    """Return the public methods that implement a node class's protocol, each mapped to "module.method".
 
-    The methods of the node API, which `Node` and the other framework classes define, are no rules. Bases are
-    visited first, so a subclass that overrides a rule, as a seeded bug does, keeps the rule's name.
+    The methods of the node API, which `Node` and the other framework classes define, are left out. The module
+    is that of the base class which first defines the method. So a subclass that overrides a method, as a
+    seeded bug does, doesn't change its label.
     """
     inherited_names = {*dir(Node)}
     if issubclass(node, External):
@@ -171,10 +181,10 @@ class _Period(NamedTuple):
 
 
 class Meter:
-    """Measures which of the nodes' methods, notes and milestones one run reaches, and under which faults.
+    """Measures the coverage of one simulated run: which methods of the nodes ran, and which notes they wrote.
 
-    The caller simulates the node classes in `classes`, which count their calls, and passes each line of the
-    nemesis's journal to `said`.
+    Each count is kept by the faults that were on at the time. The caller simulates the node classes in
+    `classes`, which count their calls, and passes each line of the nemesis's journal to `said`.
     """
 
     def __init__(self, classes: Mapping[str, type[BaseNode]], workload: str) -> None:
@@ -212,7 +222,7 @@ class Meter:
         self._periods.append(_Period(line["time"], self._active_names()))
 
     def coverage(self, outcome: SimulatedOutcome) -> Coverage:
-        """Return the counts of calls, notes and milestones, each by the faults that were on at the time."""
+        """Return the run's counts of method calls, notes and expected events, by the faults that were on."""
         rules = self._rule_counts()
         patterns = milestones_of(outcome.system)
         notes: Counts = {}

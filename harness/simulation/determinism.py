@@ -203,7 +203,7 @@ def _record_trace(case: RunSpec, resolved: Resolved) -> Trace:
 
 
 def _digest_of_lines(trace: Trace) -> str:
-    """Return the digest of the part of a trace that is compared: all of it, or its first `MAX_LINES`."""
+    """Return a hash of a trace, for comparing two runs. Only the first `MAX_LINES` lines are hashed."""
     whole = trace.digest()
     if len(trace.lines) < MAX_LINES:
         return whole
@@ -289,7 +289,10 @@ _started_early: list[_IdleProcess] = []
 
 @contextmanager
 def other_process_started() -> Iterator[None]:
-    """Start the process for the next determinism check now, so that it imports while the caller works."""
+    """Start the child process of the next determinism check early, so that its imports run in the background.
+
+    If no check has used the process by the end of the `with` block, it is killed.
+    """
     environment = _environment(HASH_SEEDS[0])
     _started_early.append(_IdleProcess(environment, _start_process(environment)))
     try:
@@ -344,12 +347,18 @@ class _OtherProcess:
 
     @property
     def digests(self) -> list[str]:
-        """The digest of each trace that the process made. It must have been started with `digests`."""
+        """The hash of the trace of each run that the process made.
+
+        This is available only if the process's first request was "digests".
+        """
         return list(self.first["digests"])
 
     @property
     def has_changed_globals(self) -> bool:
-        """Whether the process's first run changed a global. It must have been started with `digests`."""
+        """Whether the process's first run of the case changed a global variable.
+
+        This is available only if the process's first request was "digests".
+        """
         return bool(self.first["places"])
 
     def ask(self, *request: Any) -> list[str]:
@@ -411,7 +420,10 @@ def _answer_requests(requests: TextIO) -> Iterator[dict[str, Any]]:
 
 
 class _Responder:
-    """The other process's side: answers the requests that the module's docstring lists, about one case."""
+    """Runs a case inside the child process of the determinism check, and answers the parent's requests.
+
+    The requests, such as "digests" and "lines", are listed in the module's docstring.
+    """
 
     def __init__(self, case: RunSpec) -> None:
         self._case = case

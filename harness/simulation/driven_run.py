@@ -59,13 +59,13 @@ MAX_SAMPLE_CHARACTERS = 200
 
 
 def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int, *, recovers: bool = True) -> RunSpec:
-    """Return a case without operations or faults, with which a driven run can begin.
+    """Return a case without operations or faults, as the start of a run that a test drives step by step.
 
     Each node has `clients_per_node` clients that ask only that node, and as many that may try other nodes
     (`runner/scenario_clients.py`).
 
-    The system need not serve during the steps, since a test may ask only nodes that have to refuse. If it
-    `recovers`, it must serve afterwards (`runner/scenario_driver.py`).
+    The system need not serve during the test's steps, since a test may ask only nodes that have to refuse. If
+    `recovers` is true, it must serve afterwards (`runner/scenario_driver.py`).
     """
     tied_threads = clients_per_node * len(resolved.served(case))
     recovery = max(resolved.system.recovery, case.operation_timeout)  # by then no operation is open
@@ -154,7 +154,7 @@ class DrivenRun:
         return self._snapshot.leading if self._snapshot else self.nemesis.leading()
 
     def found_leader(self, kind: str, among: Sequence[str], found: str) -> None:
-        """Do nothing: a simulation repeats exactly, so its replay finds the same leader."""
+        """Do nothing. Which leader a test found needs no record, since a replay finds the same one."""
 
     def look_at(self, node: str) -> NodeView:
         """Return the state of a node. Once the test's steps are over, return it as they left it."""
@@ -224,7 +224,9 @@ class DrivenRun:
     def invoke(
         self, f: str, key: Any, value: Any, nodes: Sequence[str], *, must_succeed: bool = False
     ) -> Mapping[str, Any]:
-        """Begin an operation, and return its line of the history. Its client knows only the `nodes`, if any.
+        """Begin an operation, and return its invocation line in the history.
+
+        If `nodes` is not empty, the operation is sent by a client that may ask only those nodes.
 
         Raises:
             UsageError: all clients that could send it are busy.
@@ -262,7 +264,7 @@ class DrivenRun:
         return self.nemesis.status.occurrences[entry.id]
 
     def end_faults(self, faults: Iterable[Occurrence]) -> None:
-        """Begin to end the given faults. Any that is not on is left alone."""
+        """Make the given faults end one `TICK` from now. A fault that is not active is skipped."""
         now = self.world.now()
         end = now + TICK
         for fault in faults:
@@ -296,7 +298,10 @@ class DrivenRun:
         return self._outcome(case)
 
     def close(self) -> SimulatedOutcome | None:
-        """After `finish`, read back what was written. Return None if the case doesn't ask for that."""
+        """Send the final operations, which read back what was written, and return the run's outcome.
+
+        Call this after `finish`. It does nothing and returns None if the case's `closing` is not set.
+        """
         if not self._case.closing:
             return None
         self._own_lines = list(self.lines)

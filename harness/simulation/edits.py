@@ -29,17 +29,20 @@ if TYPE_CHECKING:
 
 
 def spelled_out(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
-    """Return the case with the explicit operations of a run, in place of its workload generator."""
+    """Return the case with a fixed list of the operations that were invoked in `outcome`, its run.
+
+    The list replaces the workload's generator, so that the shrinker can remove single operations.
+    """
     case = without_chases(case, outcome)
     invocations = [line for line in outcome.lines if line["type"] == "invoke"]
     return replace(case, bursts=UNSET, operations=operations_of(invocations, case.concurrency))
 
 
 def without_chases(case: RunSpec, outcome: SimulatedOutcome) -> RunSpec:
-    """Return the case with faults at fixed times in place of those that follow a node's role.
+    """Return the case with faults at fixed times in place of those that move with the serving node.
 
-    A chase is a fault that follows whichever node has a role (`faults/chase.py`). A run records each time
-    that it acted, and those become faults at fixed times, which can be removed one by one.
+    A moving fault (`faults/chase.py`) acts several times in a run, and `outcome` has a record of each time.
+    Each record becomes a fault at a fixed time, which the shrinker can remove by itself.
     """
     others = [fault for fault in case.plan.faults if fault.when is None or not fault.when.is_of_chase]
     if len(others) == len(case.plan.faults):
@@ -60,7 +63,7 @@ def with_operations(case: RunSpec, operations: Sequence[ScriptedOperation]) -> R
 
 
 def with_faults(case: RunSpec, faults: Iterable[PlannedFault]) -> RunSpec:
-    """Return the case with these planned faults, in the order of their instants."""
+    """Return the case with its planned faults replaced by `faults`, sorted by their start times."""
     ordered = sorted(faults, key=lambda fault: fault.instant)
     return replace(case, plan=replace(case.plan, faults=tuple(ordered)))
 
@@ -73,12 +76,12 @@ def with_incidents(case: RunSpec, incidents: Sequence[PlannedFault | CrashPoint]
 
 
 def without_faults(case: RunSpec, groups: Collection[str]) -> RunSpec:
-    """Return the case without some groups of faults.
+    """Return the case without the faults that belong to any of `groups`.
 
-    A group has the faults that act alike, and is named after the plainest: "kill", "partition" and so on. A
-    power cut is in both "power-cut" and "kill". If only the first of those goes, the fault `power-cut` and
-    each crash point become kills. That shows whether a bug needs the loss of unsynced data, or only the
-    restart.
+    A group consists of faults that act alike, and is named after its simplest member, such as "kill" or
+    "partition". A power cut is in both "power-cut" and "kill". If only the group "power-cut" is removed, each
+    power cut becomes a kill, including those at crash points. That shows whether a bug needs the loss of
+    unsynced data, or only the restart.
     """
 
     def stays(fault: str) -> bool:
@@ -117,9 +120,9 @@ def with_overrides(case: RunSpec, overrides: Iterable[Override]) -> RunSpec:
 
 
 def with_item(case: RunSpec, part: str, number: int, *items: object) -> RunSpec:
-    """Return the case with `items`, or nothing, at the index `number` of one of its tuples.
+    """Return the case with one element of a tuple attribute replaced by zero or more `items`.
 
-    `part` names that attribute of the case, such as "operations" or "overrides".
+    `part` names the attribute, such as "operations" or "overrides", and `number` is the element's index.
     """
     before = getattr(case, part)
     return replace(case, **{part: (*before[:number], *items, *before[number + 1 :])})
@@ -170,7 +173,10 @@ def used_threads(case: RunSpec) -> list[int]:
 
 
 def on_threads(case: RunSpec, numbers: Mapping[int, int]) -> RunSpec:
-    """Return the case with its threads renumbered by `numbers`, and no more threads than that takes."""
+    """Return the case with its client threads renumbered by the map `numbers`.
+
+    `concurrency` is set to just cover the highest thread that still has an operation.
+    """
     operations = tuple(
         replace(operation, thread=numbers.get(operation.thread, operation.thread))
         for operation in case.operations or ()

@@ -31,7 +31,11 @@ if TYPE_CHECKING:
 
 
 class Load:
-    """The workload of one run. All phases share it, since the final operations depend on the earlier ones."""
+    """Supplies the operations that the clients send in one simulated run.
+
+    It holds a single workload object for the whole run, since the final operations depend on the earlier
+    ones.
+    """
 
     def __init__(self, case: RunSpec, resolved: Resolved, recorder: FactRecorder) -> None:
         self.workload = resolved.workload_for(case)
@@ -41,7 +45,10 @@ class Load:
         """By node, how many of its notes the workload has been offered."""
 
     def operations(self) -> Liftable:
-        """Return the operations that the case lists, or else the workload's, up to the final ones."""
+        """Return the generator of the run's operations, not including the final ones after the faults.
+
+        They are those that the case lists, or else the workload's, paced at the case's rate.
+        """
         case = self._case
         if case.operations is not None:
             return script(case.operations, case.concurrency)
@@ -67,8 +74,9 @@ class Load:
 def why_answers_may_lack(case: RunSpec, resolved: Resolved) -> str:
     """Return why a correct system may leave a request unanswered in this case, apart from planned faults.
 
-    Some workloads hold each missing answer against the system, unless the history shows a fault. For those,
-    the caller writes this reason into the history. It is "" for other workloads, or if there is no reason.
+    An example is "nodes crash at chosen steps". Some workloads treat each missing answer as a violation,
+    unless the history shows a fault. For such a workload, the caller writes this reason into the history. The
+    result is "" for other workloads, or if there is no such reason.
     """
     if case.mix is UNSET or not resolved.workload.needs_every_answer:  # cases from before 0.8.0 have no mix
         return ""

@@ -66,7 +66,11 @@ CHECK_TIMEOUT = 5.0
 
 
 class Finding(Enum):
-    """What a repeat with longer timeouts shows of an outage: it was slowness, is untested, or is real."""
+    """What a repeat of a run with longer client timeouts shows about an outage.
+
+    `ONLY_SLOW`: the operations succeeded, so the system was slow and not stuck. `NOT_ASKED`: the repeat
+    didn't send such operations, and so shows nothing. `STANDS`: the outage is real.
+    """
 
     ONLY_SLOW = auto()
     NOT_ASKED = auto()
@@ -144,14 +148,20 @@ def _judge_repeats(earlier: Sequence[FinishedRun], last: FinishedRun, second_run
 
 
 def with_longer_timeouts(case: RunSpec, *, timeout: int, since: int) -> RunSpec:
-    """Return a case that is the same until some time, and whose clients have another timeout from then on."""
+    """Return the case changed so that its clients wait up to `timeout` from the time `since` on.
+
+    Both are in nanoseconds. Until `since`, the run is exactly the same as before.
+    """
     if case.later_timeout:
         since = min(since, case.later_timeout.since)
     return replace(case, later_timeout=LaterTimeout(since, timeout))
 
 
 def _start_of(facts: Facts, stall: Violation) -> int:
-    """Return the time from which an outage counts, which may be the end of the fault that began it."""
+    """Return the time, in nanoseconds, from which the outage `stall` counts against the system.
+
+    If the outage began during a fault, that may be the time at which the fault ended.
+    """
     if "from" in stall.evidence:  # a certificate begins where the nodes were healthy
         return int(stall.evidence["from"])
     began = int(stall.evidence["time"])
@@ -163,8 +173,8 @@ def _start_of(facts: Facts, stall: Violation) -> int:
 def _first_objection(judgement: Judgement, *, has_longer_timeouts_throughout: bool) -> str:
     """Return a sentence on why a run's repeat with longer client timeouts doesn't pass, or "" if it does.
 
-    The rules on outages and on rates of failure would object to the time before the timeouts became longer.
-    So their doubts count only if the repeat had longer timeouts throughout.
+    Violations always count. Inconclusive checks and failed sanity checks count only if the repeat had the
+    longer timeouts throughout. Otherwise they could be about the time before the timeouts became longer.
     """
     checks = [check for check in judgement.checks if check.violations or has_longer_timeouts_throughout]
     sanity_checks = [
@@ -184,10 +194,10 @@ def _first_objection(judgement: Judgement, *, has_longer_timeouts_throughout: bo
 def _examine(
     repeat_since: Callable[[int], FinishedRun], stall: Violation, since: int, *, earlier: int
 ) -> Finding:
-    """Return whether an outage was only slowness, by a repeat with longer timeouts from `since` on.
+    """Return whether the outage `stall` was only slowness, is real, or could not be tested.
 
-    If that repeat doesn't send the operations that had failed, one with longer timeouts from `earlier` on is
-    tried.
+    The run is repeated with longer client timeouts from the time `since` on. If that repeat doesn't send the
+    operations that had failed, a repeat with longer timeouts from the time `earlier` on is tried too.
     """
     if stall.kind == "IDLE":  # no client waits for a worker
         return Finding.STANDS

@@ -1,7 +1,8 @@
-"""What the simulated network did to messages by itself, apart from planned faults.
+"""Finds the messages that the simulated network lost, duplicated or delayed, apart from planned faults.
 
-A verdict that names only the plan's faults would blame a healthy cluster for what a lost or late message
-caused. So a stored run keeps these facts, and `report/witness/where.py` tells those before the violation.
+A verdict that named only the planned faults would make it seem that a healthy cluster had failed, when a lost
+or late message was the cause. So these events are stored with the run, and the report lists those that came
+before the violation (`report/witness/where.py`).
 """
 
 from __future__ import annotations

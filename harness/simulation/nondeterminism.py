@@ -82,7 +82,11 @@ def _name_of_call(called: Any, global_random: object) -> str | None:
 
 
 def _find_users_line(frame: FrameType | None, stdlib_folders: tuple[str, ...]) -> tuple[str, int] | None:
-    """Return the innermost place outside the standard library, None if that is the harness or a library."""
+    """Return the file and line of the user's code that made the call in `frame`.
+
+    Frames of the standard library are skipped. Returns None if the caller is splitbrain or an installed
+    package.
+    """
     while frame is not None:
         file = frame.f_code.co_filename
         module = "" if PROGRAM_MARK in frame.f_globals else frame.f_globals.get("__name__", "")

@@ -138,7 +138,10 @@ def _check_settings(system: type[System], settings: Mapping[str, Any]) -> None:
 
 
 def with_hash_seed(case: RunSpec, system: type[System]) -> RunSpec:
-    """Return the case with its hash seed spelled out, if it has Python programs."""
+    """Return the case with an explicit setting for Python's hash seed, if the system has Python programs.
+
+    The seed is 0, unless the case already sets it.
+    """
     return replace(case, settings={SETTING: 0, **case.settings}) if has_python_programs(system) else case
 
 

@@ -129,7 +129,7 @@ class SimulatedOutcome:
         return mishaps_of(self.trace.entries) if self.trace and self.trace.is_whole else None
 
     def as_recorded(self) -> RunOutcome:
-        """Return what `run.json` says of the run, as far as it bears on the verdict."""
+        """Return the part of a stored run's `run.json` that the verdict depends on, built from this run."""
         return RunOutcome(
             ended=self.ended,
             interrupted=self.cut_short,
@@ -157,7 +157,7 @@ class SimulatedOutcome:
 
 
 class Lines:
-    """A journal in memory."""
+    """An in-memory list of JSON lines, which stands in for the history file in a simulated run."""
 
     def __init__(self) -> None:
         self.lines: list[Mapping[str, Any]] = []
@@ -186,12 +186,21 @@ def simulate(
     said: Callable[[Mapping[str, Any]], object] = lambda _line: None,
     enough: Enough | None = None,
 ) -> SimulatedOutcome:
-    """Run a case.
+    """Simulate a case in virtual time, and return the record of the run, which is not judged yet.
 
-    `trace` keeps the trace (`keep` sets how much), `record` keeps the schedule as overrides, and `census`
-    counts effects by label. `prepare` gets the cluster before its nodes start. `said` gets each line of the
-    nemesis's journal as it is written. With `enough`, the run ends at a node's first crash, or when `enough`
-    returns true for the history and notes so far. It is called a few times per virtual second.
+    Args:
+        case: the nodes, operations and faults of the run.
+        resolved: the classes that the names in the case stand for.
+        trace: whether to keep a trace of the run's events.
+        keep: how much of that trace is kept.
+        record: whether to record what happened to each message, so that it can be made to happen again.
+        census: whether to count each node's effects by kind, such as "send vote".
+        prepare: is called with the cluster before its nodes start.
+        interrupted: ends the run early by returning true.
+        watch: is called with the progress of the run.
+        said: is called with each line of the nemesis's journal as it is written.
+        enough: is called with the history and the notes so far, a few times per virtual second, and ends the
+            run by returning true. If it is given, the first crash of a node ends the run too.
 
     Raises:
         HarnessError: a node raised before it was first ready, or the harness failed.
@@ -254,11 +263,11 @@ def _is_checked(case: RunSpec, resolved: Resolved, invariant: type[Invariant]) -
 
 
 def _shows_only_harm(case: RunSpec, resolved: Resolved) -> bool:
-    """Return whether a case's seeded bugs are meant to be found by harm to clients, not by an invariant.
+    """Return whether invariants should be skipped in this case, so that its seeded bugs can reach clients.
 
-    That is so for built-in bugs, if none lists WORD, the code of a broken invariant, among its `verdicts`.
-    Such a bug is there to show a lost write or the like. A broken invariant would end each search before
-    that.
+    A built-in seeded bug is usually meant to cause something that clients see, such as a lost write. A broken
+    invariant would end each search before that happens. So the result is True if the case has seeded bugs of
+    a built-in system, and none of them lists WORD, the code of a broken invariant, among its `verdicts`.
     """
     bugs = [find_bug(resolved.system, name) for name in case.bugs]
     is_built_in = is_ours(resolved.system)
@@ -309,7 +318,11 @@ class Session:
         return self._phases
 
     def drive(self, case: RunSpec) -> None:
-        """Take the run through its phases. `case` is what remains to be done: usually all of the run."""
+        """Run the simulation through all its phases, from the first operations to the final ones.
+
+        `case` describes what is still to be done. That is the whole run, unless a test has already driven a
+        part.
+        """
         world = self._world
         workload = self._load.workload
         phases = self._phases
@@ -374,7 +387,11 @@ class Session:
         self._said(line)
 
     def outcome(self, *, is_untouched: bool) -> SimulatedOutcome:
-        """Return the record of the run. `is_untouched` says that nothing outside its case acted on it."""
+        """Return the record of the finished run.
+
+        `is_untouched` says that the caller did nothing to the cluster beyond what the case describes, so that
+        simulating the case gives the same run again.
+        """
         world = self._world
         processes = world.processes
         course = self._course

@@ -1,4 +1,7 @@
-"""Copies of a simulated cluster's state, so that a test sees it as its own steps left it."""
+"""Copies of a simulated cluster's state, taken when a test's own steps are over.
+
+The test's assertions look at these copies, so that splitbrain's final operations don't change what they see.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +25,7 @@ class NodeView(NamedTuple):
     records: Sequence[Any]
 
     def copied(self) -> NodeView:
-        """Return a view that the run no longer changes."""
+        """Return a copy of this view, which stays as it is when the simulation goes on."""
         return NodeView(_copy_of(self.node), list(self.notes), dict(self.timers), list(self.records))
 
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class WaitsForStragglers(Waits):
-    """Adds to the waits of a simulated run one for members that are behind their peers.
+    """Extends `Waits`, so that a simulated run also waits for nodes that are behind their peers to catch up.
 
     `notes` are the nodes' notes, which the simulator keeps up to date.
     """
@@ -39,10 +39,11 @@ class WaitsForStragglers(Waits):
         self._positions: dict[str, int] = defaultdict(int)
 
     def for_stragglers(self) -> None:
-        """Keep running until each member is as far as its peers are now, or until it has stayed behind.
+        """Keep the run going until each member has caught up with where its peers are now.
 
-        The wait ends after the liveness timeout and a second, or once no position has moved for the system's
-        `recovery`.
+        A member's progress is a number in its notes, as the system's `catches_up` declares. The wait also
+        ends after the liveness timeout plus one second, or once no member has progressed for the system's
+        `recovery` time.
         """
         run = self._run
         facts = run.facts()
@@ -64,7 +65,7 @@ class WaitsForStragglers(Waits):
             self.until("recovery", have_caught_up, at_most=min(end, run.now() + facts.recovery))
 
     def _goals(self, facts: Facts) -> dict[str, int]:
-        """Return for each member the position to catch up with: the highest in its role and group."""
+        """Return how far each member has to catch up: the highest progress reported in its role and group."""
         self._read_notes(facts.system.catches_up)
         absent = absent_members(facts.faults)
         groups = defaultdict(list)
