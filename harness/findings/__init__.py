@@ -1,9 +1,9 @@
 """Findings: failures grouped by their likely cause, for triage.
 
-Clustering by similar traces was rejected: each new run could regroup old findings, so no ID would be stable.
-Only servers' findings are told apart by the faults that they need: in simulation, that would split one bug
-more often than it would tell two apart. A known finding covers only the failures within its scope
-(`scope.py`).
+Failures are not clustered by similar traces, because each new run could then regroup old findings, and no ID
+would be stable. The findings of real servers are also told apart by the faults that they need. Simulated
+findings are not, since that would more often split one bug than separate two. A known finding covers only
+failures with its symptom, in runs with the faults that it needs (`scope.py`).
 
 A run of real servers can have several distinct violations. Each is a finding, and the verdict opens with the
 one that happened first. During a search, a frequent bug would then head every verdict and hide the rare ones.
@@ -16,8 +16,9 @@ has the seed, the start time, the command and the plan of each real run. `explor
 the first three real runs of each finding. A run that can't be read is listed, but not counted. Nor is a
 replay, unless nothing else has shown the finding.
 
-A finding that the user has declared fixed by a commit returns if it shows in code that contains this commit,
-and never for an unchanged ancestor of it. Any other run counts if it is newer than the declaration.
+The user may declare a finding fixed by a commit. It is reopened if it shows in code that contains this
+commit, and never if it shows in an unchanged ancestor of the commit. Any other run reopens it if the run is
+newer than the declaration.
 
 The fields of a line in `STORE/findings/nights.jsonl` (`nights.py`), besides its `version` 1:
 
@@ -28,5 +29,5 @@ The fields of a line in `STORE/findings/nights.jsonl` (`nights.py`), besides its
     showed, where  the findings of a replay that failed, and its run within the store
     runs, of       how many of the campaign's own runs showed it
 
-Unproved outages that recur have such lines too, and nothing else (`outages.py`).
+Unproved outages that recur are recorded only by such lines (`outages.py`).
 """

@@ -55,7 +55,10 @@ def earlier_in_run(violations: Sequence[Violation], context: Mapping[str, Any]) 
 
 
 def earlier_in_file(violations: Sequence[Violation], history: History) -> Violation | None:
-    """Return the violation of a history that came before any fault. Line positions stand in for times."""
+    """Return a violation in a history file that came before any fault, if the first one listed came after.
+
+    Otherwise return None. The order of the history's lines is used in place of times.
+    """
 
     def shown_at(violation: Violation) -> float:
         return float(max((op["complete"] for op in _answered_operations(violation)), default=inf))
@@ -64,7 +67,10 @@ def earlier_in_file(violations: Sequence[Violation], history: History) -> Violat
 
 
 def _answered_operations(violation: Violation) -> list[Mapping[str, Any]]:
-    """Return the operations in the evidence that ended ok. An outage has none, since they can't date it."""
+    """Return the operations in a violation's evidence that ended ok, by which the violation can be dated.
+
+    For an outage the list is empty, since its evidence doesn't show when it ended.
+    """
     if "errors" in violation.evidence or "waiting" in violation.evidence:
         return []
     return [op for op in violation.evidence.get("operations", ()) if op.get("status") == "ok"]

@@ -204,7 +204,11 @@ class _Count(NamedTuple):
 
 
 class _Failures(NamedTuple):
-    """What the index has of one finding. `newest` and `easiest` are rows of the table `found`."""
+    """What the SQLite index says about the failed runs of one finding.
+
+    `newest` is the row of its latest run, and `easiest` that of the run which is best to replay. Both are
+    from the table `found`.
+    """
 
     counts: Sequence[_Count]
     titles: Sequence[Title]
@@ -226,8 +230,8 @@ class _Replay(NamedTuple):
 def findings(index: Index, today: dt.date, *, without: str | None = None) -> list[Finding]:
     """Return the findings of a store, first those that need attention, then the most frequent.
 
-    What the campaign named `without` has recorded about them is ignored. A running campaign passes its own
-    name, to compare its results with the earlier ones.
+    `without` is the name of a campaign whose records in `nights.jsonl` are ignored. A running campaign passes
+    its own name, to compare its results with the earlier ones.
 
     Raises:
         UsageError: `findings.toml` can't be understood.
@@ -288,7 +292,10 @@ def _build_finding(
     totals: Mapping[tuple[str, str], int],
     today: dt.date,
 ) -> Finding:
-    """Build the finding of some stored failures. `totals` is from `_count_all_runs`."""
+    """Build a `Finding` from its stored failures, the user's marks, and what campaigns have seen of it.
+
+    `totals` has the number of all runs by system and seeded bugs, from which the finding's frequency follows.
+    """
     name = failures.newest["finding"]
     system = failures.newest["system"]
     former_ids = _former_ids(index.store, failures.newest)
@@ -336,7 +343,10 @@ def _build_outage_finding(
     totals: Mapping[tuple[str, str], int],
     today: dt.date,
 ) -> Finding | None:
-    """Build the finding of a system's unproved outages (`outages.py`), or None if all its runs are gone."""
+    """Build the one finding that stands for all of a system's outages that were suspected but not proved.
+
+    Returns None if none of the runs with those outages is stored any more. See `outages.py`.
+    """
     with_stored_run = [
         (night, store / night.where) for night in nights if night.where and (store / night.where).is_dir()
     ]
@@ -390,17 +400,17 @@ def _former_ids(store: Path, row: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def findings_of_store(store: Path, *, without: str | None = None) -> list[Finding]:
-    """Return today's `findings` of a store, with its index brought up to date."""
+    """Update the index of a store, and return the store's findings with their states as of today."""
     with closing(Index(store)) as index:
         index.refresh(time.time_ns())
         return findings(index, dt.datetime.now(dt.UTC).date(), without=without)
 
 
 def failing_change(finding: Finding, revision: str, store: Path) -> Change:
-    """Return "returned" or "still failing" for an earlier finding that has just shown in `revision`.
+    """Return how to report an existing finding that has just failed again: "returned" or "still failing".
 
-    It has returned if it had been gone or declared fixed, and no campaign has reported its return yet. In a
-    revision that lacks the fix, it is only still failing.
+    It has "returned" if it had been declared fixed or its replay had passed, and no campaign has reported its
+    return yet. If the failure's `revision` of the code lacks the fix, the finding is only "still failing".
     """
     if finding.remark.fixed_by and lacks(revision, finding.remark.fixed_by, store):
         return "still failing"
@@ -432,7 +442,11 @@ def find(found: Sequence[Finding], name: str) -> Finding:
 
 
 def _find_candidates(found: Sequence[Finding], name: str) -> list[Finding]:
-    """Return the findings that a name may mean: by today's ID, else by an older one, else by a part."""
+    """Return the findings that the user may mean by `name`.
+
+    An exact match of a current ID is tried first, then of an ID from an earlier release, and then `name` as a
+    substring of an ID.
+    """
     if exact := [finding for finding in found if name in (finding.id, *finding.also)]:
         return exact
     # The ID of a symptom, as an earlier release printed it, may stand for several findings today.
@@ -470,10 +484,10 @@ def runs_of(index: Index, finding: Finding, limit: int = -1) -> list[dict[str, A
 
 
 def split_off(index: Index, found: Sequence[Finding], name: str, what: Sequence[str]) -> list[str]:
-    """Split the finding `name`, and return the IDs of the findings that are now apart from it.
+    """Separate some runs or merged findings from the finding `name`, and return the IDs that they get.
 
-    Each item of `what` is a run's path or the ID of a merged finding. The runs together become a new finding,
-    whose ID ends in `-2`, `-3` and so on. A merged finding stands alone again.
+    Each item of `what` is a run's path or the ID of a finding that was merged into `name`. The runs together
+    become a new finding, whose ID ends in `-2`, `-3` and so on. A merged finding gets its own ID back.
 
     Raises:
         UsageError: an item is no part of the finding.
@@ -524,9 +538,9 @@ def _regroup(index: Index, grouping: Grouping) -> None:
 def _decide_state(
     remark: Remark, seen: Sequence[_Count], nights: Sequence[Night], today: dt.date, store: Path
 ) -> str:
-    """Return the state of a finding, one of `STATES`.
+    """Return the state of a finding, such as "new", "known" or "fixed". `STATES` explains them all.
 
-    If several apply, the order of precedence is fixed, gone, returned and known.
+    If several apply, "fixed" takes precedence, then "gone", then "returned", and then "known".
     """
     # A replay by hand may have run the copy of the old code, which has no revision, or an old revision.
     failures = [Sighting(row.last, row.revision) for row in seen if not row.is_replay]
@@ -549,9 +563,9 @@ def _decide_state(
 
 
 def _open_state(remark: Remark, seen: Sequence[_Count], gone: Night | None, today: dt.date) -> str:
-    """Return the state of a finding that is neither declared fixed nor gone now.
+    """Return the state of a finding that still fails: "new", "returned", "known", "overdue" or "seeded".
 
-    `gone` is the last night on which its replay passed, if there was one.
+    `gone` is the last record that the finding's replay had passed, if there is one.
     """
     if remark.known_until and has_expired(remark, gone):
         return "returned"
@@ -564,7 +578,11 @@ def _open_state(remark: Remark, seen: Sequence[_Count], gone: Night | None, toda
 
 
 def _choose_replay(index: Index, name: str, merged_ids: Sequence[str], easiest: Mapping[str, Any]) -> _Replay:
-    """Choose the smallest shrunk replay file of the finding `name`, or else its `easiest` run."""
+    """Return the file or run from which the finding `name` is best replayed.
+
+    That is its smallest shrunk replay file. If it has none, it is `easiest`, the run that is easiest to
+    repeat.
+    """
     ids = (name, *merged_ids)
     shrunk = [path for path in (index.store / SMALLEST).glob("*.json") if current_id(path.stem) in ids]
     shows_without_seeded_bug = not easiest["bugs"]

@@ -89,15 +89,20 @@ class Cause(NamedTuple):
 
     @property
     def shape(self) -> str:
-        """The message and frames without what varies between runs, so that one bug always has the same."""
+        """A text by which crashes are grouped: the message and the frames, without what varies between runs.
+
+        Addresses, paths, quoted texts and words with digits in the message are replaced by `_`.
+        """
         return " < ".join([" ".join(_VARIABLE.sub("_", self.message).split()), *self.frames])
 
 
 def cause_of(status: str, log: str, *, with_handler: bool = False) -> Cause:
-    """Return the cause of an exit, from its status in words and the excerpt of its log.
+    """Return why a process exited, as a message and the innermost stack frames.
 
-    `with_handler` keeps the frames of a signal handler if the frame that called it has no name, as the IDs of
-    findings did up to 0.8.0.
+    `status` is the exit status in words, and `log` is an excerpt of the process's log.
+
+    The frames of a signal handler are normally dropped. With `with_handler`, they are kept if the frame that
+    called the handler has no name. That reproduces the IDs that findings had up to release 0.8.0.
     """
     lines = [line.rstrip() for line in log.splitlines() if line.strip()]
     trampoline = None if with_handler else _unnamed_trampoline(lines)
@@ -168,11 +173,12 @@ def _frames(lines: list[str], trampoline: int | None) -> list[str]:
 
 
 def _unnamed_trampoline(lines: list[str]) -> int | None:
-    """Return the line of the frame that called a signal handler, in a stack from glibc's `backtrace`.
+    """Return the index in `lines` of the stack frame that called a signal handler, or None.
 
-    It is the first frame of libc without a name. Two other frames look the same. One is the start of a
-    thread, so a function of the program must be below it. The other is the caller of a callback, so a frame
-    above it must be named like a signal handler.
+    This is for stacks from glibc's `backtrace`, in which that frame is the first frame of libc without a
+    name. Two other frames look the same. To rule out the start of a thread, a function of the program must be
+    below the frame. To rule out the caller of a callback, a frame above it must be named like a signal
+    handler.
     """
     first = next((number for number, line in enumerate(lines) if _UNNAMED_IN_LIBC.search(line)), None)
     if first is None:

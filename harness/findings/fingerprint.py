@@ -74,7 +74,7 @@ A broken invariant is nearest to the cause, but comes last, since any actual dam
 
 @dataclass(frozen=True)
 class Fingerprint:
-    """The finding to which a failure belongs."""
+    """Identifies the bug behind one violation: the ID of its finding, and a description of the failure."""
 
     id: str
     """Short and stable, such as `raft-lc-3f9a2c`."""
@@ -107,7 +107,11 @@ class Fingerprint:
         return Title(self.title, self.title_rank)
 
     def failure(self, faults_of_run: Iterable[str]) -> Failure:
-        """Return the facts that decide whether a known finding covers this failure."""
+        """Return this violation as a `Failure`, which has what decides whether a known finding covers it.
+
+        That is mainly its ID, its symptom and the faults that can have caused it. `faults_of_run` are used if
+        those faults have not been narrowed down.
+        """
         faults = faults_of_run if self.faults is None else self.faults
         return Failure(self.id, self.symptom, tuple(sorted(faults)), self.may_follow)
 
@@ -177,9 +181,10 @@ def _former_ids(short_id: str, violation: Mapping[str, Any]) -> tuple[str, ...]:
 
 
 def fingerprints(system: str, violations: Sequence[Mapping[str, Any]]) -> list[Fingerprint]:
-    """Return the findings of a run, the main one first, without those that may merely follow from it.
+    """Return the findings of a run, beginning with that of its main violation.
 
-    This ignores which findings are known. `Marks.findings_in` takes that into account.
+    Violations that may be mere consequences of the main one are left out. This ignores which findings are
+    marked as known. `Marks.findings_in` takes that into account.
     """
     return [found for found in all_fingerprints(system, violations) if not found.may_follow]
 
@@ -230,17 +235,21 @@ def _may_cause(leading: Mapping[str, Any], other: Mapping[str, Any]) -> bool:
 
 
 def title_of_run(violations: Sequence[Mapping[str, Any]]) -> str:
-    """Return a failed run's heading: the titles of all its findings for a real server, else of the first."""
+    """Return the heading of a failed run, such as "Lost write".
+
+    For a real server it joins the titles of all the run's findings. Otherwise it is the title of the main
+    one.
+    """
     found = fingerprints("", violations)
     titled = found if any(map(_is_signed, violations)) else found[:1]
     return capitalized("; ".join(dict.fromkeys(finding.title for finding in titled)))
 
 
 def _choose_title(violation: Mapping[str, Any], violations: Sequence[Mapping[str, Any]]) -> Title:
-    """Return the best title among the run's violations that have this one's kind and shape.
+    """Return the most informative title for `violation`, from among the run's violations that look like it.
 
-    Unless the run is of a real server, a crash or a violation in the nodes' notes stands for the whole run.
-    Its title then adds what clients saw, as in "two leaders in term 3; clients saw: stale read".
+    Except for real servers, a crash or a violation in the nodes' notes is the finding of the whole run. Its
+    title therefore adds what clients saw, as in "two leaders in term 3; clients saw: stale read".
     """
     shape = _fingerprint_without_title("", violation).shape
     same_kind = [other for other in violations if other["kind"] == violation["kind"]]
@@ -274,9 +283,10 @@ def broader_ids(finding: str) -> list[str]:
 
 
 def nearest(violations: Sequence[Mapping[str, Any]]) -> Mapping[str, Any]:
-    """Return the violation that decides a run's finding.
+    """Return the main violation of a run, under whose finding the run is filed.
 
-    That is the first in time for a real server, and otherwise the one that is nearest to the cause.
+    For a real server, that is the violation which happened first. Otherwise it is the one that is likely
+    closest to the root cause: for example, two leaders in one term rather than the stale read that followed.
     """
     return _put_leading_first(violations)[0]
 
@@ -299,7 +309,10 @@ def _distance_from_cause(violation: Mapping[str, Any]) -> tuple[int, int]:
 
 
 def _where_it_shows(violation: Mapping[str, Any]) -> int:
-    """Return where a violation shows: in a crash, the notes, the history, an outage or an invariant."""
+    """Return a constant that says where a violation was observed.
+
+    That is in a crash, in the nodes' notes, in the clients' history, as an outage, or as a broken invariant.
+    """
     if violation["kind"] == "CRASH":
         return CRASH
     if violation["kind"] in OUTAGES:

@@ -1,7 +1,8 @@
-"""Decides whether a failure was seen in code that has the fix, since only then has its finding returned.
+"""Decides whether a failure happened in code that already has the fix for its finding.
 
-A fix is the commit of `findings fixed`, or that of a night on which the finding was gone. It may wait on a
-branch while other branches still fail. Where Git can't tell, the dates decide.
+Only such a failure means that the bug has come back. The fix is the commit that the user gave to
+`findings fixed`, or the commit at which a campaign found the bug gone. It may still be on a branch, while
+other branches keep failing. Where Git can't tell whether the code has the fix, the dates decide.
 """
 
 from __future__ import annotations
@@ -20,9 +21,10 @@ if TYPE_CHECKING:
 
 
 def nights_of_this_branch(store: Path) -> list[Night]:
-    """Return what campaigns and replays have seen of a store's findings, as it holds for this checkout.
+    """Return the records of what campaigns and replays saw of a store's findings, for the current checkout.
 
-    A record that a finding was gone is left out if it was made with a fix that the checkout lacks.
+    A record that a finding was gone is left out if it was made at a commit that this checkout doesn't
+    contain, since the fix is then on another branch.
     """
     nights = read_nights(store)
     fixes = {night.revision for night in nights if night.change == "gone" and night.revision}
@@ -39,10 +41,11 @@ def is_older_than_fix(remark: Remark, revision: str, store: Path) -> bool:
 
 
 def reopens(remark: Remark, at: str, revision: str, store: Path) -> bool:
-    """Return whether a failure, seen `at` a time in a `revision`, reopens a finding declared fixed.
+    """Return whether a failure reopens a finding that the user has declared fixed.
 
-    It does if its revision contains the fix. It doesn't if that is an ancestor of the fix, or lacks a fix
-    that has reached the checkout since. Any other failure does if it is newer than the declaration.
+    The failure was seen at the time `at`, in the commit `revision`. It reopens the finding if that commit
+    contains the fix. It doesn't if the commit is an ancestor of the fix, or lacks a fix that the current
+    checkout has. Any other failure reopens the finding if it is newer than the user's declaration.
     """
     if revision and is_part_of(remark.fixed_by, revision, store):
         return True

@@ -34,7 +34,9 @@ _FAILURES = Decoder(list[Failure])
 
 
 class Grouping:
-    """The findings of each failed run of a store, or of those from `before` a time.
+    """Maps each failed run of a store to its findings, with the user's merges and splits applied.
+
+    If `before` is given, only the runs that started before that time are included.
 
     Raises:
         UsageError: `findings.toml` can't be understood.
@@ -74,11 +76,18 @@ class Grouping:
                 self.of_runs[path] = [moved if found == leading else found for found in self.of_runs[path]]
 
     def of_id(self, name: str) -> str:
-        """Return today's finding for an ID in a journal."""
+        """Return the current ID of the finding that was recorded earlier under the ID `name`.
+
+        The two differ if the finding has since been merged into another, or renamed by shrinking.
+        """
         return self._merged(self._successor(name))
 
     def of_run(self, path: str | None, recorded: Iterable[str]) -> list[str]:
-        """Return the findings of a run: by its files, or by the `recorded` IDs if it was not kept."""
+        """Return the current IDs of a run's findings.
+
+        They come from the stored run at `path`. If the run was not kept, they are translated from `recorded`,
+        the IDs in its line of the journal.
+        """
         return list(dict.fromkeys(self.of_runs.get(path or "") or map(self.of_id, recorded)))
 
     def _successor(self, name: str) -> str:

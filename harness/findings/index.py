@@ -255,7 +255,10 @@ class Index:
         return [dict(zip(names, row, strict=True)) for row in rows]
 
     def count_unstored(self) -> dict[tuple[str, str], int]:
-        """Count the runs that left only a journal line, by system and fault. The fault "" counts all."""
+        """Count the runs whose folders were not kept, by system and kind of fault.
+
+        Such runs are known from the journals of searches. The entry with the fault "" is a system's total.
+        """
         rows = self._database.execute("SELECT system, fault, sum(runs) FROM tried GROUP BY system, fault")
         return {(system, fault): runs for system, fault, runs in rows}
 
@@ -317,9 +320,10 @@ def _require_writable(database: sqlite3.Connection) -> None:
 
 
 def _may_be_counted(entry: os.DirEntry[str]) -> bool:
-    """Return whether a directory may be a run of its own.
+    """Return whether an entry of a system's folder in the store may be a run that the index should list.
 
-    A shrunk copy of a run is not. Nor is the link `latest`, which becomes a copy when a store is zipped.
+    A shrunk copy of a run is not listed. Nor is the link `latest`, which becomes a copy when a store is
+    zipped.
     """
     return (
         entry.is_dir(follow_symlinks=False) and entry.name != "latest" and not entry.name.endswith(RUN_SUFFIX)

@@ -143,7 +143,11 @@ def row_of(directory: RunDirectory) -> tuple[dict[str, Any], Mapping[tuple[str, 
 
 
 def _count_faults(record: _Record) -> Counter[tuple[str, str]]:
-    """Count the faults of a run, by kind and moment."""
+    """Count the faults of a run, by their kind and by what set them off.
+
+    The second part of each key is the triggering effect, such as "send vote", or "planned" for a fault at a
+    set time, or "all along" for a network that was faulty throughout.
+    """
     counts: Counter[tuple[str, str]] = Counter()
     if record.outcome is not None:
         for injected in record.outcome.faults:
@@ -254,7 +258,10 @@ def _read_verdict(directory: RunDirectory) -> _Verdict | None:
 
 
 def _read(directory: RunDirectory, name: str, decoder: Decoder[Stored]) -> Stored:
-    """Decode a file directly, which is fast; one of another release goes through its migration."""
+    """Decode a run's JSON file `name` with `decoder`.
+
+    A file in the current format is decoded directly, which is fast. One in another format is converted first.
+    """
     if not is_old_run(directory.path):
         found = decoder.decode((directory.path / name).read_bytes())
         if found.version == 1:
@@ -265,7 +272,7 @@ def _read(directory: RunDirectory, name: str, decoder: Decoder[Stored]) -> Store
 
 
 def _size(path: Path) -> int:
-    """Return what a run takes on the disk; files with holes take less than they are long."""
+    """Return the bytes of disk space that the files below `path` use. Holes in sparse files don't count."""
     total = 0
     for folder, _, names in os.walk(path):
         for name in names:

@@ -68,14 +68,18 @@ class Marks:
     def mark_of(self, finding: str, former_ids: Sequence[str] = ()) -> Remark:
         """Return what the user has declared about a finding, such as that it is known or fixed.
 
-        If its ID has no entry, that of a former ID or of a broader finding is used. An entry that only
-        narrows which failures a finding covers is skipped.
+        If its ID has no entry, the entry of one of `former_ids` is used, or that of a shorter ID which it
+        extends. Entries that declare nothing but symptoms, needed faults or consequences are skipped. Without
+        any entry, the result is an empty `Remark`.
         """
         remarks = (self.remarks.get(name) for name in (finding, *former_ids, *broader_ids(finding)))
         return next((remark for remark in remarks if remark and remark.says_more_than_scope), Remark())
 
     def is_known(self, finding: str, former_ids: Sequence[str] = ()) -> bool:
-        """Return whether an ID that `finding_of` has given is known today."""
+        """Return whether a finding is marked as known, and that mark is still in force today.
+
+        `finding` must be an ID that `finding_of` has returned. `former_ids` are its IDs in earlier releases.
+        """
         mark = self.mark_of(finding, former_ids)
         if mark.same_as:
             finding = mark.same_as
@@ -96,7 +100,11 @@ class Marks:
         return None
 
     def finding_of(self, failure: Failure) -> str:
-        """Return the ID of the finding to which a failure belongs, before any merge."""
+        """Return the ID of the finding to which a failure belongs, before the user's merges are applied.
+
+        A failure that looks like a known finding, but lacks its symptom or a fault that it needs, gets a
+        longer ID, such as one that ends in `-without-kill`.
+        """
         finding = self._shrunk_finding(failure) or failure.finding
         # The longer ID may be a known finding too, with a scope of its own.
         while (scope := self.scope_of(finding)) and (difference := scope.difference(failure)):
@@ -130,16 +138,20 @@ class Marks:
         return list(distinct.values())
 
     def applied_to(self, fingerprint: Fingerprint, faults: Iterable[str]) -> Fingerprint:
-        """Return a fingerprint with the ID of its finding. `faults` are those of its run."""
+        """Return `fingerprint` with its ID replaced by the one that `finding_of` assigns to the failure.
+
+        The ID changes if the failure belongs to a shrunk finding, or differs from the known finding that it
+        resembles. `faults` are the faults of the failure's run.
+        """
         return _rename(fingerprint, self.finding_of(fingerprint.failure(faults)))
 
     def _shrunk_finding(self, failure: Failure) -> str | None:
         """Return the ID of an already shrunk finding to which a new failure belongs, or None.
 
-        A shrunk finding's ID names the faults that it needs, and the failure's run must have had them.
-
-        For example, `X` in a run with a kill and a pause joins `X-under-kill`. If `X-under-pause` exists too,
-        the choice is unclear, and it joins the first only if both are known.
+        A shrunk finding's ID names the faults that it needs, and the failure's run must have had them. For
+        example, a failure with the ID `X`, in a run with a kill and a pause, belongs to `X-under-kill`. If
+        `X-under-pause` exists too, the choice is ambiguous. The first of the two IDs is then returned only if
+        both are marked as known.
         """
         fitting = sorted(
             name
@@ -156,7 +168,10 @@ NO_MARKS = Marks()
 
 
 def has_expired(mark: Remark, gone: Night | None) -> bool:
-    """Return whether a finding was `gone` after it was declared known, which makes the mark expire."""
+    """Return whether a finding's mark as known has lapsed, because its bug went away after it was marked.
+
+    `gone` is the last record that the finding's replay passed, or None.
+    """
     if gone is None or mark.known_at is None:
         return gone is not None
     marked_at = mark.known_at.replace(tzinfo=mark.known_at.tzinfo or dt.UTC)

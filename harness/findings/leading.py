@@ -62,18 +62,24 @@ def put_clearest_first(check: CheckResult, *, is_of_file: bool = False) -> Check
 
 
 def _nearest(violations: Sequence[Violation]) -> int:
-    """Return the index of the violation that decides the finding."""
+    """Return the index of a run's main violation, as `fingerprint.nearest` chooses it."""
     documents = [violation.to_json() for violation in violations]
     return documents.index(dict(nearest(documents)))
 
 
 def _is_missed_write(violation: Violation) -> bool:
-    """Return whether a read or a cas missed a write. `judging/symptoms.py` gives only those a symptom."""
+    """Return whether a violation is a read or a cas that failed to see an earlier write.
+
+    Those are the only violations to whose evidence `judging/symptoms.py` adds a symptom.
+    """
     return SYMPTOM in violation.evidence
 
 
 def _is_of_real_server(violation: Violation) -> bool:
-    """Return whether a violation is of a real server. `judging/signatures.py` marks only those."""
+    """Return whether a violation comes from a run of a real server.
+
+    Those are the only violations to whose evidence `judging/signatures.py` adds a signature.
+    """
     return SIGNATURE in violation.evidence
 
 
@@ -88,21 +94,21 @@ def _simplest_missed_write(leading: Violation, violations: Sequence[Violation]) 
 
 
 def _fitting_the_title(witnesses: Sequence[Violation]) -> list[Violation]:
-    """Return the witnesses of one finding that don't contradict its title.
+    """Return those of one finding's `witnesses` that don't contradict the title chosen for the finding.
 
-    If the title is "lost write", a witness of a "stale read" must not lead. The title is that of one of the
-    witnesses, so at least that one is returned.
+    For example, a finding with the title "lost write" must not be shown with the witness of a "stale read".
+    The title is taken from one of the witnesses, so the result is never empty.
     """
     agreeing = agreeing_with_title([witness.to_json() for witness in witnesses])
     return [witness for witness in witnesses if witness.to_json() in agreeing]
 
 
 def _have_same_finding(one: Violation, other: Violation) -> bool:
-    """Return whether two missed writes of one run get the same ID, whatever the system is.
+    """Return whether two violations of one run, in which a write was missed, would get the same finding ID.
 
-    Without a signature, an ID is made of the system, the kind of violation and its shape: the evidence
-    without names and values. For some systems the shape also has the reasons of the cycle's edges. The
-    system is not known here, so those reasons are always compared.
+    Except for real servers, an ID is made of the system, the kind of violation, and its evidence without
+    names and values. For some systems it also depends on the reasons for the edges in the evidence's cycle.
+    The system is not known here, so those reasons are always compared.
     """
     return (
         one.kind == other.kind

@@ -77,15 +77,20 @@ class Remark(
 
     @property
     def says_more_than_scope(self) -> bool:
-        """Whether the entry declares something about the finding, such as that it is known or fixed.
+        """Whether this entry has any field set besides `symptoms`, `needs` and `consequences`.
 
-        Otherwise it only narrows which failures are covered by a finding that is declared known elsewhere.
+        An entry with only those fields doesn't say that the finding is known, fixed or merged. It only limits
+        which failures are covered by a finding that is declared known elsewhere, such as in a campaign file.
         """
         return replace(self, symptoms=(), needs=None, consequences=None) != Remark()
 
 
 def repository_file() -> Path:
-    """Return the path of the checkout's `splitbrain-findings.toml`, at its top if there is none yet."""
+    """Return the path of the `splitbrain-findings.toml` that applies to the current folder.
+
+    It is looked for from the current folder up to the root of the checkout. If there is none, the result is
+    the path that it would have in the root.
+    """
     here = Path.cwd()
     top = checkout_of(here) or here
     files = (folder / IN_REPOSITORY for folder in (here, *here.parents) if folder.is_relative_to(top))
@@ -116,7 +121,10 @@ def read_remarks(store: Path) -> dict[str, Remark]:
 
 
 def is_marked_in_repository(finding: str) -> bool:
-    """Return whether the checkout calls a finding known or fixed, which overrules the store."""
+    """Return whether the checkout's `splitbrain-findings.toml` marks a finding as known or fixed.
+
+    A mark in that file takes precedence over the store's.
+    """
     shared = _read(repository_file()).get(finding, Remark())
     return bool(shared.known_until or shared.fixed_by)
 
@@ -170,10 +178,11 @@ def _by_current_id(remarks: dict[str, Remark]) -> dict[str, Remark]:
 
 
 def _covering_both(one: Remark, other: Remark) -> Remark:
-    """Combine two known findings into one that covers what either does, and expires with the later one.
+    """Merge the entries of two known findings into one that covers every failure which either covers.
 
-    An expired one adds nothing. The needs [["kill"]] and [["pause"]] become [["kill", "pause"]], which either
-    fault meets.
+    The result expires on the later of the two dates. If the entry with the earlier date has already expired,
+    it is ignored. For example, the `needs` [["kill"]] and [["pause"]] become [["kill", "pause"]], which
+    either fault satisfies.
     """
     one, other = sorted((one, other), key=lambda mark: mark.known_until or dt.date.min, reverse=True)
     if other.known_until and other.known_until < dt.datetime.now(dt.UTC).date():

@@ -59,7 +59,7 @@ class Night(Struct, frozen=True, kw_only=True):
 
     @property
     def words(self) -> str:
-        """The `change` as text for the user, with the number of tries if it is "not seen"."""
+        """What became of the finding, in words such as "still failing" or "not seen in 20 tries"."""
         if self.change != "not seen":
             return self.change
         return f"not seen in {self.tries:,} {'try' if self.tries == 1 else 'tries'}"
@@ -100,15 +100,18 @@ def record_nights(store: Path, nights: Iterable[Night]) -> None:
 
 
 def last_gone(nights: Sequence[Night]) -> Night | None:
-    """Return the last night on which a finding was gone, if there is one."""
+    """Return the latest of a finding's records that says its bug was gone, or None."""
     return next((night for night in reversed(nights) if night.change == "gone"), None)
 
 
 def last_gone_of_each(nights: Sequence[Night]) -> dict[str, Night]:
-    """Return the last night on which each finding was gone, of those that ever were."""
+    """Return, by finding ID, the latest record that says the finding's bug was gone.
+
+    Findings without such a record are left out.
+    """
     return {night.finding: night for night in nights if night.change == "gone"}
 
 
 def last_onset(nights: Sequence[Night]) -> Night | None:
-    """Return the last night on which a finding was new or returned, if there is one."""
+    """Return the latest of a finding's records that says it was new or had come back, or None."""
     return next((night for night in reversed(nights) if night.change in ("new", "returned")), None)

@@ -1,8 +1,8 @@
-"""The finding of a system's outages that no run has proved, and that nothing explains.
+"""Records a system's unproved and unexplained outages as one finding, so that they can be marked as known.
 
-An outage is unproved if the system did not serve, but the run could not show that this was a violation.
-A campaign or a search only mentions one such outage. With a second it can't pass. It then records this
-finding as a `Night`, a line in the store's log of findings, so that the user can declare it known.
+An outage is unproved if the system did not serve, but the run could not show that this was a violation. If a
+campaign or a search has one such outage, it only mentions it. If it has two, it can't pass. It then records
+this finding in the store's log of findings, `nights.jsonl`.
 
 The finding has no violation, so it is neither replayed nor shrunk. Nothing tells two such outages apart, so a
 system has only one such finding.

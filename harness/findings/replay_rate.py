@@ -1,4 +1,4 @@
-"""Decides from a real finding's replays whether so many have passed that its bug is gone.
+"""Decides whether enough replays of a real run have passed to conclude that its bug is gone.
 
 A real run repeats its faults but not its timing, so a bug shows only in some of its replays. That the code
 has changed says nothing, since in an active repository it always has. The only evidence is a series of passes
@@ -29,7 +29,10 @@ CHANCE_OF_ERROR = 0.01
 
 
 class ReplayRate(NamedTuple):
-    """How often replays show a bug: `shown` times in `replays`, and then `passes` passes in a row."""
+    """Counts of the replays of a finding.
+
+    Of the first `replays` replays, `shown` showed the bug. After them, `passes` more have passed in a row.
+    """
 
     shown: int = 0
     replays: int = 0
@@ -46,7 +49,10 @@ class ReplayRate(NamedTuple):
         return self._replace(passes=self.passes + passed)
 
     def passes_lacking(self) -> int | None:
-        """Return how many more passes in a row show that the bug is gone, or None if no number does."""
+        """Return how many more replays must pass in a row before the bug counts as gone.
+
+        Returns None if no replay has ever shown the bug, since passes then prove nothing.
+        """
         if not self.shown:
             return None
         allowed = CHANCE_OF_ERROR / (self.shown * (self.shown + 1))

@@ -1,8 +1,8 @@
-"""Finds the run that goes with a replay file.
+"""Finds the run directory that belongs to a replay file, the JSON file from which a failure is repeated.
 
-A replay file is the JSON from which a failure is repeated. Its run is a directory, which is looked for
-beside the file under the file's name, and then around the file. A file `STORE/findings/ID.json` of an earlier
-release has neither, so it gets the store's first run with that finding and a copy of the system's `code`.
+The run is either a directory next to the file and named after it, or the directory that contains the file.
+A file `STORE/findings/ID.json` of an earlier release has neither. For such a file, the store's first run is
+taken that shows the finding and has a copy of the system's code.
 """
 
 from __future__ import annotations

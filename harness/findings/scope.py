@@ -95,11 +95,18 @@ class Scope(NamedTuple):
     """The IDs of further violations that the finding covers in its runs. None if not yet found out."""
 
     def explains(self, other: Failure) -> bool:
-        """Return whether another violation in a run counts as a consequence of the known finding."""
+        """Return whether `other`, a further violation in a run with this known finding, is covered too.
+
+        It is covered if it is listed in `consequences`. If those have not been determined, any violation is
+        covered that may be a mere consequence of the run's main one.
+        """
         return other.may_follow if self.consequences is None else other.as_consequence in self.consequences
 
     def difference(self, failure: Failure) -> str:
-        """Return "" if the known finding covers a failure, or else a suffix for its ID that says why not."""
+        """Return "" if the known finding covers `failure`, or else a suffix to append to the failure's ID.
+
+        The suffix says how the failure differs, as in "-without-kill" or "-with-unwritten-value".
+        """
         if self.symptoms and failure.symptom and failure.symptom not in self.symptoms:
             return f"{WITH}{failure.symptom}"
         groups = groups_of(failure.faults).union(failure.faults)  # a user's `needs` may name any fault

@@ -67,7 +67,11 @@ def shape_of(violation: Mapping[str, Any], system: str = "") -> str:
 
 
 def _shape_in_history(evidence: Mapping[str, Any], *, keeps_cycle: bool) -> str:
-    """Return the name of an anomaly, the reasons in a cycle of operations, `REPEATED`, or nothing."""
+    """Return the text by which a violation in a client history is grouped with similar ones.
+
+    That is the name of its anomaly, or else the reasons for the edges of its cycle (only if `keeps_cycle`),
+    or else `REPEATED` if a value that was written once appears twice. Otherwise it is "".
+    """
     if anomaly := str(evidence.get("anomaly") or ""):
         return anomaly if keeps_cycle else SHAPES_OF_ANOMALIES.get(anomaly, anomaly)
     # In the cycle, each operation must precede the next for the reason `why`.
@@ -101,7 +105,8 @@ def _shape_of_crash(evidence: Mapping[str, Any]) -> str:
 def grouped_shape(violation: Mapping[str, Any]) -> str:
     """Return the short description, such as "read", by which a real server's violation is grouped.
 
-    A read of a value that nobody wrote is another bug than a missed write. Its witness is that read alone.
+    All the ways in which a read or a cas can miss a write become "read". An operation that saw a value which
+    nobody wrote points to a different bug, and becomes "read unwritten".
     """
     evidence = violation["evidence"]
     shape: str = evidence[SIGNATURE]["shape"]
@@ -111,9 +116,10 @@ def grouped_shape(violation: Mapping[str, Any]) -> str:
 
 
 def blamed_in(shape: str) -> str:
-    """Return the operation that a real server's violation blames, with its outcome if there is one.
+    """Return the first part of `shape`, which names the operation that went wrong and perhaps its outcome.
 
-    Examples are `get nothing` and `read`. `shape` is the violation's evidence without names and values.
+    `shape` is the short description of a real server's violation. Examples of results are "read" and
+    "get nothing".
     """
     words = shape.split()
     names_an_outcome = len(words) > 1 and words[1] in ("nothing", "unwritten", "applied", "refused")

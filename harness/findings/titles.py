@@ -121,7 +121,7 @@ def title_of(violation: Mapping[str, Any]) -> str:
 
 
 def best_title(titles: Iterable[Title]) -> Title:
-    """Choose a finding's title from those of its runs or witnesses: the commonest of the highest rank."""
+    """Return the most informative of `titles`: the commonest among those with the highest rank."""
     counts = Counter(titles)
     return max(counts, key=lambda title: (title.rank, counts[title]), default=Title(""))
 
@@ -136,12 +136,15 @@ def agreeing_with_title(violations: Sequence[Mapping[str, Any]]) -> list[Mapping
 
 
 def capitalized(title: str) -> str:
-    """Return a title for the start of a line."""
+    """Return `title` with its first letter in upper case, and the rest unchanged."""
     return title[:1].upper() + title[1:]
 
 
 def _symptom(kind: str, evidence: Mapping[str, Any]) -> str:
-    """Return the symptom that the evidence shows, or "" if it says no more than the kind."""
+    """Return a specific title for a violation, such as "two leaders in term 3", from its evidence.
+
+    Returns "" if the evidence gives nothing more specific than the kind of violation.
+    """
     if kind == "CRASH":
         return _crash(evidence)
     if kind == WORD and "word" in evidence:
