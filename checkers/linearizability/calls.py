@@ -42,12 +42,14 @@ _NO_ACCESS = Access()
 
 
 class Kinds(NamedTuple):
-    """The distinct calls of a history and the model's description of each, indexed by kind.
+    """A table of the distinct calls of a history, with what the model says about each.
+
+    Identical calls, such as all reads that returned 1, share one row. The row's number is called their kind.
 
     `flat` is true if the model described the call as an access to one register. Then `reads` is the id of the
     value that the call must find, `writes` of the one that it leaves, and `differs` of one that it must not
-    find. Each is `NONE` if there is no such value. A call with a `differs` is flat only if it has no other.
-    `values` holds the values by id, and `initial` is the id of the initial state.
+    find. Each is `NONE` if there is no such value. A call with a `differs` is flat only if it has neither of
+    the other two. `values` holds the values by id, and `initial` is the id of the initial state.
     """
 
     calls: Sequence[Call]
@@ -84,10 +86,10 @@ class Calls(NamedTuple):
         return plain(picked(invokes, column(order)))
 
     def restricted(self, members: Sequence[int], crashed: Container[int] = (), shift: int = 0) -> Calls:
-        """Return only the calls in `members`, and treat those in `crashed` as if they had never returned.
+        """Return a copy with only the calls in `members`, in which those in `crashed` never return.
 
-        `shift` is added to the kind of each crashed call. That is for a table of kinds whose second half has
-        the crashed form of each kind of its first half.
+        `shift` is added to the kind (the row in the table `Kinds`) of each call in `crashed`. That is for a
+        table whose second half repeats the calls of its first half as calls that never returned.
         """
         return Calls(
             self.key,
@@ -111,9 +113,11 @@ class Calls(NamedTuple):
 
 
 class Normalised(NamedTuple):
-    """A history in columns: the kinds, and the calls of each key in the order in which keys first appear.
+    """A history in the form that the linearizability algorithms take.
 
-    A key whose object falls into parts has an entry for each of them.
+    `kinds` is the table of distinct calls. `keys` has the calls of each key, in the order in which the keys
+    first appear. If the model splits a key's object into independent parts, each part has an entry of its
+    own.
     """
 
     kinds: Kinds
@@ -123,7 +127,7 @@ class Normalised(NamedTuple):
 
 
 class KindTable:
-    """Builds `Kinds`: asks the model once about each distinct call."""
+    """Builds the table of a history's distinct calls (`Kinds`), asking the model only once about each."""
 
     def __init__(self, model: Model, initial: Any) -> None:
         self.observer: list[bool] = []

@@ -208,9 +208,11 @@ class _KeyScheduler:
             self._first_turn = min(FIRST_TURN_SECONDS, budget.timeout / (2 * len(self._keys) + 1))
 
     def decide_all(self) -> list[KeyOutcome]:
-        """Return the outcome of each key, up to the first invalid key if the budget limits the witnesses.
+        """Check each key, and return the outcomes.
 
-        A hard key gets turns of about 1 s, 4 s, 16 s and so on. The last one left gets all remaining time.
+        A key that is hard to decide is tried for about 1 s, then 4 s, then 16 s and so on, in rotation with
+        the other hard keys. The last one left gets all the remaining time. If `budget.witnesses` is set, the
+        list ends at the first invalid key.
         """
         self._budget.progress.keys = len(self._keys)
         outcomes = []
@@ -245,7 +247,10 @@ class _KeyScheduler:
                     yield self._take_turn(calls, self._first_turn, is_alone=len(self._keys) == 1)
 
     def _orders_of_short_keys(self, batch: Sequence[Calls]) -> dict[int, list[int]]:
-        """Linearize many short registers in one go. Return the orders found, by their place in `batch`."""
+        """Try to linearize a batch of short register histories, all in one call of a fast algorithm.
+
+        Returns the orders that were found, by the key's index in `batch`.
+        """
         has_algorithm_of_its_own = bool(self._model.fast) or _has_transactions(self._model)
         is_wanted = self._method in ("auto", "fast") and not has_algorithm_of_its_own
         if not is_wanted or len(batch) < KEYS_PER_BATCH or self._budget.ended:
@@ -256,7 +261,12 @@ class _KeyScheduler:
         return short_keys.orders(batch, [kinds.initial for kinds, _ in kinds_and_states], self._kinds)
 
     def _take_turn(self, calls: Calls, seconds: float, *, is_alone: bool) -> KeyOutcome:
-        """Decide a key. If others wait, and it takes longer than `seconds`, it is put off."""
+        """Try to decide one key within about `seconds`, and return its outcome.
+
+        If that time runs out, the outcome has `is_put_off` set, so that the key is tried again later. The
+        limit doesn't apply if no other key is waiting (`is_alone`), if the key is very short, or if the
+        budget counts steps instead of time.
+        """
         budget = self._budget
         kinds, state = self._openings.of(calls, self._kinds)
         # A budget that counts steps must give the same outcome on every machine, so no clock may divide it.
@@ -270,7 +280,7 @@ class _KeyScheduler:
 
 
 def _has_transactions(model: Model) -> bool:
-    """Return whether an operation of a model may touch several keys, which its `places` then names."""
+    """Return whether one operation of a model may touch several keys: whether it overrides `places`."""
     return type(model).places is not Model.places
 
 
@@ -329,7 +339,7 @@ def _conclude(
 
 
 class _Witnesses(NamedTuple):
-    """The few calls that prove each of the first invalid keys so, and whether a second algorithm agrees."""
+    """The witnesses of the first few invalid keys, and whether a second algorithm agrees with them."""
 
     witnesses: list[Witness]
     is_any_confirmed: bool
@@ -368,7 +378,10 @@ def _decide_again(key: KeyOutcome, examined: _Examined, model: Model, budget: Bu
 
 
 def _assumptions(question: Question, openings: Openings) -> dict[str, Any]:
-    """Return the fields with which every certificate begins."""
+    """Return the first fields of a certificate, which say how the history was interpreted.
+
+    They include the model, the initial state, and how null reads and failed cas operations were treated.
+    """
     return {
         "model": _model_reference(question.model),
         "initial": with_text_keys(question.initial),
@@ -407,9 +420,10 @@ def _earliest_first(
 def _witness(
     question: Question, examined: _Examined, key: KeyOutcome, budget: Budget, *, is_first: bool, large: int
 ) -> tuple[Witness, bool | None]:
-    """Return a few calls that prove a key not linearizable, and what a second algorithm says of them.
+    """Return a witness for a key that is not linearizable, and what a second algorithm says of it.
 
-    That is True if it confirms the violation, False if it disproves it, and None if it can't decide.
+    The second value is True if that algorithm confirms the violation, False if it disproves it, and None if
+    it can't decide.
     """
     from .certificates import of_witness
     from .explain.minimize import MAX_VISITED_CALLS, Reduction
@@ -449,10 +463,10 @@ def _decide(
 def _first_outcome(
     calls: Calls, kinds: Kinds, initial: Any, model: Model, budget: Budget, *, method: str
 ) -> KeyOutcome:
-    """Run the algorithms on a key until one decides it.
+    """Try the algorithms on a key in turn, and return the outcome of the first that decides it.
 
-    Transactions first get a quick search for an order, and then a check of their actions on each single key.
-    All else, and what those two leave open, goes to `dispatch.decide`.
+    A history of transactions first gets a quick search for an order, and then a check of the actions on each
+    single key. If those don't decide it, it goes to `dispatch.decide`, as all other histories do at once.
     """
     algorithm = ""
     searches = None
@@ -488,7 +502,10 @@ def _invalid(
     *,
     kinds: Kinds,
 ) -> CheckResult:
-    """Turn witnesses into violations, and the first one into the certificate."""
+    """Return `result` as an invalid verdict, with one violation for each witness.
+
+    The first witness also becomes the certificate.
+    """
     from .certificates import of_witness
     from .explain.evidence import WitnessEvidence
     from .explain.workload_words import in_workload_words
@@ -532,11 +549,12 @@ def _model_reference(model: Model) -> str:
 
 
 def _orders_of(outcomes: Sequence[KeyOutcome]) -> list[dict[str, Any]]:
-    """Return the linearization of each key as positions of its operations.
+    """Return the linearization of each key, as the positions of its operations in the history.
 
-    The orders of a key's parts are merged by always taking the head that was invoked first. This respects
-    real time: if a remaining call x had returned before that invocation, the head of x's part would be
-    invoked later still and precede x in its part, which that part's linearization rules out.
+    If a key was checked in independent parts, their orders are merged. Each step takes, of the next calls of
+    all parts, the call c that was invoked first. This respects real time. Suppose that a remaining call x had
+    returned before c was invoked. The next call of x's part was invoked later than c, and so after x
+    returned. Yet it comes before x in that part's order, which a linearization rules out.
     """
     parts: dict[Hashable, list[list[int]]] = {}
     keys: dict[Hashable, Any] = {}

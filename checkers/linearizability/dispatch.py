@@ -65,7 +65,10 @@ SEARCHES: Mapping[str, str] = {
 
 @cache
 def fast_algorithm(reference: str) -> Fast | None:
-    """Load the algorithm that a model refers to, and name it after its module."""
+    """Import the algorithm that a model's `fast` names as "module:function", or return None for "".
+
+    The algorithm's name in verdicts is that of its module.
+    """
     if not reference:
         return None
     module = reference.partition(":")[0].rpartition(".")[2]

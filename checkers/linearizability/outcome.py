@@ -21,16 +21,19 @@ if TYPE_CHECKING:
 
 
 class Linearization(NamedTuple):
-    """An order of calls (indices within the key): every completed one, and crashed ones that took effect."""
+    """A legal order of one key's calls, which proves that the key is linearizable.
+
+    `order` has the indices of all completed calls, and of those calls that never returned but took effect.
+    """
 
     order: Sequence[int]
 
 
 class Passed(NamedTuple):
-    """What the search knew just after a call had returned.
+    """What the search for a linearization knew just after `call` had returned, kept to explain a violation.
 
-    `states` are the object's possible states, and `needed` the calls without an answer that must have taken
-    effect by then.
+    `states` are the object's possible states at that point. `needed` are the calls that never returned, but
+    must have taken effect by then.
     """
 
     call: int
@@ -49,11 +52,12 @@ class Known(NamedTuple):
 
 
 class Cut(NamedTuple):
-    """The point at which the search failed: it reached no state in which the call `stuck` could return.
+    """The point at which the search for a linearization failed: no order lets the call `stuck` return.
 
-    `states` are the possible states just before, and `open` the calls running then. `passed` are the earlier
-    returns, if the history is small enough to narrate. `order` is one order that reaches the cut. `known` is
-    the last moment at which the state was known, if the walk tracked it.
+    `states` are the possible states just before that return, and `open` the calls that were running then.
+    `passed` describes each earlier return, if the history is small enough to explain step by step. `order` is
+    one legal order of the calls up to this point. `known` is the last moment at which only one state was
+    possible, if the search tracked that.
     """
 
     stuck: int
@@ -76,22 +80,23 @@ class Within(NamedTuple):
 
 
 class Refutation(NamedTuple):
-    """Proof that there is no linearization. `core` holds the conflicting calls (indices within the key).
+    """Proof that a key has no linearization. `core` has the indices of the calls that conflict.
 
     `rule` names the contradiction. The register algorithms find "never-written", "read-from-the-future",
     "two-cas", "overwritten", "zones", "cas-chain" and "cas-cycle". The general searches find the four below.
-    All of these but "counted" have a `cut`, and `core` is everything up to it.
+    All of these but "counted" have a `cut`, the point at which the search failed, and `core` is everything up
+    to it.
 
-    - "configurations": the walk ran out of configurations.
-    - "supply": no order exists even if crashed calls may take effect any number of times.
-    - "prices": every order uses crashed calls too often, as `prices` prove
+    - "configurations": the search tried all orders, and none explains the next return.
+    - "supply": no order exists even if calls that never returned may take effect any number of times.
+    - "prices": every order needs such calls more often than they were made, as the weights in `prices` prove
       (`linearizability/search/lagrangian/pricing.py`). The cheapest order costs `cost`.
     - "counted": the same, found without prices and without a cut.
 
     If `elements` is given, the core is contradictory even when restricted to these elements of a set.
-    `within` is the window in which it was found, if any. `is_earliest` means that its algorithm refutes no
-    shorter prefix of the key. `argument` is a data type's own proof, which its `DataType` explains and turns
-    into a certificate.
+    `within` is the part of the history in which the violation was found, if it was found in a part.
+    `is_earliest` means that the algorithm refutes no shorter prefix of the key. `argument` is a proof that is
+    specific to a data type, which its `DataType` explains and turns into a certificate.
     """
 
     rule: str

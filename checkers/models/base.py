@@ -110,25 +110,34 @@ class Access(NamedTuple):
 
 
 class Merging(Protocol):
-    """An abstraction that merges the states which the calls of one key can't distinguish."""
+    """Treats as equal the states that no call on one key can tell apart, so that a search has fewer states.
+
+    For example, all the values that are written but never read can count as one.
+    """
 
     def state(self, state: Any) -> Any:
-        """Return the representative of all states that no call of the key distinguishes from this one."""
+        """Return one state that stands for all those which the key's calls can't tell from `state`."""
 
     def call(self, call: Call) -> Hashable:
-        """Return a value that is equal for calls which lead from each state to indistinguishable states."""
+        """Return a key by which calls with equivalent effects are grouped.
+
+        Two calls have the same key if, from any state, they lead to states that can't be told apart.
+        """
 
 
 class Lens(Merging, Protocol):
-    """A `Merging` of states that can also tell which calls have an effect that no other call sees."""
+    """A `Merging` of indistinguishable states that can also tell which calls have an effect that nobody sees.
+
+    Such calls can be dropped from the history before it is searched.
+    """
 
     def hides(self, calls: Sequence[Call], origins: Iterable[Any]) -> Sequence[bool]:
-        """Return, for each of these further calls, whether it can be dropped from the key's history.
+        """Return, for each of `calls`, whether nobody sees its effect, so that it can be dropped.
 
-        The calls are not among those that the lens was made for. One can be dropped if two things hold. After
-        it, no call of the key that reads or compares is legal until the state is overwritten. And all other
-        calls are also legal without it. `origins` are the initial values and the values that any call
-        overwrites with.
+        `calls` are not among the calls from which this object was built. A call can be dropped if two things
+        hold. After it, no call on the key that reads or compares is legal until the state is overwritten. And
+        all other calls are also legal without it. `origins` are the initial values and the values that any
+        call overwrites with.
         """
 
 
@@ -241,52 +250,63 @@ class Model:
         return call.f in self.observers
 
     def may_leave(self, call: Call, state: Any) -> bool:
-        """Return whether a call without an `access` may leave this state. True is always safe."""
+        """Return whether the object may be in `state` after `call`. Returning True is always safe.
+
+        This is asked only of calls for which `access` returns None.
+        """
         del call, state
         return True
 
     def access(self, call: Call) -> Access | None:
-        """Describe the call as an access to one register, or None if it is more than that.
+        """Describe which value a call reads from or writes to one register. Return None if it does more.
 
-        Registers with unique values are decided in n log n; a model that answers None for some call
-        of a key sends that key to the configuration graph.
+        A key whose calls all have such a description, and whose written values are unique, is checked in O(n
+        log n). If this returns None for any call on a key, the much slower general search is used for that
+        key.
         """
         del call
         return None
 
     def lens(self, calls: Iterable[Call]) -> Lens | None:
-        """Return a `Lens`, which merges the states that a key's distinct calls can't tell apart, or None."""
+        """Return an object that merges the states which `calls` can't tell apart, or None if there is none.
+
+        `calls` are the distinct calls on one key. Merging states only makes the search faster. See `Lens`.
+        """
         del calls
         return None
 
     def merging(self, calls: Iterable[Call]) -> Merging | None:
-        """Return a `Merging` that leaves few states, even if crashed calls take effect again and again.
+        """Return an object that merges the states which `calls` can't tell apart, or None if there is none.
 
-        The search that proves by counting crashed calls needs that (`linearizability/search/lagrangian`). The
-        verifier has to merge the same states to check such a proof.
+        Only a few states must be left, even if the calls that never returned may each take effect any number
+        of times. That is needed by the search which proves a violation by counting how often those calls
+        would have to take effect (`linearizability/search/lagrangian`). The verifier has to merge the same
+        states to check such a proof.
         """
         del calls
         return None
 
     def state_after(self, call: Call) -> Any:
-        """Return the state that a completed call leaves in whichever state it is legal, or `NOTHING`.
+        """Return the state after a completed call, if the call alone determines it, or else `NOTHING`.
 
-        What came before such a call doesn't matter to what follows, so a search for a violation can begin
-        there. With `places`, this is the state of the call's own places. An `access` needs no answer here.
+        For example, after `write 3` the state is 3, whatever it was before. What came before such a call
+        doesn't matter to what follows, so a search for a violation can begin there. If the model has
+        `places`, this is the state of only the keys that the call touches. This method is not needed for
+        calls that `access` describes.
         """
         del call
         return NOTHING
 
     def places(self, call: Call) -> Collection[Any]:
-        """Return the keys that a call touches, if each is a separate register.
+        """Return the keys that a transaction touches, for a model in which each key is a separate register.
 
-        A model that returns any must implement `seen_by`.
+        A model that returns any keys must implement `seen_by`.
         """
         del call
         return ()
 
     def seen_by(self, call: Call, key: Any) -> Call:
-        """Return a call with only its actions on one of its keys (`places`).
+        """Return a copy of the transaction `call` that has only its actions on `key`.
 
         What the call does to other keys must not matter for that key.
         """
@@ -334,13 +354,14 @@ def _text(state: Any) -> str:
 
 
 class Possibilities(Model):
-    """Makes a nondeterministic model deterministic. Its state is the set of possible states.
+    """Wraps a nondeterministic model as a deterministic one, whose state is the set of all possible states.
 
-    Some sequence of choices explains an order of calls exactly if the set of states reachable by any choices
-    never becomes empty along that order (the subset construction of finite automata). A set of states is a
-    state like any other, so every algorithm can decide such a model.
+    This is the subset construction of finite automata. An order of calls is legal exactly if the set never
+    becomes empty along that order. A set of states is a state like any other, so every algorithm can check
+    such a model.
 
-    A read of 1 reduces the set {1, 2} to {1}, so no call with a result is an observer here.
+    Even a read can change the set: a read of 1 reduces {1, 2} to {1}. So no call with a result counts as
+    read-only here.
     """
 
     def __init__(self, model: Model) -> None:
@@ -389,7 +410,10 @@ class Possibilities(Model):
 
 
 class WorkloadModel(Model):
-    """A model that is decided by `checked_by`, and not by the search for a linearization."""
+    """The base of models that have their own checker, named in `checked_by`.
+
+    Their histories are not searched for a linearization.
+    """
 
     checked_by: ClassVar[str] = ""
     """Finds the anomalies of one key, as "module:function"; see `checkers/workloads/check.py`."""
@@ -416,7 +440,10 @@ class WorkloadModel(Model):
         )
 
     def refuse_unused_rules(self) -> None:
-        """Raise ModelMismatch if a subclass has rules that its check would never apply."""
+        """Raise `ModelMismatch` if a subclass overrides `step` or `next_states`, which would never be called.
+
+        A subclass with a checker of its own may override them, since that checker may call them.
+        """
         if self.checked_by and not self.checked_by.startswith(WORKLOAD_CHECKERS):
             return  # its own check may call them
         for rule in ("step", "next_states"):
@@ -431,10 +458,10 @@ class WorkloadModel(Model):
 
 
 def changed_complaint(call: Call, mutators: tuple[str, ...]) -> str | None:
-    """Return a complaint if a mutator completed with a different value than it was invoked with.
+    """Return an error text if a write completed with another value than it was invoked with, or else None.
 
-    A log that contradicts itself about what was written can be neither valid nor invalid. Many logs omit the
-    value of such a completion, which is accepted.
+    `mutators` names the functions to check. A history that contradicts itself about what was written can be
+    neither valid nor invalid. Many histories omit the value from such a completion, which is accepted.
     """
     has_result = call.known and call.result is not None
     if has_result and call.f in mutators and not same(call.result, call.value):
@@ -443,14 +470,14 @@ def changed_complaint(call: Call, mutators: tuple[str, ...]) -> str | None:
 
 
 def unapplied_complaint(call: Call) -> str | None:
-    """Return a complaint if a call other than a cas is marked as not applied."""
+    """Return an error text if a call other than a cas is marked as not applied, or else None."""
     if call.applied or call.f == "cas":
         return None
     return "is marked as not applied, which is allowed only for a cas"
 
 
 def list_complaint(call: Call) -> str | None:
-    """Return a complaint if a completed call didn't return a list."""
+    """Return an error text if a completed call didn't return a list, or else None."""
     if call.known and call.result is not ANYTHING and not isinstance(call.result, (list, tuple)):
         return f"needs a list as its result, not {show(call.result)}"
     return None

@@ -85,7 +85,10 @@ class CasRegister(Register):
 
 
 def cas_complaint(call: Call) -> str | None:
-    """Return a complaint if a cas has no pair, or completed with a different one."""
+    """Return an error text if a cas is malformed, or else None.
+
+    It is malformed if its value is not a pair [old, new], or if it completed with another pair.
+    """
     is_pair = isinstance(call.value, (list, tuple)) and len(call.value) == _PAIR
     if call.f == "cas" and not is_pair:
         return f"needs [old, new], not {show(call.value)}"
@@ -104,7 +107,7 @@ def cas_access(call: Call) -> Access:
 
 
 def apply(access: Access, state: Any) -> Any:
-    """Return the cell after an access, or ILLEGAL."""
+    """Return a register's value after `access`, or `ILLEGAL` if its value `state` rules the access out."""
     if access.reads is not NOTHING and not same(access.reads, state):
         return ILLEGAL
     if access.differs is not NOTHING and same(access.differs, state):
@@ -126,7 +129,10 @@ class MultiRegister(Model):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Accept any history of transactions, since the more specific models have been asked already."""
+        """Return True: when a model is guessed, this one suits any history of transactions.
+
+        The more specific models for transactions have been asked before it.
+        """
         del calls
         return True
 
@@ -157,7 +163,7 @@ class MultiRegister(Model):
         return _UnreadValues({(cell, freeze(value)) for f, cell, value in results if f in _READS})
 
     def loosen(self, call: Call) -> Call:
-        """Make each null read legal in any state."""
+        """Return the transaction with each read of null changed into a read that matches any value."""
         if not call.known or self.complaint(call):
             return call
         actions = [
@@ -176,7 +182,10 @@ class MultiRegister(Model):
 
 
 class _Unread(str):
-    """Stands for all values of a cell that no transaction reads. By its type it differs from every text."""
+    """The type of the placeholder for all values of a cell that no transaction reads.
+
+    It is a type of its own so that the placeholder differs from the ordinary string "unread".
+    """
 
     __slots__ = ()
 
@@ -223,7 +232,11 @@ def _has_same_actions(call: Call, reads: tuple[str, ...]) -> bool:
 
 
 def actions_complaint(call: Call, reads: tuple[str, ...], writes: tuple[str, ...]) -> str | None:
-    """Return a complaint if a transaction is malformed, or completed with different actions."""
+    """Return an error text if a transaction is malformed, or else None.
+
+    It must be a list of actions [verb, cell, value], with verbs from `reads` and `writes`. It must also
+    complete with the actions that it was invoked with, apart from the values that it read.
+    """
     form = f'needs a list of ["{reads[0]}", cell, value] and ["{writes[0]}", cell, value]'
     for actions in (call.value, call.result) if call.known else (call.value,):
         if not isinstance(actions, (list, tuple)):

@@ -86,10 +86,10 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
 
 
 class Configuration(NamedTuple):
-    """What the search keeps of one partial order of the calls.
+    """One candidate in the search for a linearization: a summary of the calls that it has ordered so far.
 
-    That is the object's state, the running calls that the order already has, and the calls without an answer
-    that it has used.
+    `state` is the object's state after those calls. `taken` are the calls among them that are still running,
+    and `used` the calls among them that never return.
     """
 
     state: Any
@@ -98,7 +98,7 @@ class Configuration(NamedTuple):
 
 
 class StateAndUse(NamedTuple):
-    """The number of a state, and the bits of the crashed calls that were used to reach it."""
+    """The number of a model's state, and a bit mask of the never-returned calls used to reach it."""
 
     state: int
     used: int
@@ -140,7 +140,10 @@ class Walk:
         """
 
     def resume(self, configurations: Iterable[Configuration], position: int) -> None:
-        """Continue an earlier search from a `position` in the history, with its configurations there."""
+        """Set the search up to continue an earlier one from `position` in the history.
+
+        `configurations` are the candidates that the earlier search still had at that position.
+        """
         self._invoke_until(position)
         use_of = {
             call: 1 << (group.offset + place)
@@ -155,7 +158,7 @@ class Walk:
             self.alive[node << self.width | sum(map(self.open.bit_of, taken))] = None
 
     def configurations(self) -> Iterator[Configuration]:
-        """Yield the configurations, the summaries of partial orders, that the search still considers."""
+        """Yield the search's remaining candidates, each a summary of one way to order the calls so far."""
         for configuration in self.alive:
             node = configuration >> self.width
             mask = configuration & self.full
@@ -222,9 +225,10 @@ class Walk:
     def _extend_with_crashed(
         self, waiting: list[tuple[int, Trail]], returning_bit: int, survivors: dict[int, Trail]
     ) -> None:
-        """Extend each `waiting` partial order until it has the call that returns now.
+        """Extend each candidate order in `waiting` until it includes the call that returns now.
 
-        Calls that never returned are put in too where they can help. The results are added to `survivors`.
+        Both running calls and calls that never returned may be put before that call. The extended candidates
+        are added to `survivors`.
         """
         useful = self.supply.useful(opening.kind for opening in self.open.by_bit.values())
         if useful:
@@ -237,10 +241,10 @@ class Walk:
     def _extend(  # noqa: C901 - the innermost loop: a call per configuration would double its cost
         self, waiting: list[tuple[int, Trail]], returning_bit: int, survivors: dict[int, Trail]
     ) -> None:
-        """Extend each `waiting` partial order by running calls, until it has the call that returns now.
+        """Extend each candidate order in `waiting` with running calls, up to the call that returns now.
 
-        Every order of them is tried, and the results are added to `survivors`. No call that never returned
-        can help here.
+        Every order of the running calls is tried, and the extended candidates are added to `survivors`. This
+        is used when no call that never returned can make a difference.
         """
         width = self.width
         full = self.full
@@ -300,7 +304,11 @@ class Walk:
         returning_bit: int,
         survivors: dict[int, Trail],
     ) -> None:
-        """Like `_extend`, but also try calls that never returned before each open call, the fewest first."""
+        """Extend the candidate orders as `_extend` does, but also try calls that never returned.
+
+        Sequences of such calls, from the `useful` groups, are put before each running call. Candidates that
+        have used the fewest of them are extended first.
+        """
         runs_by_node: dict[int, list[CrashedInARow]] = {}
         visited: dict[tuple[int, int], list[int]] = {}
         by_crashed_count: dict[int, list[tuple[int, Trail]]] = {}
@@ -338,9 +346,10 @@ class Walk:
                     by_crashed_count.setdefault(use.bit_count(), []).append((extended, longer_trail))
 
     def absorb(self, state: int, mask: int, trail: Trail) -> tuple[int, Trail]:
-        """Add to a partial order each running call that is legal in `state` and never changes a state.
+        """Append to a candidate order each running read-only call that is legal in `state`.
 
-        That is the module's pruning 1.
+        Returns the updated `mask` of the running calls that the order has, and the updated order, `trail`.
+        Taking such calls at once loses no linearization (pruning 1 in the module's docstring).
         """
         untried = self.open.observers & ~mask
         while untried:
@@ -355,9 +364,11 @@ class Walk:
     def successors(
         self, state: int, used: int, mask: int, runs: Sequence[CrashedInARow]
     ) -> Iterable[tuple[int, int, int, tuple[int, ...]]]:
-        """Yield each way to linearize one more open call: alone, or after crashed calls that matter to it.
+        """Yield each way to append one more running call to a candidate order.
 
-        Each is the new state, the bits of the crashed calls used, the open call's bit, and the calls taken.
+        The call is appended by itself, or after one of the `runs` of calls that never returned, if that run
+        makes a difference to it. Each result is a tuple of the new state, the bit mask of the never-returned
+        calls used so far, the bit of the running call, and the calls that were appended.
         """
         step = self.transitions.step
         untried = (self.open.observers | self.open.mutators) & ~mask
@@ -382,7 +393,11 @@ class Walk:
         return node
 
     def _keep_undominated(self, survivors: dict[int, Trail]) -> None:
-        """Drop each configuration that differs from another only by having used more crashed calls."""
+        """Remove from `survivors` each candidate that another makes redundant.
+
+        A candidate is redundant if another has the same state and the same running calls, and has used only a
+        subset of its calls that never returned.
+        """
         nodes = self.nodes
         width = self.width
         full = self.full
@@ -420,7 +435,10 @@ class Walk:
         return tuple(states[number] for number in dict.fromkeys(numbers))
 
     def _describe_passed(self, call: int, alive: Iterable[int]) -> Passed:
-        """Describe the configurations that were alive just after a return."""
+        """Summarise the candidates that were `alive` just after `call` returned, for explaining a violation.
+
+        The summary has their states, and the calls that never returned which all of them have used.
+        """
         needed = 0
         if self.supply.size:
             needed = -1  # all bits, of which those remain that every configuration has used

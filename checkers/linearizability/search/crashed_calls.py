@@ -38,7 +38,11 @@ class Group(NamedTuple):
 
 
 class CrashedInARow(NamedTuple):
-    """A sequence of `calls` that never returned, the `state` after them, and the mask of all calls `used`."""
+    """A sequence of `calls` that never returned, taken one after another, and the `state` after them.
+
+    `used` is the bit mask of all such calls that have been taken so far, including those before this
+    sequence.
+    """
 
     state: int
     used: int
@@ -46,14 +50,16 @@ class CrashedInARow(NamedTuple):
 
 
 class Supply:
-    """The crashed calls of one key, and how many of each kind have been invoked so far.
+    """Tracks the calls on one key that never returned, which the search may use to explain other calls.
 
-    A *use* has a bit for each crashed call. Within a group it sets only the lowest bits, since the oldest
-    calls are taken first, and never more of them than have been invoked. With groups of 3 and 2 calls,
-    0b01_011 uses two of the first group and one of the second.
+    Identical calls form a group, and `invoke` counts how many of each group have been invoked so far.
 
-    `flat` says that every call only accesses one register. `kinds` then has, by kind, the value that a call
-    must find (`reads`), must not find (`differs`), and leaves (`writes`).
+    A set of used calls is a bit mask with one bit for each call. Within a group only the lowest bits are set,
+    since the oldest calls are taken first, and never more of them than have been invoked. With groups of 3
+    and 2 calls, 0b01_011 uses two of the first group and one of the second.
+
+    `flat` says that every call only accesses one register. `kinds` then has, for each distinct call, the
+    value that it must find (`reads`), must not find (`differs`), and leaves (`writes`).
     """
 
     def __init__(self, calls: Calls, kinds: Kinds, *, flat: bool) -> None:
@@ -86,18 +92,19 @@ class Supply:
             self._available.append(number)
 
     def withdraw(self, kind: int) -> None:
-        """Undo the last `invoke` of that kind."""
+        """Undo the last `invoke(kind)`, so that the search has one such call fewer to use."""
         number = self._group_of[kind]
         self._invoked[number] -= 1
         if not self._invoked[number]:
             self._available.remove(number)
 
     def useful(self, open_kinds: Iterable[int]) -> list[int]:
-        """Return the groups of calls that never returned which could affect a call that is running now.
+        """Return the groups of never-returned calls that could affect a call which is running now.
 
-        For a register, those write a value that a running call needs to find. If such a call is a cas, the
-        value that it expects is needed too. If a running call only needs some value not to be there, every
-        group can help.
+        For a register, those are the groups that write a value which a running call has to find. If such a
+        group is a cas, the groups that write its expected value are included too. If a running call only
+        requires that the register does not hold some value, all groups are returned, as they are for models
+        other than registers.
         """
         available = self._available
         if not available or not self._flat:
