@@ -54,7 +54,10 @@ def check_bank(history: History, model: Model, level: str, initial: Any, budget:
 
 
 def _wrong_total(history: History, initial: Any) -> tuple[str, Operation] | None:
-    """Return a summary and the first read whose total differs from the initial or first one."""
+    """Return a description and the operation of the first read whose balances have a wrong sum, or None.
+
+    The right sum is that of `initial`, or that of the key's first read if no initial balances are given.
+    """
     totals: dict[int, float | None] = {}
     for index, operation in enumerate(history):
         if operation.f != "read" or operation.status != "ok":

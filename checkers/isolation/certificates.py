@@ -51,10 +51,12 @@ def of_commit_order(inference: Inference, model: str, consistency: str, found: C
 
 
 def of_anomaly(inference: Inference, model: str, consistency: str, violation: Violation) -> dict[str, Any]:
-    """Return the proof of a violation: an `anomaly` with its edges, or a `no-order`.
+    """Return the certificate of an isolation violation.
 
-    The verifier can derive an edge from reads only on lists, and only if no version order was inferred or
-    assumed. In all other cases it gets the transactions alone, and tries every order of them.
+    It is of the kind `anomaly`, which lists the dependency edges, if the verifier can derive those edges from
+    the reads. It can do that only for lists, and only if no order of versions was inferred or assumed.
+    Otherwise the certificate is of the kind `no-order`. That lists only the transactions, and the verifier
+    tries every order of them.
     """
     about = members_of(violation)
     if model != LISTS or "every_order" in violation.evidence:

@@ -133,7 +133,10 @@ def check_isolation(
 
 
 def _what_is_excluded(inference: Inference, consistency: str, budget: Budget) -> str:
-    """Return a sentence on a weaker level that holds whatever the order of writes is, if there is one."""
+    """Return a sentence that names a weaker isolation level which the history is known to satisfy, or "".
+
+    Only levels are considered that can be checked without knowing the order of the writes.
+    """
     with suppress(BudgetExceeded), checking(Watch(with_grace(budget)).look):
         if inference.undecided or inference.flaws():
             return ""
@@ -194,11 +197,13 @@ def _weak_violations(inference: Inference, level: str) -> list[Violation]:
 
 
 def _reorderings(inference: Inference, level: str, most_reordered: float) -> Iterator[Inference]:
-    """Yield other version orders until one has no cycle that the level forbids.
+    """Yield the dependencies under one order of the writes after another, each correcting the last.
+
+    It stops when an order has no dependency cycle that `level` forbids.
 
     Raises:
-        BudgetExceeded: the corrections, times the transactions, exceed `most_reordered`.
-        NoOrderError: every version order has such a cycle.
+        BudgetExceeded: the number of corrections times the number of transactions exceeds `most_reordered`.
+        NoOrderError: every order of the writes has such a cycle.
         SolverMissingError: the remaining orders need the SAT solver.
     """
     for attempt in count():
@@ -220,7 +225,10 @@ def _reorderings(inference: Inference, level: str, most_reordered: float) -> Ite
 def _strongest_holding(
     inference: Inference, consistency: str, violations: Sequence[Violation], model: str
 ) -> str | None:
-    """Return the strongest weaker level that holds; None if none does, and "" if one was not decided."""
+    """Return the strongest isolation level below `consistency` that the history satisfies.
+
+    Returns None if it violates all of them, and "" if none was shown to hold but some could not be decided.
+    """
     none_holds = True
     found = {violation.kind for violation in violations}
     for level in reversed(levels.LEVELS):

@@ -27,7 +27,7 @@ class SolverMissingError(Exception):
 
 
 class NoOrderError(Exception, Generic[Reason]):
-    """Every version order is excluded, for these reasons."""
+    """Raised when no order of the writes is possible. `reasons` says why each candidate is ruled out."""
 
     def __init__(self, reasons: Collection[Reason]) -> None:
         super().__init__()
@@ -35,7 +35,7 @@ class NoOrderError(Exception, Generic[Reason]):
 
 
 class _ConflictError(Exception):
-    """These clauses can't all be satisfied under the guesses so far."""
+    """Raised when the constraints numbered in `clauses` contradict each other, given the current guesses."""
 
     def __init__(self, clauses: frozenset[int]) -> None:
         super().__init__()
@@ -43,7 +43,11 @@ class _ConflictError(Exception):
 
 
 class Choices(Generic[Reason]):
-    """The excluded combinations of pairs, each with its reason."""
+    """A set of constraints on the order of writes, and a solver for them.
+
+    A pair (a, b) means that write a comes before write b. Each constraint says that some pairs can't all
+    hold, and carries a reason, which is reported if the constraints turn out to be unsatisfiable.
+    """
 
     def __init__(self, *, concise: bool = True) -> None:
         self._concise = concise
@@ -58,15 +62,15 @@ class Choices(Generic[Reason]):
         return copied
 
     def exclude(self, pairs: Collection[Pair], reason: Reason) -> None:
-        """Record that these pairs can't all hold."""
+        """Add the constraint that the orderings in `pairs` can't all hold. (a, b) means a before b."""
         self._excluded.append((frozenset(pairs), reason))
 
     def decide(self) -> Collection[Pair]:
-        """Return pairs that satisfy all clauses.
+        """Return orderings of writes, as pairs (earlier, later), that satisfy all the constraints.
 
         Raises:
-            NoOrderError: the clauses are unsatisfiable.
-            SolverMissingError: they are too hard, and there is no solver.
+            NoOrderError: the constraints are unsatisfiable.
+            SolverMissingError: they are too hard to solve without the SAT solver, which is not installed.
         """
         try:
             self._propagate()
@@ -79,7 +83,11 @@ class Choices(Generic[Reason]):
             pass
 
     def _conclude(self, number: int) -> bool:
-        """Propagate one clause, and tell whether it forced a new pair."""
+        """Apply unit propagation to the constraint `number`, and return whether that fixed a new ordering.
+
+        If all but one of the orderings that it forbids together are certain, the last must be the other way
+        round.
+        """
         pairs, _ = self._excluded[number]
         unknown = [pair for pair in pairs if pair not in self._certain]
         if len(unknown) > 1 or any(_opposite(pair) in self._certain for pair in unknown):
@@ -91,7 +99,10 @@ class Choices(Generic[Reason]):
         return True
 
     def _fewest(self, numbers: list[int]) -> list[Reason]:
-        """Minimize an unsatisfiable set of clauses, and return their reasons."""
+        """Return the reasons of the unsatisfiable constraints in `numbers`, without those that aren't needed.
+
+        Unneeded constraints are removed only if there are few enough to try leaving out each one.
+        """
         if self._concise and len(numbers) <= MAX_PRUNED_COMBINATIONS:
             for number in numbers:
                 without = Choices[Reason](concise=False)
@@ -103,13 +114,16 @@ class Choices(Generic[Reason]):
         return [self._excluded[number][1] for number in numbers]
 
     def _left(self) -> Iterator[Collection[Pair]]:
-        """Yield the clauses that the forced pairs do not satisfy yet."""
+        """Yield the constraints that are not yet satisfied by the orderings which are known to be certain."""
         for pairs, _ in self._excluded:
             if not any(_opposite(pair) in self._certain for pair in pairs):
                 yield pairs
 
     def _backtrack(self, guesses: Iterator[int]) -> Collection[Pair]:
-        """Try both orders of an open pair, and so on, while `guesses` lasts."""
+        """Solve the constraints by backtracking: try both orders of an undecided pair of writes, and recurse.
+
+        Each guess takes one item from `guesses`. `SolverMissingError` is raised when they run out.
+        """
         self._propagate()
         pair = next((pair for pairs in self._left() for pair in pairs if pair not in self._certain), None)
         if pair is None:

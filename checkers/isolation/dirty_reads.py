@@ -17,7 +17,10 @@ from .transactions import WRITE, Transactions
 
 
 class CommittedReads(NamedTuple):
-    """Transactions without dirty reads, and what the removed elements showed."""
+    """A history's transactions with the uncommitted elements removed from their list reads.
+
+    `duplicate` and `repeated` keep the two problems that can show in the removed elements.
+    """
 
     transactions: Transactions
     duplicate: tuple[int, int] | None

@@ -38,21 +38,31 @@ PRUNING_ROUNDS, NEARBY_NODES, NEARBY_SPANS = 6, 1024, 8
 
 
 class OrderedSpan(NamedTuple):
-    """A span precedes another if each of its `ends` precedes the other's node in `begins` at that place."""
+    """An interval in an ordering of graph nodes, which must not overlap the other intervals of its group.
+
+    Span A precedes span B if `A.ends[i]` comes before `B.begins[i]` for every i.
+    """
 
     begins: tuple[int, ...]
     ends: tuple[int, ...]
 
 
 class _Reason(NamedTuple):
-    """The round of pruning that forced an edge, and the ends of the path that did so."""
+    """Why an edge had to be added to the graph: there is a path between the two nodes in `path`.
+
+    `turn` is the round of pruning in which that was found.
+    """
 
     turn: int
     path: Edge
 
 
 class _Choice(NamedTuple):
-    """An order of two spans, and the decisions that it rests on. A decision rests on itself."""
+    """The choice to put the span `first` before the span `second`.
+
+    `decisions` are the numbers of the free decisions that imply it. A choice that was itself made freely has
+    only its own number there.
+    """
 
     first: OrderedSpan
     second: OrderedSpan
@@ -60,7 +70,10 @@ class _Choice(NamedTuple):
 
 
 class Contradiction(NamedTuple):
-    """Nodes whose edges and spans alone have no order. It is empty if the edges themselves have a cycle."""
+    """A set of graph nodes that can't be ordered, given only the edges and the spans among them.
+
+    It is empty if the edges have a cycle even without the spans.
+    """
 
     nodes: set[int]
 
@@ -68,7 +81,10 @@ class Contradiction(NamedTuple):
 def order_nodes(
     priority: Sequence[float], edges: Iterable[Edge], groups: Sequence[Sequence[OrderedSpan]], *, prune: bool
 ) -> list[int] | Contradiction:
-    """Return each node's place in an order that keeps the edges, and as far as possible has no overlaps.
+    """Sort the nodes of a graph topologically, so that as far as possible no two spans of a group overlap.
+
+    Returns each node's index in the order, or a `Contradiction` if it was shown that there is no such order.
+    Nodes with a low `priority` tend to come first.
 
     Nodes with a low `priority` tend to come first.
 
@@ -93,7 +109,7 @@ def order_nodes(
 
 
 def _proof(graph: OrderedGraph, forced: Mapping[Edge, _Reason], cycle: _Reason) -> set[int]:
-    """Return the nodes of a cycle, and of the paths that forced its edges."""
+    """Return the nodes that prove a contradiction: those of a cycle and of the paths that imply its edges."""
     nodes: set[int] = set()
     reasons = [cycle]
     seen = {cycle}
@@ -109,7 +125,10 @@ def _proof(graph: OrderedGraph, forced: Mapping[Edge, _Reason], cycle: _Reason) 
 def _forced_edges(
     graph: OrderedGraph, groups: Sequence[Sequence[OrderedSpan]]
 ) -> Iterator[tuple[Edge, Edge]]:
-    """Yield the edges that put one span before another, and the ends of a path that excludes the opposite."""
+    """Yield the edges that must be added because two nearby spans can be in only one order.
+
+    Each edge comes with the two ends of an existing path that rules out the opposite order.
+    """
     place = graph.place
     descendants = graph.descendants_within(NEARBY_NODES)
 
@@ -178,7 +197,11 @@ class _Separation:
         return all(place[end] < place[begin] for end, begin in zip(first.ends, second.begins, strict=True))
 
     def _decide(self, first: OrderedSpan, second: OrderedSpan) -> None:
-        """Order two spans, this way if possible, and reverse earlier decisions if neither way is."""
+        """Order two overlapping spans, with `first` before `second` if that closes no cycle.
+
+        Otherwise the opposite order is tried. If neither works, the latest decision that is to blame is
+        reversed.
+        """
         number = next(self._numbers)
         blamed = self._choose(number, _Choice(first, second, frozenset({number})))
         while blamed is not None:
@@ -199,7 +222,10 @@ class _Separation:
                         self._graph.remove(edge, choice.decisions)
 
     def _choose(self, number: int, choice: _Choice) -> Decisions | None:
-        """Add the edges of a choice and return None; or return the other decisions that forbid it."""
+        """Try to add the edges that put one span before another, and return None if that worked.
+
+        If they would close a cycle, nothing is added, and the other decisions behind that cycle are returned.
+        """
         edges = list(zip(choice.first.ends, choice.second.begins, strict=True))
         for done, edge in enumerate(edges):
             if (blamed := self._graph.add(edge, choice.decisions)) is not None:

@@ -24,10 +24,11 @@ CYCLE_CLASSES = ("G0", "G1c", "G-single", "G-nonadjacent", "G2-item")
 
 
 def violation_of_cycle(cycle: Cycle, inference: Inference) -> Violation:
-    """Return the violation that a cycle shows, with the reason of each edge.
+    """Return the `Violation` for a dependency cycle, with a sentence that explains each edge.
 
-    The verifier can't derive a `SEEN` edge from a single read. If the cycle has one, the evidence is marked
-    `every_order`, and the certificate is a `no-order`.
+    An edge of the kind `SEEN` doesn't follow from a single read, so the verifier can't derive it. If the
+    cycle has one, the evidence is marked `every_order`, and the verifier will try all orders of the
+    transactions instead.
     """
     joined = _with_sessions_joined(cycle.edges)
     edges = [_edge(edge, inference) for edge in joined]
@@ -46,10 +47,12 @@ def violation_of_cycle(cycle: Cycle, inference: Inference) -> Violation:
 def _with_reads(
     violation: Violation, inference: Inference, reads: Iterable[int | None], missed: Missed | None
 ) -> Violation:
-    """Add the transactions that the sentences cite, and begin the summary with what was missed.
+    """Return the violation with the further transactions that its explanation mentions added to the evidence.
 
-    The evidence lists those under `cited`, since they are no part of the anomaly or of its certificate.
-    `missed_by` is the position of the read that lacks a write, and `missed` that of the write.
+    They are listed under `cited`, since they are no part of the anomaly or of its certificate.
+
+    If `missed` is given, a read lacks an acknowledged write, and the summary then begins by saying so. In the
+    evidence, `missed_by` is the position of that read, and `missed` that of the write.
     """
     transactions = inference.transactions
     actions = [
@@ -88,7 +91,11 @@ def _with_sessions_joined(edges: Sequence[Edge]) -> list[Edge]:
 
 
 def either(possibilities: Sequence[tuple[str, Violation]]) -> Violation:
-    """Merge violations, each under a condition on the version order, of which one condition must hold."""
+    """Combine several violations, each of which holds under one order of the writes, into one violation.
+
+    `possibilities` pairs each violation with its condition in words. The conditions must cover all possible
+    orders.
+    """
     violations = [violation for _, violation in possibilities]
     main = min(violations, key=lambda each: len(levels.ruled_out([each.kind])))
     operations = {each["position"]: each for one in violations for each in one.evidence["operations"]}
@@ -112,7 +119,11 @@ def either(possibilities: Sequence[tuple[str, Violation]]) -> Violation:
 
 
 def _common_anomaly(anomalies: Sequence[str]) -> str | None:
-    """Return the mildest class and suffix of some cycles: a level that forbids it forbids them all."""
+    """Return one name for a set of cycles, such that a level which forbids that anomaly forbids them all.
+
+    That is the mildest of the `anomalies`, with the suffix `-realtime` or `-process` if any of them has it.
+    Returns None if one of them is not a cycle.
+    """
     classes = [each.removesuffix(levels.REALTIME).removesuffix(levels.PROCESS) for each in anomalies]
     if not set(classes) <= set(CYCLE_CLASSES):
         return None
@@ -163,7 +174,11 @@ def _edge(edge: Edge, inference: Inference) -> dict[str, Any]:
 
 
 def _seen(edge: Edge, inference: Inference) -> dict[str, str]:
-    """Explain a `SEEN` edge: a transaction read one version of a key, and saw the writer of another."""
+    """Return the label and the explanation of a dependency edge of the kind `SEEN`.
+
+    Such an edge arises when a transaction read one version of a key, although it had seen another transaction
+    that also wrote that key.
+    """
     transactions = inference.transactions
     reader = transactions.owner[edge.action]
     invoke = transactions.invoke

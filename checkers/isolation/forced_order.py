@@ -37,7 +37,11 @@ class Excluded(NamedTuple):
 
 
 def contradiction(inference: Inference, known: Edges) -> list[Excluded]:
-    """Return orders of writes that together exclude every version order, or nothing if none are found."""
+    """Try to prove that the writes to the registers can't be in any order, and return the proof.
+
+    The proof is a list of orderings of two writes, each with the cycle that it would cause. The list is empty
+    if no contradiction was found, or if the history is too large to try.
+    """
     if len(inference.transactions) > MAX_TRANSACTIONS:
         return []
     graph = _Graph(inference, known)
@@ -63,7 +67,10 @@ def contradiction(inference: Inference, known: Edges) -> list[Excluded]:
 
 
 class _Graph:
-    """The edges without rw that hold in every version order, each with the round that found it."""
+    """The dependency graph of the edges that hold in every order of the writes, except for rw edges.
+
+    It grows in rounds, as more ww edges are derived. Each edge is stored with the round that added it.
+    """
 
     def __init__(self, inference: Inference, known: Edges) -> None:
         history = inference.transactions
@@ -102,7 +109,7 @@ class _Graph:
         return True
 
     def closing_edge(self, older: int, newer: int) -> Edge | None:
-        """Return the edge that closes a cycle if two writes have this order, if there is one."""
+        """Return the edge that would close a cycle if the write `older` came before `newer`, or None."""
         source, target = self._owner[older], self._owner[newer]
         if self._reaches[target] >> source & 1:
             return Edge(source, target, WW, older)
@@ -112,7 +119,7 @@ class _Graph:
         return None
 
     def force(self, older: int, newer: int) -> None:
-        """Add the ww edge of two writes whose other order is excluded."""
+        """Add a ww edge from the write `older` to `newer`, since the opposite order would cause a cycle."""
         source, target = self._owner[older], self._owner[newer]
         if not self._reaches[source] >> target & 1 and target not in self._edges[source]:
             edge = Edge(source, target, WW, older)
@@ -126,7 +133,10 @@ class _Graph:
         self._closing[pair] = (edge, self._round)
 
     def proof(self, pairs: Sequence[Pair]) -> list[Excluded]:
-        """Return the cycles that exclude these orders, and those behind each forced edge that they use."""
+        """Return the cycle that rules out each ordering of two writes in `pairs`.
+
+        If such a cycle uses a derived ww edge, the cycle from which that edge was derived is included too.
+        """
         for pair in pairs:
             self._exclude(pair)
         needed = list(pairs)

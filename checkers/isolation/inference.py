@@ -33,7 +33,7 @@ class Missed(NamedTuple):
 
 
 class Flaw(NamedTuple):
-    """An anomaly that needs no cycle."""
+    """An isolation anomaly that shows without a dependency cycle, such as a read of an aborted write."""
 
     anomaly: str
     text: str
@@ -59,7 +59,7 @@ class Inference(Protocol):
 
     @property
     def committed(self) -> Column:
-        """By transaction: whether it completed, or one of its writes was read."""
+        """For each transaction, whether it certainly committed: it completed, or its write was read."""
 
     @property
     def edges(self) -> Edges:
@@ -67,7 +67,11 @@ class Inference(Protocol):
 
     @property
     def nodes(self) -> int:
-        """The number of nodes: the transactions, and then the junctions."""
+        """The number of nodes in the dependency graph.
+
+        The transactions come first. They are followed by helper nodes (junctions), through which many
+        transactions are connected to many others with few edges.
+        """
 
     @property
     def known(self) -> Edges:
@@ -83,35 +87,46 @@ class Inference(Protocol):
 
     @property
     def forked(self) -> bool:
-        """Whether a lost update left the order of versions open, so a cycle in `edges` proves nothing."""
+        """Whether a lost update has left the order of the versions unknown.
+
+        If so, a cycle in `edges` proves nothing.
+        """
 
     def flaws(self) -> list[Flaw]:
         """Return the anomalies that need no cycle, the first of each kind."""
 
     def did(self, action: int) -> str:
-        """Describe an action and name its transaction, as a clause."""
+        """Return a clause that says what one read or write did, and in which transaction."""
 
     def reads_of_order(self, edge: Edge) -> Sequence[int]:
-        """Return the reads that establish a known ww edge."""
+        """Return the reads that show the order of the two writes which the ww edge `edge` connects."""
 
     def cited_read(self, edge: Edge) -> int | None:
-        """Return the read of a third transaction that `reason` names, if it names one."""
+        """Return the read by a third transaction that the explanation of `edge` mentions, or None."""
 
     def missed(self, shown: Sequence[Edge] | Flaw) -> Missed | None:
-        """Return the element by which a cycle or a flaw can be told, if there is one."""
+        """Return an acknowledged write and a later read that lacks it, if the anomaly `shown` has them.
+
+        The report uses the pair to say what was lost.
+        """
 
     def reason(self, edge: Edge) -> str:
         """Explain why an edge between two transactions holds, as a clause."""
 
     def assuming(self, assume: str) -> Inference:
-        """Return the inference with the edges that `levels.ASSUMPTIONS`, separated by commas, add.
+        """Return these dependencies with the further edges that follow from the assumptions in `assume`.
+
+        `assume` has names from `levels.ASSUMPTIONS`, separated by commas.
 
         Raises:
             ModelMismatch: the assumptions don't apply to this data type.
         """
 
     def allowing_dirty_reads(self) -> Inference:
-        """Return what still holds at read uncommitted, where reads don't show that writers committed."""
+        """Return the dependencies that still hold if dirty reads are allowed, as at read uncommitted.
+
+        At that level, reading a value doesn't show that its writer committed.
+        """
 
     def for_snapshots(self) -> Inference:
         """Return the inference with a total order of each key's writes, guessed where it isn't known.
@@ -123,7 +138,9 @@ class Inference(Protocol):
         """Return a violation of parallel snapshot isolation that needs no search, if there is one."""
 
     def instead(self, cycles: Sequence[Cycle], level: str) -> Inference:
-        """Return the inference with another version order, which avoids these cycles and all earlier ones.
+        """Return the dependencies under another order of the writes, avoiding `cycles` and earlier ones.
+
+        If `level` respects real time, so must the order.
 
         At a strong level the order must respect real time.
 
@@ -134,7 +151,11 @@ class Inference(Protocol):
 
 
 def graph_of(inference: Inference, *edges: Edges) -> Graph:
-    """Build the graph of some edge lists. Junctions are invoked before everything, and never return."""
+    """Build the dependency graph of the transactions from one or more lists of edges.
+
+    The graph's helper nodes, which are not transactions, count as invoked before everything and never
+    returning, so that real time doesn't constrain them.
+    """
     invoke, returned = inference.transactions.invoke, inference.transactions.returned
     junctions = inference.nodes - len(invoke)
     begins = joined([invoke, filled(junctions, BEFORE_ALL)])
@@ -143,7 +164,7 @@ def graph_of(inference: Inference, *edges: Edges) -> Graph:
 
 
 def in_sessions(inference: Inference, edges: Edges) -> Graph:
-    """Return the graph of these edges and the session order."""
+    """Return the dependency graph of `edges`, plus edges for the order of each client's transactions."""
     return graph_of(inference, edges, session_edges(sessions(inference.transactions)))
 
 

@@ -40,7 +40,7 @@ class Access(NamedTuple):
     writes: int
 
     def is_legal(self, held: int) -> bool:
-        """Return whether the operation can have found this value."""
+        """Return whether this operation's result is possible if the register holds the value `held`."""
         return self.compares == NO_VALUE or (self.compares == held) == self.equal
 
     @property
@@ -58,7 +58,11 @@ class _State(NamedTuple):
 
 
 def find_interleaving(accesses: Sequence[Access], budget: Budget, window: float = inf) -> list[int] | None:
-    """Return the positions of the operations in a legal order, or None if there is none within the window.
+    """Search for an order of the operations that is legal and keeps each client's own order.
+
+    Returns the operations' positions in that order, or None if there is none. A finite `window` limits the
+    search to orders near real time: an operation must have been invoked at most that many positions after the
+    return of the oldest operation that is not yet ordered.
 
     Raises:
         BudgetExceeded: the time, the memory or the work is spent.
@@ -104,7 +108,10 @@ class _Search:
         yield self._observed([0] * len(self._sessions), [0] * self._registers, frozenset(), [])
 
     def moves(self, state: _State) -> Iterator[tuple[_State, list[int]]]:
-        """Yield the states after one more write, with the operations placed on the way."""
+        """Yield each search state that follows from `state` by ordering one more write.
+
+        Each comes with the positions of the operations that it adds to the order.
+        """
         heads = sorted(
             (session[done].returned, number, session[done])
             for number, (session, done) in enumerate(zip(self._sessions, state.done, strict=True))
@@ -139,7 +146,10 @@ class _Search:
     def _observed(
         self, done: list[int], held: list[int], used: frozenset[int], positions: list[int]
     ) -> tuple[_State, list[int]]:
-        """Place all observers that are legal and next in their sessions."""
+        """Append to the order each read-only operation that is next for its client and legal now.
+
+        Returns the new search state, and `positions` with those operations added.
+        """
         for number, session in enumerate(self._sessions):
             while done[number] < len(session):
                 head = session[done[number]]

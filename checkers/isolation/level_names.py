@@ -41,7 +41,11 @@ SYNONYMS = {
 
 
 class Between(NamedTuple):
-    """A level between two others. One that forbids an `anomaly` is confirmed by `write_conflicts`."""
+    """An isolation level that is checked by means of a `weaker` and a `stronger` level.
+
+    It holds if the stronger one holds, and fails if the weaker one fails. If `anomaly` is set, the level can
+    also be confirmed by `write_conflicts.py`.
+    """
 
     weaker: str
     stronger: str

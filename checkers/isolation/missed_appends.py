@@ -1,10 +1,11 @@
-"""Tells an anomaly of lists by its element: an append was acknowledged, and a read that began later lacks it.
+"""Finds an append that was acknowledged but is missing from a later read, to explain an anomaly of lists.
 
-A cycle says why no order is possible, but a user first wants to know what was lost. Only what clients saw is
-told here. A read that overlapped the append may lack it, so such a pair is left to the cycle.
+A dependency cycle says why no order is possible, but a user first wants to know what was lost. Only facts
+that clients saw are reported. A read that overlapped the append may lack it, so such a pair is not reported
+here.
 
-The read must be one on which the proof rests. Another read may lack the append too, and yet be legal: most
-levels allow a stale one.
+The read must be one on which the proof of the anomaly rests. Another read may lack the append too, and yet be
+legal, since most isolation levels allow stale reads.
 """
 
 from __future__ import annotations
@@ -28,9 +29,10 @@ if TYPE_CHECKING:
 def first_missed(
     history: Transactions, pairs: Iterable[tuple[int, int]], did: Callable[..., str]
 ) -> Missed | None:
-    """Return the first pair of an append and a read of its list in which the read is later and lacks it.
+    """Return the first of `pairs` (append, read) in which the read began later but lacks the append.
 
-    `did` describes an action, and shows a read around the place that matters to another action.
+    The result includes a sentence that says so. It is None if there is no such pair. `did` is the function
+    that describes an action in words.
     """
     for append, read in pairs:
         is_lacking = history.elements[history.start[append]] not in _numbers(history, read)
@@ -76,10 +78,11 @@ def _appends_to_list_of(history: Transactions, read: int) -> list[int]:
 
 
 def place_in_read(history: Transactions, read: int, other: int) -> int:
-    """Return the index at which a read matters to another action on its list.
+    """Return the index in the result of `read` that is relevant to `other`, an action on the same list.
 
-    For another read, that is where the two part. For an append, it is where the read has the element, or else
-    where the first read that has it parts from this one. If no read has it, it is the end.
+    If `other` is a read, that is the index at which the two lists first differ. If it is an append, it is the
+    index of the appended element. If `read` lacks the element, it is the index at which it differs from the
+    first read that has the element, or the end of the list if no read has it.
     """
     found = _numbers(history, read)
     if history.kind[other] != READ:
@@ -94,7 +97,10 @@ def place_in_read(history: Transactions, read: int, other: int) -> int:
 
 
 def among_reads(history: Transactions, reads: Sequence[int]) -> list[tuple[int, int]]:
-    """Pair each of some reads of one list with the appends that it lacks and another of them has."""
+    """Return the pairs (append, read) in which one of `reads` lacks an element that another of them has.
+
+    All the reads are of the same list.
+    """
     on_list = _appends_to_list_of(history, reads[0])
     appends = {int(history.elements[history.start[append]]): append for append in on_list}
     pairs = []
@@ -106,7 +112,11 @@ def among_reads(history: Transactions, reads: Sequence[int]) -> list[tuple[int, 
 
 
 def among_updates(history: Transactions, appends: Sequence[int]) -> list[tuple[int, int]]:
-    """Pair each of some appends to one list with the reads of that list by the others' transactions."""
+    """Return pairs (append, read) that may show a lost update among `appends`, which are to one list.
+
+    Each append is paired with the reads of that list which the other appends' transactions made before
+    appending.
+    """
     return [
         (append, read)
         for append, other in permutations(appends, 2)

@@ -19,7 +19,11 @@ Decisions: TypeAlias = frozenset[int]
 
 
 class OrderedGraph:
-    """`place` is the order. `moved` collects the nodes whose place changed, and `steps` counts the work."""
+    """A directed acyclic graph that keeps a topological order of its nodes while edges are added and removed.
+
+    `place` has each node's index in the order. `moved` collects the nodes whose index has changed, and
+    `steps` counts the work done.
+    """
 
     def __init__(self, nodes: int, edges: Iterable[Edge]) -> None:
         self._after: list[list[int]] = [[] for _ in range(nodes)]
@@ -55,7 +59,7 @@ class OrderedGraph:
         return None
 
     def extend(self, edges: Iterable[Edge]) -> None:
-        """Add edges for good. The order is void until `sort` has been called."""
+        """Add edges that are never removed. `sort` must be called before the order is used again."""
         for source, target in edges:
             self._after[source].append(target)
             self._before[target].append(source)
@@ -90,7 +94,11 @@ class OrderedGraph:
         return masks
 
     def add(self, edge: Edge, decisions: Decisions) -> Decisions | None:
-        """Add an edge and return None; or return the decisions behind the path that forbids it."""
+        """Add an edge, update the topological order, and return None.
+
+        `decisions` are the caller's decisions on which the edge depends. If the edge would close a cycle, it
+        is not added, and the decisions behind the other edges of that cycle are returned.
+        """
         source, target = edge
         place = self.place
         if place[source] >= place[target]:
@@ -118,9 +126,10 @@ class OrderedGraph:
             self._before[edge[1]].remove(edge[0])
 
     def _descendants(self, start: int, goal: int) -> dict[int, int]:
-        """Return the descendants of a node up to the goal's place, each with its predecessor on a path.
+        """Return the nodes reachable from `start` that come no later than `goal`, each with its predecessor.
 
-        Edges that rest on decisions are followed last, so that a conflict blames few of them.
+        The search stops when it reaches `goal`. Edges that depend on the caller's decisions are followed
+        last, so that a cycle is blamed on few decisions.
         """
         place = self.place
         last = self.place[goal]

@@ -1,6 +1,7 @@
 """Reorders writes so that they satisfy the constraints in `choices`, moving as few as it can.
 
-The writes are the first ones of register chains, or the unread appends of lists.
+This is used for the writes whose order the reads leave open: blind writes to a register, and appends to a
+list that nobody has read.
 """
 
 from __future__ import annotations
@@ -42,7 +43,10 @@ def reorder(actions: Sequence[int], key: Column, choices: Choices[Reason]) -> li
 
 
 def _in_order(actions: Sequence[int], key: Column, pairs: Collection[Pair]) -> list[int]:
-    """Sort the actions of each key that `pairs` constrains, within the places that they occupy."""
+    """Return `actions` reordered so that a comes before b for each (a, b) in `pairs`.
+
+    `key` has the key of each action. The actions of a key only swap places among themselves.
+    """
     ordered = list(actions)
     before: dict[int, dict[int, set[int]]] = {int(key[first]): {} for first, _ in pairs}
     places: dict[int, list[int]] = {each: [] for each in before}

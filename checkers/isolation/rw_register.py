@@ -55,7 +55,11 @@ class RwRegisters:
 
     @cached_property
     def starts(self) -> Column:
-        """The first writes of all chains, in the assumed order."""
+        """The blind writes, in the order that is assumed for them.
+
+        Each begins a chain of versions, which is continued by transactions that read the register and then
+        write it.
+        """
         if self.settled is not None:
             return self.settled
         if self.chains.begun == 0:
@@ -72,10 +76,12 @@ class RwRegisters:
         return guess(self.traced, history.kind, must, by_return)
 
     def _searched(self, level: str) -> RwRegisters | None:
-        """Return the same with the versions in the order that a search finds for the level.
+        """Search for an order of the writes that suits `level`, and return the dependencies under that order.
+
+        Returns None if the search got stuck at some transactions, but those have an order by themselves.
 
         Raises:
-            NoOrderError: the search was led to some transactions that have no order.
+            NoOrderError: the search got stuck at some transactions that have no order.
         """
         from .serial_search import search
 
@@ -98,7 +104,10 @@ class RwRegisters:
         return replace(self, settled=in_turn(column(commits), self.reads.first, self.chains.begins))
 
     def _only(self, members: Collection[int]) -> RwRegisters:
-        """Return the dependencies among some transactions. Any cycle of them is one of the whole history."""
+        """Return the dependencies among only the transactions in `members`.
+
+        Any cycle among them is also a cycle in the whole history.
+        """
         first = self.reads.first
         source = filled(len(self.reads.source), NOT_FOREIGN)
         committed = zeros(len(self.committed))
@@ -126,11 +135,19 @@ class RwRegisters:
 
     @cached_property
     def known(self) -> Edges:
-        """The wr edges, and the stated ww edges."""
+        """The edges that hold in every order of the writes.
+
+        They are the wr edges, and the ww edges that follow from the database's version numbers or the user's
+        assumptions.
+        """
         return self._with_stated(reading_edges(self.reads, self.transactions.owner))
 
     def _with_stated(self, edges: Edges) -> Edges:
-        """Add the stated ww edges. Their action numbers continue after those of the real actions."""
+        """Return `edges` plus the ww edges that follow from reported versions or the user's assumptions.
+
+        An edge's label normally holds the number of an action. These edges get numbers beyond the last real
+        action.
+        """
         rows = [
             (each.older, each.newer, number * KIND_COUNT + WW)
             for number, each in enumerate(self.stated, len(self.reads.key))
@@ -142,7 +159,10 @@ class RwRegisters:
         return together(Edges(source, target, label, len(rows)), edges)
 
     def _stated(self, edge: Edge) -> Stated | None:
-        """Return the statement behind an edge, or None if the edge was inferred."""
+        """Return the reported or assumed ordering of two values from which `edge` comes.
+
+        Returns None if the edge was inferred from the reads instead.
+        """
         number = edge.action - len(self.reads.key)
         return self.stated[number] if number >= 0 else None
 
@@ -156,12 +176,16 @@ class RwRegisters:
 
     @property
     def nodes(self) -> int:
-        """There are no junctions."""
+        """The number of nodes in the dependency graph. For registers, there is one for each transaction."""
         return len(self.transactions)
 
     @property
     def undecided(self) -> str:
-        """A read of a value that was written twice does not identify its writer."""
+        """A sentence on why the dependencies can't be inferred, or "" if they can.
+
+        They can't if a transaction read a value that was written more than once, since its writer is then
+        unknown.
+        """
         read = int(self.traced.shown[AMBIGUOUS])
         if read < 0:
             return ""
@@ -210,15 +234,25 @@ class RwRegisters:
         return Flaw(anomaly, text, tuple(sorted(members)))
 
     def reads_of_order(self, edge: Edge) -> Sequence[int]:
-        """Return the reads among the two actions that state an edge."""
+        """Return the reads that support a ww edge which comes from reported versions or from an assumption.
+
+        Such an edge rests on two actions, of which none, one or both are reads. Other edges give an empty
+        list.
+        """
         stated = self._stated(edge)
         return [each for each in stated[:2] if self.transactions.kind[each] == READ] if stated else []
 
     def cited_read(self, edge: Edge) -> None:
-        """Return nothing: the reads that order a register's writes are edges of their own."""
+        """Return None, since the explanation of an edge between registers cites no third transaction's read.
+
+        The reads that order a register's writes are shown as edges of their own.
+        """
 
     def missed(self, shown: Sequence[Edge] | Flaw) -> None:
-        """Return nothing: a register may lack a write because a later one has replaced it."""
+        """Return None: with registers, an anomaly is never reported as a read that missed a write.
+
+        A read may lack a write simply because a later write has replaced it.
+        """
 
     def _statement(self, stated: Stated) -> str:
         """Explain why one value is older than another."""
@@ -253,7 +287,11 @@ class RwRegisters:
         return replace(self, assume=names, stated=stated_order(self.transactions, self.traced, names))
 
     def allowing_dirty_reads(self) -> RwRegisters:
-        """Return the same with the stated order of the completed transactions' writes alone."""
+        """Return the dependencies as they hold if dirty reads are allowed.
+
+        The orderings from reported versions and assumptions are then kept only for writes of completed
+        transactions.
+        """
         stated = stated_order(self.transactions, self.traced, self.assume, dirty_reads=True)
         return replace(self, stated=stated)
 
@@ -277,7 +315,7 @@ class RwRegisters:
         return [either(possibilities)] if possibilities else []
 
     def instead(self, cycles: Sequence[Cycle], level: str) -> RwRegisters:
-        """Return the dependencies with the chains in an order that avoids these cycles and all earlier ones.
+        """Return the dependencies under another order of the blind writes, avoiding all cycles so far.
 
         Raises:
             NoOrderError: there is no such order.
@@ -310,10 +348,12 @@ class RwRegisters:
         return replace(self, settled=column(starts), choices=choices)
 
     def _proved_anomaly(self, cycle: Cycle) -> str:
-        """Return the name of a cycle by what the weak levels know of its ww edges too.
+        """Return the name to report for a cycle, which may be milder than the G0 or G1c of its edges.
 
-        They don't know that a write directly follows the version that its transaction read. An edge within a
-        chain is a wr edge to them, and one that leaves a chain rules out only a lost update.
+        Some ww edges are inferred by assuming that a write directly follows the version that its transaction
+        read. The weak isolation levels don't guarantee that. For them, a ww edge from the version that was
+        read is only a wr edge, which makes the cycle a G1c. One that leads from such a successor to a blind
+        write rules out only a lost update, which makes it a G-single.
         """
         name = cycle.anomaly.removesuffix(levels.REALTIME).removesuffix(levels.PROCESS)
         if name not in ("G0", "G1c"):
@@ -331,7 +371,7 @@ class RwRegisters:
         return name + suffix
 
     def _in_time(self, pair: Pair) -> bool:
-        """Return whether the first write of one chain had returned when that of another one was invoked."""
+        """Return whether the first write's transaction returned before the second write's began."""
         owner = self.transactions.owner
         history = self.transactions
         return bool(history.returned[owner[pair[0]]] < history.invoke[owner[pair[1]]])
@@ -343,7 +383,11 @@ class RwRegisters:
         return f"{name_of_key(name)} was {first} before it was {second}"
 
     def _whole(self, cycle: Cycle) -> Cycle:
-        """Add to a cycle the wr edges that its proof needs: of its reads, and in the chains it orders."""
+        """Return the cycle with the further wr edges that its proof relies on added to `beside`.
+
+        Those are the edges of the reads behind its own edges, and of the reads that link the versions whose
+        order it assumes.
+        """
         begin, _, chain, version = self.versions
         beside = []
         for edge in cycle.edges:
@@ -364,7 +408,10 @@ class RwRegisters:
         return cycle._replace(beside=tuple(dict.fromkeys(beside)))
 
     def _stating_reads(self, edge: Edge) -> list[Edge]:
-        """Return the wr edges of the reads that state an edge, also if `_only` has left their readers out."""
+        """Return the wr edges of the reads that support a ww edge from reported versions or assumptions.
+
+        They are returned even if `_only` has left the reading transactions out.
+        """
         if (stated := self._stated(edge)) is None:
             return []
         writers = {stated.earlier: stated.older, stated.later: stated.newer}
@@ -377,7 +424,10 @@ class RwRegisters:
         return [Edge(source, int(self.transactions.owner[read]), WR, int(read))] if source >= 0 else []
 
     def _read_before(self, write: int) -> list[Edge]:
-        """Return the wr edge of the read that a write is based on, if there is one."""
+        """Return the wr edge of the last read of the same register before `write` in its transaction.
+
+        The list is empty if the transaction read no other transaction's value there.
+        """
         history = self.transactions
         owner = self.transactions.owner[write]
         reads = [
@@ -388,7 +438,7 @@ class RwRegisters:
         return self._read_from(reads[-1]) if reads else []
 
     def _assumed(self, cycle: Cycle) -> set[Pair]:
-        """Return the assumed orders of chains that a cycle depends on."""
+        """Return the guesses that a cycle depends on, each a pair of blind writes in their assumed order."""
         begin, _, chain, version = self.versions
         pairs = set()
         for edge in cycle.edges:
@@ -412,7 +462,7 @@ def infer(history: History, initial: Mapping[Any, Any]) -> RwRegisters:
 
 
 def _initial_elements(transactions: Transactions, initial: Mapping[Any, Any]) -> Column:
-    """Return the element number of each register's initial value."""
+    """Return, for each register, the integer that encodes its initial value in the history's columns."""
     elements = filled(len(transactions.keys), FIRST_NAMED)
     numbers = {freeze(name): FIRST_NAMED + place for place, name in enumerate(transactions.names)}
     for place, (_, name) in enumerate(transactions.keys if initial else ()):

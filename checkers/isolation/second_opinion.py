@@ -50,10 +50,11 @@ def opinion(
 
 
 def _around(transactions: Transactions, positions: Collection[int]) -> History:
-    """Return the history of the transactions that share an object with those at some positions.
+    """Return the part of the history that the verifier needs to confirm a violation.
 
-    Whether a value has one writer, and whether it was read, depends on its own object alone. So the verifier
-    judges the witness here as it would in the whole history, which may be a thousand times as long.
+    That is the transactions at `positions`, and all others that touch one of their objects. Whether a value
+    has one writer, and whether it was read, depends only on the transactions on its own object. So the
+    verifier judges this part as it would judge the whole history, which may be a thousand times as long.
     """
     history = transactions.history
     first = transactions.first

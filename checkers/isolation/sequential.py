@@ -144,7 +144,10 @@ def _search(accesses: list[Access], budget: Budget) -> tuple[list[int] | None, l
 
 
 def _shrunk(refuted: list[Access], budget: Budget) -> list[Access]:
-    """Leave out ever smaller slices while the rest has no interleaving either."""
+    """Shrink a list of operations that has no legal interleaving, by removing ever smaller slices of it.
+
+    A slice stays removed if the rest still has no legal interleaving.
+    """
     work = budget.part(SHRINKING_STATES)
     size = len(refuted)
     while size > 1:
@@ -163,7 +166,10 @@ def _shrunk(refuted: list[Access], budget: Budget) -> list[Access]:
 
 
 def _with_writers(some: list[Access], every: list[Access]) -> list[Access]:
-    """Add the writes that these operations can observe. Leaving out any other write keeps an order legal."""
+    """Return `some` operations together with all writes in `every` whose values they could have seen.
+
+    The other writes can be left out safely: an order that is legal with them is legal without them.
+    """
     while True:
         kept = set(some)
         values = {(each.register, each.compares) for each in some if each.compares != NO_VALUE}

@@ -55,7 +55,12 @@ def search(
 
 
 class _Problem:
-    """The nodes, edges and spans. A transaction's number is the node of its commit."""
+    """The search for a commit order, stated as a graph problem for `disjoint_spans.order_nodes`.
+
+    Node n is the commit of transaction n. `edges` are the certain dependencies. `chains` has, for each
+    register, the spans that must not overlap: each lasts from a blind write to the last read of a version
+    that derives from it.
+    """
 
     def __init__(self, registers: RwRegisters, guessed: Sequence[int], level: str, timing: Timing) -> None:
         self._registers = registers
@@ -86,7 +91,11 @@ class _Problem:
         self.chains = self._chains(self._link_reads())
 
     def transactions_of(self, nodes: set[int]) -> set[int]:
-        """Return the transactions of some nodes, with the writers of the chains that they read from."""
+        """Return the transactions to which the graph's `nodes` belong, and those whose writes they have read.
+
+        If such a writer read the register before writing it, the writer of that version is included too, and
+        so on.
+        """
         reads = self._registers.reads
         writer = self._registers.traced.writer
         count = len(self._registers.transactions)
@@ -105,9 +114,11 @@ class _Problem:
         return len(self.priority) - 1
 
     def _in_real_time(self, committed: Sequence[int], first_node: int) -> Iterator[Edge]:
-        """Yield edges through a row of instants, so that they are no more than the transactions.
+        """Yield edges that make each `committed` transaction follow those that returned before it began.
 
-        `first_node` is added to a transaction's number to get the node that follows its invocation.
+        The edges pass through a chain of new nodes that stand for points in time, so that their number is
+        linear in the number of transactions. `first_node` is added to a transaction's number to get the node
+        that has to follow its invocation.
         """
         invoke, returned = self._registers.transactions.invoke, self._registers.transactions.returned
         events = [(invoke[each], False, each) for each in committed]
@@ -122,7 +133,11 @@ class _Problem:
             is_past = not returns
 
     def _link_reads(self) -> dict[tuple[int, int], list[int]]:
-        """Add the edges of reads. Return the readers of each chain's last version, by register and write."""
+        """Add the wr and rw edges of all reads to `edges`.
+
+        Returns the readers of each version that has no known successor, by the register and the write of that
+        version.
+        """
         traced = self._registers.traced
         chains = self._registers.chains
         owner = self._owner
@@ -143,7 +158,12 @@ class _Problem:
         return last_readers
 
     def _chains(self, last_readers: dict[tuple[int, int], list[int]]) -> list[list[OrderedSpan]]:
-        """Return the spans of each register's chains, and put the chain of its initial value before them."""
+        """Return, for each register, the spans of the graph that must not overlap.
+
+        A span lasts from a blind write to the last read of a version that derives from it. This also adds
+        edges that put the register's initial value, and the versions that derive from it, before all those
+        spans.
+        """
         chains = self._registers.chains
         owner = self._owner
         key = self._registers.reads.key

@@ -78,7 +78,10 @@ def _by_writers(
     initials: Sequence[tuple[Any, Any]],
     failed_cas: str,
 ) -> CheckResult:
-    """Decide a level by which write each read returned. The verdict is unknown where that is ambiguous."""
+    """Check a consistency level on registers by inferring which write each read has returned.
+
+    The verdict is unknown if that is ambiguous, as when a value is written twice.
+    """
     unset = as_if_unset(history, initial, initials)
     if unset is not history:
         result = _by_writers(unset, model, level, budget, None, (), failed_cas)

@@ -31,7 +31,11 @@ if TYPE_CHECKING:
 
 
 class Stated(NamedTuple):
-    """Two actions on a register, of which the first observed the older value, and the values' writers."""
+    """The fact that one value of a register is older than another, from reported versions or an assumption.
+
+    The action `earlier` saw or wrote the older value, and `later` the newer one. `older` and `newer` are the
+    transactions that wrote those values.
+    """
 
     earlier: int
     later: int
@@ -45,10 +49,11 @@ class Stated(NamedTuple):
 def stated_order(
     transactions: Transactions, traced: Traced, assume: Collection[str], *, dirty_reads: bool = False
 ) -> list[Stated]:
-    """Return the pairs that the history's versions and the assumptions put in order.
+    """Return the orderings of register values that follow from reported versions and from `assume`.
 
-    With `dirty_reads`, a value counts only if it certainly belongs to a completed transaction. Without them
-    `wfr-keys` adds nothing, because every wr edge orders its two transactions already.
+    With `dirty_reads`, a value counts only if it certainly belongs to a completed transaction. Without
+    `dirty_reads`, the assumption `wfr-keys` adds nothing, because every wr edge orders its two transactions
+    already.
     """
     by_time = LINEARIZABLE_KEYS in assume or SEQUENTIAL_KEYS in assume
     by_reads = dirty_reads and WFR_KEYS in assume
@@ -75,7 +80,11 @@ def stated_order(
 
 
 def _of_completed(transactions: Transactions, writer: Sequence[int]) -> list[int]:
-    """Forget the writer of each action whose value may come from a transaction that did not complete."""
+    """Return `writer` with `NOT_FOREIGN` for each action whose value may come from an unfinished transaction.
+
+    `writer` has, for each action, the transaction that wrote its value. `NOT_FOREIGN` makes the callers skip
+    it.
+    """
     kind, owner, status = map(plain, (transactions.kind, transactions.owner, transactions.status))
     # A read of a transaction that did not complete has no element, and starts where the next action does.
     elements = [*plain(transactions.elements), 0]
@@ -104,7 +113,10 @@ def _writes_after_reads(transactions: Transactions, writer: Sequence[int]) -> It
 
 
 def _by_version(transactions: Transactions, writer: Sequence[int]) -> Iterator[tuple[int, int]]:
-    """Yield actions whose versions follow each other. Equal versions say nothing: time stamps may tie."""
+    """Yield pairs of actions on one register for which the database reported consecutive versions.
+
+    Actions with equal versions are not paired, since versions may be time stamps, which can tie.
+    """
     first = plain(transactions.first)
     key = plain(transactions.key)
     registers: dict[int, dict[float, dict[int, int]]] = {}
@@ -122,10 +134,11 @@ def _by_version(transactions: Transactions, writer: Sequence[int]) -> Iterator[t
 def _in_time(
     transactions: Transactions, writer: Sequence[int], *, by_process: bool
 ) -> Iterator[tuple[int, int]]:
-    """Yield actions of which one had completed when the other was invoked.
+    """Yield pairs of actions on one register, where the first had completed when the second was invoked.
 
-    `latest` holds, by register and writer, the completed actions that no other completed one is known to
-    follow. An action follows those that are there at its invocation, and replaces them at its return.
+    With `by_process`, both must be of the same client. Pairs that follow from others are mostly left out. For
+    that, `latest` holds only the completed actions that no other completed action is known to follow. An
+    action follows those that are in `latest` at its invocation, and replaces them at its return.
     """
     first, key, process = map(plain, (transactions.first, transactions.key, transactions.process))
     events = [(position, each, False) for each, position in enumerate(plain(transactions.invoke))]

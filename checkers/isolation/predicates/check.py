@@ -1,4 +1,7 @@
-"""Decides one level of a history with predicates, group by group, and makes its evidence and certificate."""
+"""Checks one isolation level for a history with predicate reads, and builds the evidence and certificate.
+
+The transactions on each key are checked separately.
+"""
 
 from __future__ import annotations
 
@@ -35,7 +38,10 @@ MAX_VIOLATIONS, MAX_UNDECIDED = 5, 5
 def check_predicates(
     history: History, model: Model, level: str, budget: Budget, *, keyed: bool
 ) -> CheckResult:
-    """Decide a level. One that `RULES` lacks is settled by a stronger or a weaker level, or is unknown.
+    """Check whether a history of transactions with predicate reads satisfies the isolation level `level`.
+
+    A level that is not in `RULES` is decided indirectly. It holds if a stronger level holds, and fails if
+    read committed fails. Otherwise the result is unknown.
 
     Raises:
         ModelMismatch: an operation is not of this model.
@@ -118,10 +124,12 @@ def _decide(
 def _keep_sessions(
     groups: Sequence[tuple[Any, Group]], orders: dict[int, list[Commit]], level: str, budget: Budget
 ) -> Violation | str | None:
-    """Change the keys' orders until they keep each session together.
+    """Change the commit orders of the keys until, taken together, they keep each client's own order.
+
+    `orders` is changed in place.
 
     Returns:
-        None if that succeeded, the violation if it is impossible, or why it was not decided.
+        None if that succeeded, the violation if it is impossible, or a sentence on why it was not decided.
     """
     joined_with = {part: {part} for part in orders}
     while conflict := parts_in_conflict(orders):
@@ -169,7 +177,11 @@ def _violation(group: Group, refuted: Refuted, key: Any, level: str) -> Violatio
 
 
 def _facts(group: Group, transaction: Transaction, core: Sequence[int]) -> Iterator[str]:
-    """Yield whose writes a transaction saw, and which writes of the core its predicates did not return."""
+    """Yield sentences on what a transaction saw, for the explanation of a violation.
+
+    They say whose writes it read, and which writes it did not see. `core` has the positions of the
+    transactions that prove the violation, and only their unseen writes are mentioned.
+    """
     own = transaction.operation
     for statement in transaction.statements:
         returned = dict(statement.found)

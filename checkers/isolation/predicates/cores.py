@@ -1,7 +1,9 @@
-"""Decides one group: finds an order of its transactions, or a few of them (a core) that have none.
+"""Finds a legal commit order for the transactions on one set of rows, or a few that prove there is none.
 
-A core has no order even among outsiders, so the whole group has none. Cores are looked for where the search
-got stuck. The search is exponential, and a long group may show neither within the steps that it is given.
+Those few transactions are called a core. They have no legal order even if they may see the writes of all
+other transactions at any time, so the whole set has none either. Cores are looked for where the search got
+stuck. The search is exponential, so on a long history it may find neither an order nor a core within its
+steps.
 """
 
 from __future__ import annotations
@@ -41,14 +43,20 @@ class _TooManyStepsError(Exception):
 
 
 class Refuted(NamedTuple):
-    """Some transactions that have no order, and their anomaly, unless naming it took too long."""
+    """A few transactions (`core`) that have no legal commit order, and the name of their anomaly.
+
+    `anomaly` is None if finding the name took too long.
+    """
 
     core: Sequence[Transaction]
     anomaly: str | None
 
 
 class GroupCheck:
-    """The check of one group under some rules. Its methods may raise `BudgetExceeded`."""
+    """Checks whether the transactions on one set of rows can commit in an order that `rules` allow.
+
+    Its methods may raise `BudgetExceeded`.
+    """
 
     def __init__(self, group: Group, rules: Rules, budget: Budget) -> None:
         self._group = group
@@ -57,7 +65,7 @@ class GroupCheck:
         self._dead_ends: list[int] = []
 
     def decide(self, steps: int = MAX_STEPS) -> list[Commit] | Refuted | None:
-        """Return an order or a core, or None if neither was found."""
+        """Return a legal commit order, a few transactions that have none, or None if the search gave up."""
         everyone = self._group.transactions
         rules = self._rules
         if len(everyone) > MAX_TRANSACTIONS:
@@ -86,7 +94,11 @@ class GroupCheck:
 
     @contextmanager
     def _within(self, steps: int) -> Iterator[Budget]:
-        """Give a block a share of the budget. Running out of the whole budget outranks that of the share."""
+        """Give a `with` block a budget of at most `steps`, and charge what it used to the main budget.
+
+        If the block runs out of steps, `_TooManyStepsError` is raised. If the main budget is used up too,
+        `BudgetExceeded` is raised instead.
+        """
         share = self._budget.part(steps)
         try:
             yield share
@@ -106,7 +118,11 @@ class GroupCheck:
         return "gave up"
 
     def _likely_cores(self, dead_ends: Sequence[int]) -> Iterator[list[Transaction]]:
-        """Yield the transactions around each dead end, with the nearest that wrote what they read."""
+        """Yield small sets of transactions that may have no legal order, in sizes from `CORE_SIZES`.
+
+        Each set has the transactions near one of `dead_ends`, the positions at which a search got stuck, and
+        the nearest transactions that wrote the values which those have read.
+        """
         group = self._group
         for size in CORE_SIZES:
             for centre in dict.fromkeys(dead_ends):
@@ -122,7 +138,10 @@ class GroupCheck:
                 yield [each for each in group.transactions if each.operation.invoke in chosen]
 
     def _smallest(self, core: Sequence[Transaction]) -> Refuted:
-        """Name the anomaly of a core, and leave out the transactions that it doesn't need."""
+        """Shrink a set of transactions that has no legal order, and return it with the name of its anomaly.
+
+        Transactions are left out for as long as the rest still has no order and shows the same anomaly.
+        """
         name = self._anomaly(core) if len(core) <= MAX_NAMED_WHOLE else None
         length = max(1, len(core) // 2)
         while length:

@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 
 
 class Sees(Enum):
-    """Which committed versions a statement sees."""
+    """The choices for which committed versions of the rows a statement sees, under an isolation level."""
 
     LATEST = auto()
     SNAPSHOT = auto()
@@ -45,7 +45,10 @@ class Conflicts(Enum):
 
 
 class Dirty(IntEnum):
-    """Which other versions a statement may see. Each includes those before it."""
+    """The choices for which versions a statement may see besides committed final ones (dirty reads).
+
+    Each choice also allows those before it.
+    """
 
     NONE = auto()
     INTERMEDIATE = auto()
@@ -62,7 +65,7 @@ class SnapshotOrder(Enum):
 
 
 class Final(Enum):
-    """Which versions a final read sees."""
+    """The choices for which versions may be seen by the read of all rows that ends a test."""
 
     LATEST = auto()
     ANY_WRITTEN = auto()
@@ -71,7 +74,10 @@ class Final(Enum):
 
 @dataclass(frozen=True)
 class Rules:
-    """How a database behaves. The defaults are serializability."""
+    """What a database allows under one isolation level, such as which versions a statement may see.
+
+    The default values describe serializability.
+    """
 
     sees: Sees = Sees.LATEST
     conflicts: Conflicts = Conflicts.NONE
@@ -156,7 +162,10 @@ class Table:
         return [value for writes in self._commits for own, value in writes if own == row]
 
     def state(self, snapshot: int, *, with_past: bool = False) -> frozenset[object]:
-        """Return the values in a snapshot, and on request the set of all values that each row had."""
+        """Return a hashable summary of the table's contents in `snapshot`, for comparing search states.
+
+        With `with_past`, it also includes the set of all values that each row has had.
+        """
         return frozenset(
             (row, self.since(row, snapshot)[0], with_past and frozenset(value for _, value in versions))
             for row, versions in self._versions.items()
@@ -165,14 +174,17 @@ class Table:
 
 
 class TransactionOutcome(NamedTuple):
-    """One way in which a transaction gets its results: its first snapshot, and its writes in their order."""
+    """One way to execute a transaction that yields its recorded results.
+
+    `snapshot` is the snapshot with which it began, and `writes` are the row versions that it wrote, in order.
+    """
 
     snapshot: int
     writes: tuple[Version, ...]
 
 
 class _Progress(NamedTuple):
-    """A transaction between two statements."""
+    """The state of a transaction that is being executed, after some of its statements."""
 
     snapshot: int
     writes: tuple[Version, ...] = ()
@@ -183,10 +195,11 @@ class _Progress(NamedTuple):
 
 
 class Database:
-    """Executes some transactions of a group under some rules.
+    """A model database that re-executes the transactions `members` under the `rules` of an isolation level.
 
-    The others are outsiders: a statement may see any of their writes at any time. That only allows more,
-    so transactions that have no order among outsiders have none in the whole group.
+    The group's other transactions are not executed. A statement may see any of their writes at any time. That
+    only allows more results, so if the members have no legal order here, they have none in the whole group
+    either.
     """
 
     def __init__(self, group: Group, members: Sequence[Transaction], rules: Rules, budget: Budget) -> None:
@@ -210,7 +223,10 @@ class Database:
             budget.charge(sum(map(len, group.writes.values())) // 16)
 
     def outcomes(self, transaction: Transaction, oldest: int) -> Iterator[TransactionOutcome]:
-        """Yield each way in which a transaction can commit next, with a snapshot from `oldest` on."""
+        """Yield each way in which a transaction could be the next to commit and get its recorded results.
+
+        Its snapshot must include at least the first `oldest` commits.
+        """
         latest = self.table.commits
         sees = self.rules.sees
         has_snapshot = sees in (Sees.SNAPSHOT, Sees.SNAPSHOTS) and not transaction.is_final
@@ -233,7 +249,10 @@ class Database:
                     yield TransactionOutcome(snapshot, progress.writes)
 
     def _execute(self, transaction: Transaction, statement: Statement, at: _Progress) -> Iterator[_Progress]:
-        """Yield each state in which a statement with its recorded result can leave its transaction."""
+        """Yield each state that a transaction can be in after `statement`, starting from the state `at`.
+
+        Nothing is yielded if the statement can't have returned its recorded result.
+        """
         self._budget.spend()
         kind = statement.kind
         matches = statement.matches

@@ -34,7 +34,11 @@ class Commit(NamedTuple):
 
 
 class Search:
-    """One search among some transactions of a group. The others are outsiders (see `rules.Database`)."""
+    """A depth-first search for an order in which the transactions in `members` can commit.
+
+    The group's other transactions are not ordered. Their writes may be seen at any time (see
+    `rules.Database`).
+    """
 
     def __init__(self, group: Group, members: Sequence[Transaction], rules: Rules, budget: Budget) -> None:
         self._members = sorted(members, key=_completion)
@@ -82,7 +86,10 @@ class Search:
         return [Commit(self._members[place], outcome) for place, outcome in path]
 
     def _choices(self, done: int) -> Iterator[tuple[int, TransactionOutcome]]:
-        """Yield the transactions that can commit next, by their place among the members."""
+        """Yield each transaction that can commit next, as its index and one way to execute it.
+
+        `done` is the bit mask of the transactions that are already in the order.
+        """
         if len(self._path) > self._deepest:
             self._deepest = len(self._path)
             self.stuck = self._members[_lowest(~done)]
@@ -101,14 +108,21 @@ class Search:
                     yield place, outcome
 
     def _pending(self, done: int) -> Iterator[int]:
-        """Yield the members that are left. In real time, only those that began before the first completed."""
+        """Yield the indices of the transactions that are not in the bit mask `done`.
+
+        If the level respects real time, only those are yielded that began before the first remaining one
+        completed.
+        """
         pending = self._begun[_lowest(~done)] & ~done
         while pending:
             yield _lowest(pending)
             pending &= pending - 1
 
     def _oldest_snapshot(self, place: int) -> int:
-        """Return the first snapshot that has the commits of all predecessors of a transaction."""
+        """Return the oldest snapshot that the transaction with index `place` may read from.
+
+        It must include the commits of all transactions that have to precede this one.
+        """
         if not self._earlier[place] or self._database.rules.sees in (Sees.LATEST, Sees.ANY):
             return 0
         return self._database.table.commits - sum(
@@ -116,7 +130,10 @@ class Search:
         )
 
     def _since_predecessors(self, place: int) -> tuple[tuple[int, Sequence[Version]], ...]:
-        """Return the commits after the last predecessor of a transaction, newest first."""
+        """Return the commits so far that follow the last one which must precede transaction `place`.
+
+        Each is a transaction's index and its writes, and the newest comes first.
+        """
         newer = takewhile(lambda each: not self._earlier[place] >> each[0] & 1, reversed(self._path))
         return tuple((other, outcome.writes) for other, outcome in newer)
 
@@ -126,7 +143,11 @@ class Search:
         return any(self._readers.get((row, latest(row)), 0) & ~done for row, _ in outcome.writes)
 
     def _state(self, done: int) -> Hashable:
-        """Return all that the rest of the search depends on, or None if no other order would lead to it."""
+        """Return a key for the search's current state, under which a dead end can be remembered.
+
+        It has everything that the rest of the search depends on. It is None under rules by which no other
+        order would lead to the same state.
+        """
         rules, table = self._database.rules, self._database.table
         if rules.final is not Final.LATEST or rules.dirty in (Dirty.INTERMEDIATE, Dirty.ABORTED):
             return None
@@ -155,7 +176,10 @@ def _completion(transaction: Transaction) -> tuple[float, int]:
 
 
 def _predecessors(members: Sequence[Transaction], order: SnapshotOrder) -> list[int]:
-    """Return for each member those that must commit before it. They are sorted by `_completion`."""
+    """Return, for each transaction, a bit mask of the transactions that must commit before it.
+
+    `members` must be sorted by `_completion`.
+    """
     masks = [0] * len(members)
     sessions = defaultdict[int, int](int)
     completed = 0
@@ -176,7 +200,10 @@ def _predecessors(members: Sequence[Transaction], order: SnapshotOrder) -> list[
 
 
 def _begun(members: Sequence[Transaction]) -> list[int]:
-    """Return for each member those that began before it completed. They are sorted by `_completion`."""
+    """Return, for each transaction, a bit mask of the transactions that began before it completed.
+
+    `members` must be sorted by `_completion`.
+    """
     waiting = sorted(range(len(members)), key=lambda place: -members[place].operation.invoke)
     masks = []
     begun = 0

@@ -26,7 +26,11 @@ SNAPSHOT, COMMIT = "snapshot", "commit"
 
 
 def parts_in_conflict(orders: Mapping[int, Sequence[Commit]]) -> set[int]:
-    """Return the numbers of some orders that can't be merged so that each session keeps its own order."""
+    """Return the keys whose commit orders, taken together, contradict a client's own order of transactions.
+
+    `orders` has one commit order for each key, by the key's number. The result is empty if there is no
+    conflict.
+    """
     events: TopologicalSorter[tuple[str, int]] = TopologicalSorter()
     part_of = {}
     sessions = defaultdict(list)
@@ -92,7 +96,10 @@ class JoinedKeys:
         return transaction._replace(statements=statements, part=part)
 
     def split(self, order: Sequence[Commit]) -> dict[int, list[Commit]]:
-        """Return an order of the joined group as one for each key, with that key's rows and snapshots."""
+        """Split a commit order of the transactions on several keys into one order for each key.
+
+        Row names and snapshot numbers are converted back to those of the single key.
+        """
         orders: dict[int, list[Commit]] = {part: [] for part in self._keys}
         commits_by_part = [Counter[int]()]
         for transaction, outcome in order:

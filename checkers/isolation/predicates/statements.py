@@ -47,7 +47,10 @@ class Statement(NamedTuple):
 
 
 class Transaction(NamedTuple):
-    """A transaction that committed, or may have. Of the latter only the writes are kept."""
+    """A transaction that committed, or whose outcome is unknown.
+
+    If its outcome is unknown, only the statements that may write are kept.
+    """
 
     operation: Operation
     statements: Sequence[Statement]
@@ -83,7 +86,10 @@ class Group:
 
 
 def group_of(operations: Sequence[Operation]) -> Group:
-    """Return the group that some operations form. An `init` that precedes all others is its initial state."""
+    """Convert the operations on one set of rows into a `Group` of transactions and their statements.
+
+    If an `init` operation precedes all others, it gives the initial rows.
+    """
     operations = [each for each in operations if each.f != "await-init"]
     initial: dict[str, Value] = {}
     if operations and _is_initial(operations[0], operations[1:2]):
@@ -124,7 +130,7 @@ def _actions(operation: Operation) -> Sequence[Any]:
 
 
 def _named(action: Sequence[Any]) -> Iterator[str]:
-    """Yield the rows that an action shows to exist at some time, or names."""
+    """Yield the names of the rows that an action mentions, in its arguments or in its result."""
     match action:
         case ["undone", inner]:
             yield from _named(inner)
