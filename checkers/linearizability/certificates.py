@@ -15,14 +15,21 @@ if TYPE_CHECKING:
 
 
 def of_witness(history: History, model: Model, witness: Witness) -> dict[str, Any]:
-    """Return the fields that prove a violation: the data type's own argument, or the refuted operations."""
+    """Return the fields of a certificate that prove the violation in `witness`.
+
+    They are a proof that is specific to the data type, if its algorithm gave one, or else the witness's
+    operations.
+    """
     if witness.refutation.argument is None:
         return _refuted_operations(history, witness)
     return {**data_type_of(model).certificate(witness.refutation.argument), "key": witness.calls.key}
 
 
 def _refuted_operations(history: History, witness: Witness) -> dict[str, Any]:
-    """Return the sub-history of a refutation, by position, and the refuting prices, if any."""
+    """Return the certificate fields that list a witness's operations by their positions in the history.
+
+    If the proof counts how often timed-out operations are needed, their weights (`prices`) are included.
+    """
     crashed = set(witness.crashed)
     operations = [
         {"position": history.invoke[index], "as": "crashed" if call in crashed else "kept"}

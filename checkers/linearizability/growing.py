@@ -55,7 +55,10 @@ class Running:
 
 
 class _Lost(NamedTuple):
-    """Equivalent crashed calls: a representative, their number, and the value if they are pure writes."""
+    """A group of `number` identical calls that never returned, of which `call` is one.
+
+    `written` is the value that they write, if they do nothing else.
+    """
 
     call: Running
     number: int
@@ -63,7 +66,11 @@ class _Lost(NamedTuple):
 
 
 class _Known(NamedTuple):
-    """A configuration: the state, the running calls that took effect, and the lost calls used, by kind."""
+    """One candidate of the incremental search: a state of the object, and the unfinished calls behind it.
+
+    `taken` are the running calls that have taken effect. `used` counts the never-returned calls that have, by
+    group.
+    """
 
     state: Any
     taken: frozenset[int]
@@ -71,7 +78,10 @@ class _Known(NamedTuple):
 
 
 class GrowingObject:
-    """The operations on one object that still matter, and its live configurations."""
+    """Checks one object for linearizability incrementally, while operations are still being added.
+
+    It keeps only the unfinished operations, and the states that the object may be in.
+    """
 
     def __init__(self, model: Model, initial: Any) -> None:
         self._model = model
@@ -83,7 +93,10 @@ class GrowingObject:
 
     @property
     def state(self) -> list[Any]:
-        """The possible states at the walk's position; empty if a running or lost call may have been used."""
+        """The states that the object may be in at the point that the check has reached.
+
+        The list is empty if some of them depend on a call that is still running or has never returned.
+        """
         return (
             []
             if any(each.taken or each.used for each in self._alive)
@@ -92,11 +105,15 @@ class GrowingObject:
 
     @property
     def is_idle(self) -> bool:
-        """Whether nothing is left but the state."""
+        """Whether the object has no unfinished or timed-out operations, so only its state must be kept."""
         return not self.operations and not self._lost
 
     def lost(self) -> list[Running]:
-        """Return the crashed operations that may still take effect, each with a position of its own."""
+        """Return the timed-out operations that may still take effect.
+
+        Identical ones are stored as one with a count. A few copies of it are returned, with made-up negative
+        positions.
+        """
         again = (
             each.call
             for each in self._lost.values()
@@ -129,7 +146,12 @@ class GrowingObject:
     def _walk(
         self, operations: Sequence[Running], until: int, budget: Budget, *, keep: bool
     ) -> tuple[Running, Sequence[Any]] | None:
-        """Walk up to a position, with few of the lost operations, or with all if that fails."""
+        """Search on up to the position `until`, and return None if the operations so far have an order.
+
+        Otherwise return the operation that no order explains, and the states before it. The search first uses
+        only a few of the timed-out operations, and then all of them if that fails. With `keep`, its progress
+        is saved.
+        """
         for spare in (SPARE_CRASHED_CALLS, None):
             segment = _Segment(self._model, self._alive, self._lost, operations, spare)
             outcome = segment.decide(self._position, until, budget)
@@ -160,7 +182,10 @@ class GrowingObject:
         self._alive = self._without_common(segment.alive())
 
     def _without_common(self, alive: Sequence[_Known]) -> list[_Known]:
-        """Forget the lost operations that took effect in every configuration."""
+        """Forget the timed-out operations that every candidate in `alive` has already used up.
+
+        Returns the candidates with their counts of used operations reduced accordingly.
+        """
         uses = [dict(each.used) for each in alive]
         for name in uses[0]:
             common = min(each.get(name, 0) for each in uses)
@@ -178,12 +203,12 @@ class GrowingObject:
 
 
 def _name(operation: Running, model: Model) -> Hashable:
-    """Return a key that is equal for lost operations with the same effect."""
+    """Return a key that is equal for timed-out operations with the same effect."""
     return operation.f, freeze(operation.value), operation.process if model.by_process else None
 
 
 class _Segment:
-    """The input of one walk: the lost operations that it may use, followed by the others."""
+    """The input of one step of the incremental search: usable timed-out operations, and new ones."""
 
     def __init__(
         self,
@@ -263,7 +288,7 @@ class _Segment:
         return kind
 
     def decide(self, position: int, until: int, budget: Budget) -> Outcome:
-        """Walk from the configurations at `position` up to `until`."""
+        """Search for a linearization from `position` to `until`, from the previous step's candidates."""
         kinds = self._table.build()
         flat = all(kinds.flat[kind] for kind in self._calls.kinds)
         transitions = Transitions(self._model, kinds, self._before[0].state, by_access=False)
@@ -282,7 +307,7 @@ class _Segment:
         return self._walk.decide(until)
 
     def alive(self) -> list[_Known]:
-        """Return the configurations at the end of the walk."""
+        """Return the candidates that remain after `decide`, from which the next step of the search starts."""
         found: dict[Hashable, _Known] = {}
         for state, taken, used in self._walk.configurations():
             uses: dict[Hashable, int] = {}

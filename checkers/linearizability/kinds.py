@@ -62,7 +62,11 @@ APPLIED, KNOWN, SHAPES = 1, 2, 4
 
 
 class Fields(NamedTuple):
-    """By kind: its shape, and the numbers of its value and its result."""
+    """Three integer columns that describe each distinct call of a history.
+
+    `shapes` encodes its function and outcome. `values` and `results` have the numbers of its value and its
+    result.
+    """
 
     shapes: Column
     values: Column
@@ -70,7 +74,10 @@ class Fields(NamedTuple):
 
 
 class _NumericForm(NamedTuple):
-    """The input of a data type's algorithm: the fields, and the tables that decode their numbers."""
+    """The distinct calls of a history as integer columns, with the tables that decode the numbers.
+
+    The fast algorithms for some data types work on this form.
+    """
 
     fields: Fields
     functions: Sequence[str]
@@ -78,7 +85,7 @@ class _NumericForm(NamedTuple):
 
 
 class _ListedCalls(list[Call]):
-    """The calls of all kinds, already built, in a list that still has their numeric form for `numbered`."""
+    """A list of a history's distinct calls that also carries them as integer columns, for `numbered`."""
 
     numeric_form: _NumericForm
 
@@ -127,7 +134,10 @@ class LazyCalls(Sequence[Call]):
         return self.model.loosen(call) if self.is_loose else call
 
     def table(self, kinds: Sequence[int], initial: Any, budget: Budget | None) -> KindTable:
-        """Ask the model about some kinds."""
+        """Return a table of what the model says about each of the distinct calls in `kinds`.
+
+        Raises `ModelMismatch` if the model finds one of them malformed.
+        """
         table = KindTable(self.model, initial)
         for kind in Watch(budget or Budget()).over(kinds, "asking the model about the calls"):
             call = self[kind]
@@ -141,7 +151,7 @@ class LazyCalls(Sequence[Call]):
 
 
 class FoundKinds(NamedTuple):
-    """The kinds of some operations, before the model has been asked about them."""
+    """A history's operations, grouped into kinds of identical calls, before the model is asked about them."""
 
     of_operation: Column
     """The kind of each operation."""
@@ -162,7 +172,10 @@ def find_kinds(
     nil_reads: str,
     budget: Budget | None,
 ) -> FoundKinds:
-    """Give operations that the model can't tell apart one kind. `shapes` has the shape of each operation."""
+    """Group operations into kinds, so that all operations of one kind look the same to the model.
+
+    `shapes` has a number for each operation that encodes its function and outcome.
+    """
     numbering = Numbering(Watch(budget or Budget()))
     values, results = numbering.of_operations(history, operations)
     names_keys = model.keys_within and not keyed  # then one object holds all keys
@@ -185,7 +198,11 @@ def find_kinds(
 
 
 class ModelAnswers(NamedTuple):
-    """What a model says about each kind: its description, whether it only observes, and its part's number."""
+    """What a model says about each distinct call of a history.
+
+    `observers` tells which calls never change the state, and `parts` which part of the object each one
+    touches.
+    """
 
     kinds: Kinds
     observers: Column
@@ -193,7 +210,11 @@ class ModelAnswers(NamedTuple):
 
 
 def ask_model(found: FoundKinds, initial: Any, budget: Budget | None, *, is_large: bool) -> ModelAnswers:
-    """Ask the model about the kinds. With `is_large`, accesses that were found by pattern stay in arrays."""
+    """Ask the model to describe each distinct call of a history, such as which value it reads or writes.
+
+    If there are many, and the model treats all values alike, it is asked about only a few examples. With
+    `is_large`, the answers that are derived from those are kept in arrays instead of lists.
+    """
     # `vars`, because a subclass that merely inherits the flag may treat some values specially.
     is_symmetric = vars(type(found.calls.model)).get("symmetric")
     if is_symmetric and found.differ_only_in_fields and len(found.calls) > MANY_KINDS:
@@ -202,7 +223,7 @@ def ask_model(found: FoundKinds, initial: Any, budget: Budget | None, *, is_larg
 
 
 def _ask_by_kind(calls: LazyCalls, initial: Any, budget: Budget | None) -> ModelAnswers:
-    """Ask the model about every kind."""
+    """Ask the model to describe each distinct call of a history, one by one."""
     table = calls.table(range(len(calls)), initial, budget)
     kinds = table.build()
     part_numbers = dict[Any, int]()
@@ -257,7 +278,7 @@ def _ask_by_pattern(
 
 
 def arguments_of(kinds: Kinds, chosen: Iterable[int]) -> dict[int, Any]:
-    """Return the values with which some kinds were invoked, without building their calls."""
+    """Return the argument of each `chosen` kind of call, without building `Call` objects if possible."""
     described = kinds.calls
     if isinstance(described, LazyCalls) and not described.is_loose:
         values = described.history.values
@@ -267,7 +288,11 @@ def arguments_of(kinds: Kinds, chosen: Iterable[int]) -> dict[int, Any]:
 
 
 def numbered(calls: Calls, kinds: Kinds, watch: Watch) -> tuple[Fields, Column, Sequence[str], Numbering]:
-    """Return a key in kernel form: the fields, each call's row in them, and the decoding tables."""
+    """Return a key's calls as integers, for the compiled algorithms.
+
+    The result has the columns that describe the distinct calls, each call's row in those columns, the names
+    of the functions, and the `Numbering` of the values.
+    """
     described = kinds.calls
     if isinstance(described, (LazyCalls, _ListedCalls)) and (kept := described.numeric_form):
         return kept.fields, column(calls.kinds), kept.functions, kept.numbering

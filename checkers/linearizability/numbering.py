@@ -71,7 +71,10 @@ class Numbering:
         )
 
     def _of_table(self, table: list[Any]) -> Column:
-        """Number values that are probably distinct, in half the time if none were numbered before."""
+        """Return the number of each value in `table`, whose values are probably all different.
+
+        If they are, and no value has been numbered yet, a shortcut takes half the time.
+        """
         is_plain = "_numbers" not in vars(self) and set(map(type, table)) <= _PLAIN
         if is_plain and not self.values and len(set(self._watch.over(table, _DOING))) == len(table):
             self.values = list(table)

@@ -171,7 +171,11 @@ class Stream:
         return len(self._slow)
 
     def _remember(self, name: Hashable, held: _Object) -> None:
-        """Restart the explanation log when the state is known, and drop it when it grows too long."""
+        """Update what is kept of an object for explaining a later violation.
+
+        If its state is certain, the operations before now are forgotten. If too many have piled up since the
+        state was last certain, they are dropped, and can no longer be used in an explanation.
+        """
         states = held.growing.state
         if len(states) == 1 and held.growing.is_idle:
             del self._objects[name]

@@ -41,7 +41,7 @@ class Openings:
             self._numbers[freeze(key)] = number
 
     def of(self, calls: Calls, kinds: Kinds) -> tuple[Kinds, Any]:
-        """Return the kinds and the state with which a key begins."""
+        """Return the table `kinds` with its initial value set for the key of `calls`, and that value."""
         number = self._numbers.get(freeze(calls.key)) if self._numbers else None
         if number is None:
             return kinds, self._initial

@@ -52,7 +52,7 @@ def unknown_reason(
 
 
 def _how_far(history: History, key: KeyOutcome) -> str:
-    """Say up to where a key is linearizable: the first return that no search has passed."""
+    """Return a sentence on up to which operation an undecided key is known to be linearizable, or ""."""
     calls = key.calls
     by_return = sorted(range(len(calls.returns)), key=calls.returns.__getitem__)
     if not 0 < key.passed < len(by_return) - calls.returns.count(FOREVER):

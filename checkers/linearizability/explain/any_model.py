@@ -26,12 +26,15 @@ if TYPE_CHECKING:
 
 
 class AnyModel(DataType):
-    """The fallback that works for any model."""
+    """Shrinks the witness of a violation for a model that has no shrinking rules of its own."""
 
     by_simulation: ClassVar[bool] = True
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
-        """Return the smallest witness found, or None if the calls are accesses to a register."""
+        """Return the smallest witness that can be found using only the model's `step`.
+
+        Returns None if all calls are plain register accesses, for which the general shrinking does better.
+        """
         kinds = reduction.calls.kinds
         if all(map(reduction.kinds.flat.__getitem__, kinds)):
             return None

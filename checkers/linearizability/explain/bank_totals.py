@@ -23,7 +23,11 @@ class BankTotals(DataType):
     by_simulation: ClassVar[bool] = True
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
-        """Return the first read with a wrong total and, if no total was given, one with the commonest."""
+        """Return a witness that consists of the first read with a wrong total.
+
+        If the initial total is unknown, the commonest total counts as right, and a read of that total is
+        included too.
+        """
         del refutation, algorithm
         calls, kinds = reduction.calls, reduction.kinds
         totals = {

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 class Banks(DataType):
-    """Adds words for the rules of `fast/banks.py` and `fast/shortfalls.py`."""
+    """Explains the violations that the bank algorithms (`fast/banks.py`, `fast/shortfalls.py`) find."""
 
     unexplained_first: ClassVar[frozenset[str]] = frozenset({"no-sum", shortfalls.RULE})
 
@@ -28,7 +28,7 @@ class Banks(DataType):
         }
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
-        """Name the read, and what was tried."""
+        """Return sentences on which read no choice of transfers explains, or None for other violations."""
         del origin
         if refutation.rule == shortfalls.RULE:
             return _explain_shortfall(names, refutation.argument)

@@ -21,7 +21,7 @@ RULES = frozenset({"no-sum", "backwards", "count"})
 
 
 class Counters(DataType):
-    """Adds words for the rules of `fast/counters.py` and `fast/counter_bounds.py`."""
+    """Shrinks and explains the violations that `fast/counters.py` and `fast/counter_bounds.py` find."""
 
     unexplained_first: ClassVar[frozenset[str]] = frozenset({counter_bounds.RULE})
 
@@ -29,7 +29,10 @@ class Counters(DataType):
         return {"kind": "bounds", "earlier": argument.earlier, "later": argument.later}
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
-        """Return the smallest witness found; additions are only dropped by narrowing the window."""
+        """Return the smallest witness found for a counter's violation, or None if another algorithm found it.
+
+        Additions are dropped only by cutting off the start or the end of the history.
+        """
         if refutation.rule not in RULES:
             return None
         best = reduction.attempt(set(range(len(reduction.calls.kinds))), reduction.everything)
@@ -41,7 +44,7 @@ class Counters(DataType):
         return reduction.minimize(narrow)
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
-        """Explain a contradiction about sums."""
+        """Return sentences on why a counter's reads don't fit its additions, or None for other violations."""
         if refutation.rule == counter_bounds.RULE:
             return _explain_bounds(names, refutation, origin)
         if refutation.rule not in RULES:
@@ -143,7 +146,10 @@ class _Sums:
         )
 
     def _mismatch_between(self, earlier: _Read | None, later: _Read) -> str:
-        """Describe too many or too few additions between two reads, or return "". None is the beginning."""
+        """Return a clause that says that the counter changed too much or too little between two reads, or "".
+
+        If `earlier` is None, the change is counted from the beginning.
+        """
         invokes = self._calls.invokes
         returns = self._calls.returns
         name = self._names.name

@@ -65,12 +65,20 @@ class DataType:
     # Choosing the calls of a witness.
 
     def view(self, calls: Calls, kinds: Kinds) -> Kinds:
-        """Return the kinds as the search for a witness should see them."""
+        """Return the table of distinct calls to use while a witness is shrunk. By default, that is `kinds`.
+
+        A subclass may describe its calls as register accesses here, so that the rules for registers can drop
+        them.
+        """
         del calls
         return kinds
 
     def elements(self, calls: Calls, kinds: Kinds) -> Elements | None:
-        """Return the calls by the element that they are about, if elements must be dropped as a whole."""
+        """Return the calls grouped by the value that they insert or remove, or None if that doesn't apply.
+
+        This is for containers such as queues, where all calls on one value must be dropped from a witness
+        together.
+        """
         del calls, kinds
         return None
 
@@ -80,18 +88,21 @@ class DataType:
         return None
 
     def witness_within(self, reduction: Reduction, window: Window) -> Witness | None:
-        """Return a small witness within a window, to compare with that of the general reduction."""
+        """Return a small witness within `window`, a part of the history, or None, which is the default.
+
+        The caller uses it if it is smaller than the witness that the general shrinking finds.
+        """
         del reduction, window
         return None
 
     def certificate(self, argument: Any) -> dict[str, Any]:
-        """Return the fields of the certificate for a `Refutation.argument` of this type's algorithm."""
+        """Return the certificate's fields for `argument`, a proof by this data type's own algorithm."""
         raise NotImplementedError
 
     # Words.
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
-        """Return the words for a contradiction specific to this type, or None.
+        """Return a headline and a step-by-step explanation of a violation, or None for the general wording.
 
         `origin` is a clause that describes the initial state.
         """
@@ -99,17 +110,20 @@ class DataType:
         return None
 
     def headline(self, names: Names, refutation: Refutation, origin: str) -> str | None:
-        """Return only the clause of `explain`. A subclass may override this half alone."""
+        """Return the one-clause headline from `explain`, or None. A subclass may override just this."""
         explained = self.explain(names, refutation, origin)
         return None if explained is None else explained.headline
 
     def sentences(self, names: Names, refutation: Refutation, origin: str) -> list[str] | None:
-        """Return only the steps of `explain`, likewise."""
+        """Return the step-by-step sentences from `explain`, or None. A subclass may override just this."""
         explained = self.explain(names, refutation, origin)
         return None if explained is None else list(explained.sentences)
 
     def result(self, operation: Operation, call: Call) -> list[str] | None:
-        """Return what follows the name of an operation, or None for the usual: its value and its result."""
+        """Return the words to print after an operation's name in an explanation.
+
+        None selects the default, which is the operation's value and its result.
+        """
         del operation, call
         return None
 
@@ -119,9 +133,9 @@ class DataType:
         return self.model.describe_state(state)
 
     def unsought_state(self, names: Names, state: Any) -> str | None:
-        """Describe a state that no call observes, or return None.
+        """Return words for a state that no call in the witness looks for, or None for the default.
 
-        For a register, the search doesn't distinguish such states.
+        For a register the result is None, since the search doesn't distinguish such states from each other.
         """
         return None if names.flat else self.model.describe_state(state)
 

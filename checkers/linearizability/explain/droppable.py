@@ -42,7 +42,10 @@ class _Accesses(NamedTuple):
 
 
 class Dropping:
-    """The rules for one key. `elements` is given for a queue or stack, whose values are dropped whole."""
+    """Decides which calls on one key can be dropped from a witness without making its proof unsound.
+
+    `elements` is given for a queue or a stack, where all calls on one value must be dropped together.
+    """
 
     def __init__(
         self, calls: Calls, kinds: Kinds, model: Model, elements: Elements | None, *, by_simulation: bool
@@ -98,7 +101,11 @@ class Dropping:
         return dropped - self._visible(mutators, kept, window)
 
     def _named(self, mutators: set[int], kept: set[int]) -> set[int]:
-        """Return the mutators that must stay with the kept calls if written values are dropped."""
+        """Return the writes in `mutators` that must be kept because a remaining call reads their value.
+
+        The remaining calls are those in `kept`, and the writes that are returned, since a cas reads a value
+        too.
+        """
         read_by = self._accesses.reads.__getitem__
         writes = self._accesses.writes
         named = set(map(read_by, kept))
@@ -109,7 +116,10 @@ class Dropping:
         return needed
 
     def _visible(self, mutators: set[int], kept: set[int], window: Window) -> set[int]:
-        """Return the mutators that must stay with the kept calls if appended pieces are dropped."""
+        """Return those of `mutators` that can't be dropped, because a call in `kept` may see their effect.
+
+        This is for calls that are more than plain register accesses, such as appends to a string.
+        """
         kinds = self._kinds
         column = self._calls.kinds
         origins = [kinds.values[origin] for origin in sorted(window.origins)]
@@ -130,7 +140,10 @@ class Dropping:
         return needed
 
     def _superfluous(self, mutators: set[int], staying: set[int], window: Window) -> set[int]:
-        """Return the mutators without which the object can do as much."""
+        """Return those of `mutators` that can be dropped because they never make a remaining call legal.
+
+        `staying` are the kinds of the remaining calls. See `simulation.py` for the proof.
+        """
         if not self._by_simulation or len(staying) > MAX_SIMULATED_KINDS:
             return set()
         column = self._calls.kinds
@@ -140,7 +153,10 @@ class Dropping:
         return {call for call in mutators if column[call] in gone}
 
     def flat(self, chosen: Iterable[int]) -> bool:
-        """Return whether every call requires one value or none, so that values may be dropped."""
+        """Return whether all `chosen` calls are register accesses, and none is a cas that found a mismatch.
+
+        Only then may a write be dropped just because no call reads its value.
+        """
         return self._accesses.not_flat.isdisjoint(chosen)
 
 
@@ -176,13 +192,13 @@ class Elements:
         return freeze(call.result) if call.known and call.result is not None else _NO_VALUE
 
     def whole(self, calls: Iterable[int], among: Iterable[int]) -> set[int]:
-        """Return the calls, plus all calls of `among` that involve a value which they insert or remove."""
+        """Return `calls` plus those in `among` that involve a value which `calls` insert or remove."""
         chosen = set(calls)
         moved = {self._values[call] for call in chosen if self._moves[call]} - {_NO_VALUE}
         return chosen | {call for call in among if self._values[call] in moved}
 
     def closed(self, core: Iterable[int]) -> set[int]:
-        """Return the least set that holds the core and everything that can't be dropped beside it."""
+        """Return the calls in `core`, plus all further calls that a sound witness must keep with them."""
         everything = range(len(self._values))
         chosen = self.whole(core, everything)
         dropped = self.droppable(set(everything), set(everything) - chosen)
@@ -200,7 +216,11 @@ class Elements:
         return dropped
 
     def initial(self, shown: set[int], forgotten: Callable[[int], bool]) -> tuple[Any, ...]:
-        """Return the initial contents for the shown calls, without the values that were dropped."""
+        """Return the container's initial values, without those whose calls were dropped from the witness.
+
+        `shown` are the calls of the witness. `forgotten` tells the calls that lie outside its part of the
+        history.
+        """
         return tuple(
             value
             for name, value in self._initial.items()

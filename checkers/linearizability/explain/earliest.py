@@ -26,7 +26,11 @@ MAX_SEARCHED_CALLS = 5_000
 
 
 def end_of(calls: Calls, refutation: Refutation) -> int:
-    """Return the position by which a contradiction has shown, or `FOREVER` if none of its calls returned."""
+    """Return the position in the history at which a violation became visible.
+
+    That is the return at which the search got stuck, or else the latest return among the conflicting calls.
+    It is `FOREVER` if none of them returned.
+    """
     if refutation.cut is not None:
         return calls.returns[refutation.cut.stuck]
     returns = (calls.returns[call] for call in refutation.core)

@@ -71,7 +71,7 @@ class WitnessEvidence:
         return f"{where} not linearizable{self._seen_by()}: {self._explanation.headline()}."
 
     def _seen_by(self) -> str:
-        """Return a clause naming the keys that the witness is restricted to, if any."""
+        """Return a clause like ", judging by key x alone" if the witness covers only some keys, or ""."""
         keys = self._witness.keys
         return "" if keys is None else f", judging by key {', '.join(map(show, keys))} alone"
 
@@ -112,7 +112,11 @@ class WitnessEvidence:
         return evidence
 
     def _orders(self) -> dict[str, Any]:
-        """Return the graph of the witness's configurations, if it is small: their states, and the steps."""
+        """Return, for drawing, the graph of all the ways to order the witness's calls.
+
+        Its nodes are `states` of the object, and its edges (`steps`) are calls. The result is empty if the
+        graph is too large, or would not show the violation.
+        """
         witness = self._witness
         names = self._explanation.names
         if witness.keys is not None or len(witness.members) > MAX_DRAWN_STEPS:
@@ -244,7 +248,11 @@ class WitnessEvidence:
 
 
 def _shown(witness: Witness) -> list[int]:
-    """Return the calls to list in the order of their invocations: all, or those around the cut or core."""
+    """Return the calls of a witness to list in a report, in the order of their invocations.
+
+    If there are more than `MAX_SHOWN_CALLS`, only those at the violation itself and the latest others are
+    listed.
+    """
     invokes, returns = witness.calls.invokes, witness.calls.returns
     count = len(invokes)
     cut = witness.refutation.cut

@@ -64,7 +64,11 @@ class Stale(NamedTuple):
 
 
 class ForcedOrder(NamedTuple):
-    """The forced order: the edges to show, those that form a cycle, and a stale call."""
+    """The orderings that every linearization of a witness would have to respect.
+
+    `edges` are the orderings to show. `cycle` has those that form a cycle, if any. `stale` describes a call
+    that found an overwritten value, if there is one.
+    """
 
     edges: Sequence[Edge]
     cycle: Sequence[Edge]
@@ -130,7 +134,10 @@ class _Finding(NamedTuple):
 
 
 class _Saturation:
-    """Applies the rule `value` until it finds a contradiction or no new edge."""
+    """Derives further orderings among a witness's calls, until it finds a cycle or can derive no more.
+
+    The rule is that no other write can come between a value's only write and a call that found the value.
+    """
 
     def __init__(
         self,
@@ -157,7 +164,10 @@ class _Saturation:
         ]
 
     def saturate(self, plain: Sequence[Edge]) -> ForcedOrder:
-        """Return the forced order, including the edges of the rule `value` that its cycle needs."""
+        """Derive further orderings from the `plain` ones until they conflict, and return the result.
+
+        Of the derived orderings, only those on the cycle are included.
+        """
         cycle = _cycle(plain)
         if cycle:
             return ForcedOrder(plain, cycle, None)
@@ -180,7 +190,10 @@ class _Saturation:
             cycle = _cycle(known.values())
 
     def _around(self, stale: Stale, known: Iterable[Edge]) -> list[Edge]:
-        """Return the cycle of a stale call, which both precedes and follows its overwriter."""
+        """Return the cycle of orderings that a stale read causes.
+
+        The read must come before the write that replaced its value, but real time puts it after that write.
+        """
         closing = self._before_overwriter(stale.reader, stale.writer, stale.overwriter)
         seen = self._name(stale.seen)
         reader = self._name(stale.reader)
@@ -218,7 +231,10 @@ class _Saturation:
         return effective
 
     def _ends(self, finding: _Finding) -> Iterator[int]:
-        """Yield the mutators after which the found value is gone, or not yet there."""
+        """Yield the writes of other values than the one that the call in `finding` found.
+
+        Each of them must come either before the found value was written, or after it was found.
+        """
         value = self._kinds.reads[self._calls.kinds[finding.reader]]
         for call in self._mutators:
             if call not in finding and self._kinds.writes[self._calls.kinds[call]] != value:
@@ -263,7 +279,7 @@ class _Saturation:
 
 
 def _with_cycle(plain: Sequence[Edge], cycle: Sequence[Edge], stale: Stale | None) -> ForcedOrder:
-    """Return the plain edges, plus the derived ones on the cycle."""
+    """Return a `ForcedOrder` that shows the `plain` edges, plus any further edges of `cycle`."""
     return ForcedOrder([*plain, *(edge for edge in cycle if edge not in plain)], cycle, stale)
 
 

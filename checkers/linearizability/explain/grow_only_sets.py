@@ -121,7 +121,10 @@ class GrowOnlySets(DataType):
         return Explained(headline, [sentence[:1].upper() + sentence[1:] for sentence in sentences])
 
     def result(self, operation: Operation, call: Call) -> list[str] | None:
-        """Return how many elements a read found."""
+        """Return the words that follow a completed read in an explanation, such as "of 41 elements".
+
+        Other calls get None, which selects the default wording.
+        """
         return [elements_found(operation)] if operation.f == "read" and call.known else None
 
 
@@ -155,7 +158,10 @@ def elements_found(operation: Operation) -> str:
 
 
 def _words(operations: Sequence[Operation], refutation: Refutation) -> list[str]:
-    """Return the headline and the sentences of a rule, with the calls and elements filled in."""
+    """Return the headline and then the sentences that explain a grow-only set's violation.
+
+    They are the templates in `_WORDS` for the rule that was broken, with the calls and elements filled in.
+    """
     core = [operations[call] for call in refutation.core]
     did = [
         f"read {elements_found(call)}" if call.f == "read" else f"add of {show(call.value)}" for call in core
@@ -201,7 +207,10 @@ def _witness_of(calls: Calls, kinds: Kinds, refutation: Refutation, algorithm: s
 def _restricted_kinds(
     calls: Calls, kinds: Kinds, members: list[int], crashed: set[int], chosen: set[Hashable]
 ) -> Kinds:
-    """Return a kind for each member, with nothing but the chosen elements."""
+    """Return a table of the calls in `members`, as if the set had only the `chosen` elements.
+
+    All other elements are removed from the results of the reads and from the initial state.
+    """
     described = []
     for number in members:
         call = kinds.calls[calls.kinds[number]]

@@ -36,7 +36,10 @@ class Locks(DataType):
     state_noun: ClassVar[str] = "the state"
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness | None:
-        """Return the two holds, or what lies between the two acquires."""
+        """Return a witness that two clients held the lock at once, or None for another kind of violation.
+
+        It consists of the two acquires and their releases, or else of the calls between the two acquires.
+        """
         if refutation.rule != HELD_BY_TWO:
             return None
         # The refutation may be that of a prefix. Then holds can be dropped only from a window.
@@ -46,7 +49,10 @@ class Locks(DataType):
         return found or _since(reduction, *refutation.core) or reduction.cut_short(refutation, algorithm)
 
     def witness_within(self, reduction: Reduction, window: Window) -> Witness | None:
-        """Return two holds that refute what a window shows, if that is its contradiction."""
+        """Return a witness that two clients held the lock at once within `window`, a part of the history.
+
+        Returns None if that part has no violation, or one of another kind.
+        """
         if not self.model.fast:
             return None
         every_call = set(range(len(reduction.calls.kinds)))
@@ -89,7 +95,10 @@ class Locks(DataType):
         return f"a lock held{often} by process {state['holder']}{last}"
 
     def unsought_state(self, names: Names, state: Any) -> str | None:
-        """Describe the state as precisely as the search knows it."""
+        """Return words such as "a held lock" for a state that no call in the witness looks for.
+
+        The search may have merged several such states, and the words are then correspondingly vague.
+        """
         if not names.flat:
             return self.state(names, state) or show(state)
         if len(names.unsought) == 1:
@@ -107,7 +116,10 @@ def _whole_holds(reduction: Reduction, core: Sequence[int]) -> set[int]:
 
 
 def _since(reduction: Reduction, start: int, end: int) -> Witness | None:
-    """Return a witness in the window from a completed call to the return of another."""
+    """Return a small witness from the calls between the completed call `start` and the return of `end`.
+
+    Returns None if that part of the history is not shown to be a violation.
+    """
     calls, kinds = reduction.calls, reduction.kinds
     initial = left_behind(kinds, calls.kinds[start])
     window = Window(

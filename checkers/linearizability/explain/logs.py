@@ -53,7 +53,7 @@ class Logs(DataType):
         )
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
-        """Name the calls, and the rule that they break."""
+        """Return sentences that name the conflicting sends and polls, and the rule that they break."""
         del origin
         if refutation.rule not in _RULES:
             return None

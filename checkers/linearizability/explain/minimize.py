@@ -108,11 +108,11 @@ class Reduction:
         return self._budget.spent
 
     def part(self, configurations: int) -> Budget:
-        """Return a part of the budget for a data type's own search."""
+        """Return a budget of at most `configurations` search steps, for a data type to find a witness."""
         return self._budget.part(configurations=min(configurations, self._most))
 
     def with_value(self, value: Any) -> int:
-        """Return an id for a state with which a window may begin."""
+        """Add a state from which a witness may start to the table of values, and return its id."""
         self._values.append(value)
         return len(self._values) - 1
 
@@ -135,7 +135,10 @@ class Reduction:
         return completion.complete(found)
 
     def _of_argument(self, refutation: Refutation, algorithm: str) -> Witness:
-        """Return the calls that a data type's own argument names. All others are left to the verifier."""
+        """Return a witness of just the calls that a data type's own proof names, without shrinking it.
+
+        The verifier checks that proof against the key's other calls.
+        """
         members = sorted(refutation.core)
         numbers = {call: number for number, call in enumerate(members)}
         own = refutation._replace(core=[numbers[call] for call in refutation.core])
@@ -172,7 +175,7 @@ class Reduction:
         return best or self.cut_short(refutation, algorithm)
 
     def _of_window(self, within: Within) -> Witness | None:
-        """Return the smallest witness found in the window that refuted the key."""
+        """Return the smallest witness found in the part of the history where the violation was detected."""
         calls = self.calls
         start = within.start
         initial = self.with_value(within.state)
@@ -184,7 +187,10 @@ class Reduction:
         return self.minimize(whole)
 
     def _of_values(self, refutation: Refutation) -> Witness | None:
-        """Return a witness made of the core and the writers of its values, if values may be dropped."""
+        """Return a witness made of the conflicting calls and the writes of the values that they read.
+
+        Returns None if other writes can't be dropped soundly, or if the remaining calls show no violation.
+        """
         if not self._dropping.flat(refutation.core) or self.data_type.by_search:
             return None
         everything = set(range(len(self.calls.kinds)))
@@ -193,7 +199,10 @@ class Reduction:
         return self.attempt(everything - dropped, self.everything)
 
     def _of_the_end(self, refutation: Refutation, best: Witness | None) -> Witness | None:
-        """Return the smaller of `best` and the witnesses that end at the refutation's last return."""
+        """Look for a witness that ends where the violation became visible, and return it or `best`.
+
+        The smaller of the two is returned. `best` is the smallest witness so far, or None.
+        """
         end = self.end_of(refutation)
         if end == FOREVER:
             return best
@@ -210,11 +219,14 @@ class Reduction:
         return None if best is None else self.minimize(best)
 
     def end_of(self, refutation: Refutation) -> int:
-        """Return the latest return of the calls that a refutation ends with, or `FOREVER` if all crashed."""
+        """Return the position at which a violation became visible, or `FOREVER` if no call of it returned."""
         return end_of(self.calls, refutation)
 
     def earlier(self, best: Witness) -> Witness:
-        """Cut off as much of the future as possible, by bisection: extending a refuted prefix keeps it so."""
+        """Return the witness `best` cut off at the earliest return at which it still shows a violation.
+
+        Bisection finds that return, because a prefix that is not linearizable stays so when it is extended.
+        """
         returns = sorted(self.calls.returns[call] for call in best.kept if self._completed(call))
         low = 0
         high = len(returns) - 1
@@ -229,7 +241,10 @@ class Reduction:
         return best
 
     def through_windows(self, end: int) -> Witness | None:
-        """Return the smallest witness in the narrowest refuted windows that end at `end`."""
+        """Return a small witness from the shortest stretch of the history before `end` that has a violation.
+
+        Ever longer stretches are tried. Returns None if none of them has a violation, or the work runs out.
+        """
         states = states_left(self.calls, self.kinds, self.model, end)
         left = {call: self.with_value(state) for call, state in states.items()}
         for batch in windows(self.calls, self.kinds, end, left):
@@ -250,7 +265,11 @@ class Reduction:
         return None
 
     def look(self, chosen: set[int], window: Window) -> Witness | None:
-        """Decide the calls in a window, first without the crashed calls that seem unneeded."""
+        """Return a witness if the `chosen` calls within `window` are not linearizable, or else None.
+
+        It first tries without the timed-out calls that seem unneeded, and without cas calls that compared
+        unequal.
+        """
         if self._is_refuted(chosen, window, CANDIDATE_CONFIGURATIONS) is False:
             return None
         calls = self.calls
@@ -263,12 +282,13 @@ class Reduction:
         return self.attempt(shown, window) if witness is None and len(lean) < len(shown) else witness
 
     def cut_short(self, refutation: Refutation, algorithm: str) -> Witness:
-        """Return the refuted key up to the return at which the walk was stuck, or all of it.
+        """Return an unshrunk witness: the key's calls up to the return at which the search got stuck.
 
-        Calls running at that return become crashed, which is only safe for accesses, whose effect stays the
-        same. For other calls the result matters: a dequeue that returned 3 didn't take the 1, but a crashed
-        one may have. Prices also need the whole key, since calls running at the cut would become optional
-        without a price.
+        Calls that were running at that return are then treated as if they never returned. That is safe only
+        for register accesses, whose effect doesn't depend on their result. A dequeue that returned 3 didn't
+        take the 1, but one that never returned may have. So for other calls the whole key is returned. The
+        same goes for a proof that puts prices on timed-out calls, since the running calls would become
+        optional without having a price.
         """
         calls = self.calls
         cut = refutation.cut
@@ -284,7 +304,10 @@ class Reduction:
         )
 
     def smaller(self, one: Witness | None, other: Witness | None) -> Witness | None:
-        """Return the witness of fewer calls, counting the start of a window as one; the first if equal."""
+        """Return whichever witness has fewer calls, or `one` if they are equal. Either may be None.
+
+        The call from whose state a witness starts counts as one of its calls.
+        """
         both = [witness for witness in (one, other) if witness is not None]
         return min(both, key=lambda each: len(each.members) + (each.window.start is not None), default=None)
 
@@ -292,7 +315,10 @@ class Reduction:
         return self.calls.returns[call] != FOREVER
 
     def _is_refuted(self, chosen: set[int], window: Window, most: int) -> bool | None:
-        """Ask the compiled search whether the chosen calls are refuted; None if it can't decide."""
+        """Return whether the `chosen` calls within `window` are not linearizable, using the compiled search.
+
+        Returns None if that search is not available, or can't decide within the limit `most`.
+        """
         if self._subsets is None:
             return None
         refuted, steps = self._subsets.refuted(
@@ -311,7 +337,10 @@ class Reduction:
         method: str | None = None,
         most: int = CANDIDATE_CONFIGURATIONS,
     ) -> Witness | None:
-        """Decide the chosen calls through a window. None if they aren't refuted."""
+        """Check the `chosen` calls within `window`, and return them as a witness if they are a violation.
+
+        Returns None if they are linearizable, or can't be decided within `most` search steps.
+        """
         refuted = self._is_refuted(chosen, window, most)
         if refuted is False:
             return None
@@ -352,7 +381,7 @@ class Reduction:
         return Witness(sorted(crashed), members, window, restricted, kinds, outcome, algorithm, spent)
 
     def minimize(self, best: Witness) -> Witness:
-        """Drop ever smaller chunks while the rest is refuted."""
+        """Shrink a witness by delta debugging: drop ever smaller chunks while it stays a violation."""
         parts = 2
         while len(best.members) > 1 and self._work > 0:
             size = -(-len(best.members) // parts)
@@ -371,7 +400,11 @@ class Reduction:
         return best
 
     def _without(self, best: Witness, chunk: Sequence[int]) -> Witness | None:
-        """Drop the droppable calls of a chunk and the future of the rest; None if that isn't refuted."""
+        """Return the witness `best` without those calls of `chunk` that can be dropped soundly.
+
+        It is also cut off after its last remaining return. Returns None if no call can be dropped, or if the
+        rest is not shown to be a violation.
+        """
         chosen = set(best.members)
         if self.elements is not None:
             chunk = sorted(self.elements.whole(chunk, chosen))

@@ -26,9 +26,10 @@ _LOOKS = ("read", "get", "contains")
 
 
 class Names:
-    """Names calls by their numbers in the witness's `calls`, and values by their ids in `kinds`.
+    """Puts the calls, values and states of a witness into words, for the explanation of a violation.
 
-    Calls in `shown` that would have the same name are distinguished by position.
+    A call is given by its index in the witness's `calls`, and a value by its id in `kinds`. If two calls in
+    `shown` would get the same name, their positions are added.
     """
 
     def __init__(
@@ -78,7 +79,7 @@ class Names:
                 yield history[index]
 
     def lacks_writes(self) -> bool:
-        """Return whether the witness of a register leaves out a write that may have come within it."""
+        """Return whether a register's witness omits a write that may have taken effect within its span."""
         behind = self.operations[len(self.members) :]
         since = min((each.invoke for each in behind), default=-1)
         last = max(self.members, key=lambda number: self.operations[number].complete or 0)
@@ -115,7 +116,11 @@ class Names:
         return value is not None and self._first_writer(possible, call, value) is not None
 
     def written_elsewhere(self, call: int, value: Any) -> Operation | None:
-        """Return the only operation that writes this value, if it has another key and began in time."""
+        """Return the operation that wrote `value` to another key, and so may be where `call` got it from.
+
+        Returns None unless it is the only write of that value in the history, and began before `call`
+        returned.
+        """
         history = self._history
         if value is None or not self._key_named:
             return None
@@ -157,7 +162,7 @@ class Names:
         return f"{self.short(number)} ({operation.by}, {operation.place})"
 
     def brief(self, number: int) -> str:
-        """Return what a call did, and its position if another one did the same."""
+        """Return a short name for a call, such as "write 7", with its position if that is ambiguous."""
         short = self.short(number)
         return f"{short} ({self.operations[number].place})" if short in self._repeated else short
 
@@ -204,7 +209,7 @@ class Names:
         return self.data_type.state(self, value) or show(value)
 
     def key_of(self, number: int) -> str:
-        """Return " to key x" if the call has a key that isn't named before."""
+        """Return " to key x" for a call's key, or "" if it has no key or the key was already named."""
         key = self.operations[number].key
         return "" if self._key_named or key is None else f" to key {name_of_key(key)}"
 
@@ -215,7 +220,11 @@ class Names:
         return listed(names if more <= 1 else [*names[:_STATES_NAMED], f"{more} others"], "or")
 
     def state(self, state: Any) -> str:
-        """Describe a state. The walk doesn't distinguish states that no call observes."""
+        """Return a state of the object in words.
+
+        The search may have merged the states that no call looks for. Such a merged state is "some other
+        value".
+        """
         if not self._is_sought(state):
             unsought = self.data_type.unsought_state(self, state)
             if unsought is not None:
@@ -232,7 +241,7 @@ class Names:
         return show(state)
 
     def is_hidden(self, state: Any) -> bool:
-        """Return whether a state also represents others that no call distinguishes from it."""
+        """Return whether the search has merged this state with others that no call can tell from it."""
         if self.data_type.knows_every_state or self._is_sought(state):
             return False
         if self.flat:
@@ -245,7 +254,10 @@ class Names:
         return show(state) in self._shown
 
     def _is_sought(self, state: Any) -> bool:
-        """Like `is_looked_for`, but with appends also true for a prefix of such a string."""
+        """Return whether some call in the witness looks for this state, or it is the initial state.
+
+        With appends, a string also counts if it is a prefix of a string that some call looks for.
+        """
         prefix = isinstance(state, str) and not self.flat
         return self.is_looked_for(state) or (
             prefix and any(isinstance(value, str) and value.startswith(state) for value in self._sought)

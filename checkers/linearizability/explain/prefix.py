@@ -32,7 +32,7 @@ MAX_TRIES = 3
 
 
 class Prefix(NamedTuple):
-    """A legal order that no completed operation extends."""
+    """A legal order of a key's operations up to a violation, which no completed operation can continue."""
 
     initial: Any
     steps: Sequence[tuple[Operation, Any]]
@@ -50,7 +50,11 @@ class Prefix(NamedTuple):
 def longest_prefix(
     history: History, model: Model, stuck: int, budget: Budget, initial: Any = UNSET
 ) -> Prefix | None:
-    """Return the prefix before the operation at position `stuck`, or None if it isn't found in time."""
+    """Return a legal order of a key's operations up to the violation, with the state after each.
+
+    `stuck` is the position of the operation that no order explains. Returns None if no order is found in
+    time.
+    """
     for _ in range(MAX_TRIES):
         blamed = history[bisect_left(history.invoke, stuck)]
         if blamed.complete is None or (history.keyed and not model.by_key):

@@ -92,7 +92,10 @@ class Containers(DataType):
         return Elements(calls, kinds, self._insert, self._remove)
 
     def witness(self, reduction: Reduction, refutation: Refutation, algorithm: str) -> Witness:
-        """Return the smallest witness found: few values, and no more of the future than is needed."""
+        """Return a small witness for a container's violation.
+
+        It has the calls on only a few values, and ends as soon as the violation shows.
+        """
         assert reduction.elements is not None
         window = reduction.everything._replace(end=reduction.end_of(refutation))
         best = reduction.attempt(reduction.elements.closed(refutation.core), window)
@@ -202,7 +205,10 @@ class _Contents:
         return Explained(headline.format(shown=shown, **fields), [*sentences, ending])
 
     def _pair(self, rule: str) -> _Pair | None:
-        """If there are exactly two values, return them with a call that got one out of turn."""
+        """Describe a violation in which one of two values left the container before the other, out of order.
+
+        Returns None unless the witness has exactly two values, and a call that shows this.
+        """
         values = [*self._values.values()]
         if rule not in _OF_PAIRS or len(values) != 2:
             return None
@@ -210,7 +216,10 @@ class _Contents:
         return next((pair for pair in found if pair is not None), None)
 
     def _got(self, rule: str, got: _Value, waiting: _Value) -> _Pair | None:
-        """Return a call that got a value while the other, which goes first, was certainly present."""
+        """Find a call that returned `got` while `waiting`, which should leave first, was surely there.
+
+        Returns a `_Pair` that describes it, or None.
+        """
         if not self._goes_first(rule, waiting, got):
             return None
         invokes, returns = self._calls.invokes, self._calls.returns
@@ -254,7 +263,11 @@ class _Contents:
         return sentences
 
     def _precedences(self) -> list[str]:
-        """Describe the real-time order among the insertions, and among the other calls."""
+        """Return sentences on which calls had returned before which others were invoked.
+
+        Insertions are compared with insertions, and the other calls with each other. Further sentences name
+        the values that were never removed.
+        """
         values = self._values.values()
         insertions = [value.insertion for value in values if value.insertion is not None]
         others = [call for value in values for call in value.calls if call not in insertions]
@@ -274,9 +287,10 @@ class _Contents:
 
 
 class _Pair(NamedTuple):
-    """A call that `got` a value although the `waiting` one should have gone first.
+    """Two values that left a container out of order: `call` returned `got`, but `waiting` was due first.
 
-    `others` are calls on the waiting value that returned before it, and `later` those that began after it.
+    `others` are calls on the waiting value that returned before `call` began, and `later` those that began
+    after it returned. They show that the waiting value was present.
     """
 
     rule: str

@@ -46,7 +46,7 @@ class Revisions(DataType):
     unexplained_first: ClassVar[frozenset[str]] = frozenset({"revision-before-first", "revision-missing"})
 
     def explain(self, names: Names, refutation: Refutation, origin: str) -> Explained | None:
-        """Name the calls with their revisions, and the rule that they break."""
+        """Return sentences that name the conflicting calls, their revisions, and the rule that they break."""
         del origin
         if refutation.rule not in _RULES:
             return None
@@ -71,7 +71,7 @@ class Revisions(DataType):
         return [*words, f"-> {show(described)}"] if described else words
 
     def unsought_state(self, names: Names, state: Any) -> str:
-        """Return a store as its revision and what its keys hold."""
+        """Return a state of the store in words, such as "at revision 7 with a = 1"."""
         del names
         return (
             f"at revision {state[0]} with {_few([f'{key} = {show(value)}' for key, value, *_ in state[1]])}"

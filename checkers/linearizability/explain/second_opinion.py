@@ -45,7 +45,10 @@ def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -
 
 
 def is_verified(certificate: Mapping[str, Any], history: History, budget: Budget) -> bool | None:
-    """Return whether the verifier confirms a data type's own argument; None if it can't tell."""
+    """Have the verifier check a proof that a data type's own algorithm made, and return whether it holds.
+
+    Returns None if the verifier doesn't know the model, or can't decide.
+    """
     from ...verifier import verify
     from ...verifier.models import MODELS
 

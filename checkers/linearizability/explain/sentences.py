@@ -30,10 +30,12 @@ _LOOKING = {"read": ("to read", "read"), "get": ("to get it", "got"), "list": ("
 
 
 class Explanation:
-    """Explains how the operations of one witness contradict each other.
+    """Explains in sentences how the operations of one witness contradict each other.
 
-    Operations are numbered as in the witness's `calls`. `start` and `earlier` are the numbers of the context
-    calls that follow its members. `order` is the forced order among the `shown` calls.
+    An operation is given by its index in the witness's `calls`. `start` is the call that left the state from
+    which the witness begins, and `earlier` the last call before it that left the value which was wrongly
+    found. Either may be None. `order` has the orderings that any linearization of the `shown` calls would
+    have to respect.
     """
 
     def __init__(
@@ -140,7 +142,11 @@ class Explanation:
         return self._cut.headline()
 
     def _stale_headline(self, stale: Stale) -> str:
-        """Tell a lost write from one that was never promised: they point to different bugs."""
+        """Return the headline for a read of a value that had been overwritten.
+
+        The wording differs by whether the overwriting write was acknowledged, or timed out and was only seen
+        by another call, since those point to different bugs.
+        """
         if self.operations[stale.overwriter].status != "info":
             return self._too_late(stale.reader, f" by {self.name(stale.overwriter)}")
         return (
@@ -162,7 +168,10 @@ class Explanation:
         return [*first, *(f"{text}." for text in steps), f"{no_writer} {when}."]
 
     def _observed(self, call: int, start: int | None) -> str:
-        """Describe a call that observed a value which no call wrote since the start."""
+        """Return the headline for a call that found a value which no operation in the witness had written.
+
+        `start` is the call from whose state the witness begins, or None if it begins with the history.
+        """
         value = self._value(self._needs(call))
         if start is None and self._is_written_later(call):
             key = self.names.key_of(call)
@@ -186,13 +195,17 @@ class Explanation:
         return f"{self.name(call)} came after {self.name(start)}{left}, and no operation wrote {value} since"
 
     def _is_overwritten(self, earlier: int, start: int) -> bool:
-        """A read of another value shows an overwrite only if some operation can have written that value."""
+        """Return whether the call `start` shows that the value left by the call `earlier` was overwritten.
+
+        A write does. A read of another value does only if some operation may have written that value in
+        between.
+        """
         found = self.kinds.values[self._holds(start)]
         return not self._finds(start) or self.names.may_be_written_between(earlier, start, found)
 
     @property
     def overwriter(self) -> Operation | None:
-        """The acknowledged write that a stale call missed, if that is the explanation."""
+        """The acknowledged write that a stale read failed to see, or None for another kind of violation."""
         write = None if self._stale is None else self.operations[self._stale.overwriter]
         return write if write is not None and write.status != "info" else None
 
@@ -250,7 +263,10 @@ class Explanation:
         return self.names.is_written_later(call, self.kinds.values[self._needs(call)])
 
     def _by_then(self, calls: Sequence[int]) -> str:
-        """Return the words that limit a remark on writers, if the calls' value is written after them."""
+        """Return " by then" if the value that the last of `calls` found is written later, or else "".
+
+        It is appended to a statement that nobody wrote the value, which would otherwise be false.
+        """
         return " by then" * self._is_written_later(max(calls, key=self.calls.returns.__getitem__))
 
     def _never_written(self) -> list[str]:
@@ -310,7 +326,11 @@ class Explanation:
         return [*needs, "So none of these operations can have been the first."]
 
     def _order_of_values(self) -> list[str]:
-        """Explain a conflict of two values, possibly on one chain of cas, where each must come first."""
+        """Return sentences that explain why the register's values can't have come in any order.
+
+        Real time, and the cas calls that replaced one value with another, require each of two values to come
+        first.
+        """
         invokes, returns = self.calls.invokes, self.calls.returns
         core = self._refutation.core
         sentences = []
@@ -348,7 +368,10 @@ class Explanation:
         return [*sentences, *self._cut.sentences()]
 
     def _forced(self) -> list[str]:
-        """List the forced edges: the fallback for a rule without its own wording."""
+        """Return sentences that list the orderings which any linearization would have to respect.
+
+        This is the explanation for a violation that has no more specific wording.
+        """
         sentences = [f"{edge.text}." for edge in self.order.edges]
         more = len(sentences) - _EDGES_SHOWN
         rest = [f"({more} more such constraints are left out.)"] if more > 0 else []

@@ -100,7 +100,10 @@ class SearchExplanation:
         return [*sentences, self._why()]
 
     def _overlaps(self) -> bool:
-        """Return whether another call overlapped the stuck one, which may then have seen an earlier state."""
+        """Return whether another call in the witness overlapped the call that no order explains.
+
+        If so, that call may have seen an earlier state.
+        """
         calls = self._names.calls
         stuck = self._cut.stuck
         begin = calls.invokes[stuck]
@@ -109,7 +112,11 @@ class SearchExplanation:
         return any(calls.invokes[call] < end and begin < calls.returns[call] for call in others)
 
     def _only(self, possible: Sequence[Any]) -> str:
-        """Say which states were possible. A register's witness leaves out whole values that don't matter."""
+        """Return a clause that says which states were `possible` when the unexplained call returned.
+
+        A register's witness may omit writes that don't matter. The clause then speaks only of the operations
+        shown.
+        """
         names = self._names
         states = names.states(possible)
         needed = names.kinds.reads[names.calls.kinds[self._cut.stuck]]
@@ -131,13 +138,21 @@ class SearchExplanation:
         ]
 
     def _unless_open(self, returning: int, done: Collection[int]) -> str:
-        """Qualify the states at a return. The search lets an open call take effect only once it must."""
+        """Return ", unless an operation that was still open had changed it" if that applies, or else "".
+
+        It qualifies a statement about the states when the call `returning` returned. The search applies a
+        running call only once it has to, so its states don't include the effects of such calls.
+        """
         return ", unless an operation that was still open had changed it" * bool(
             self._open_at(returning, done)
         )
 
     def _with_effects(self, open_calls: Sequence[int]) -> list[Any]:
-        """Return the states at the cut with those that an open call leaves, or none if that is not simple."""
+        """Return the possible states where the search got stuck, including those after the one running call.
+
+        Returns an empty list unless there is exactly one running call, and the states are few and all known
+        exactly.
+        """
         names = self._names
         states = list(self._cut.states)
         if len(open_calls) != 1 or len(states) > _FEW_STATES or any(map(names.is_hidden, states)):
@@ -213,7 +228,11 @@ AGAIN_AND_AGAIN = "This holds even if the operations that never returned took ef
 
 
 def shortage(refutation: Refutation, short: Callable[[int], str], stuck: str) -> list[str]:
-    """Explain what the prices prove; `short` describes a call, and `stuck` is the call at the cut."""
+    """Return sentences saying that every order needs the timed-out operations more often than they occurred.
+
+    `short` returns the name of a call, and `stuck` is the name of the call at whose return that becomes
+    certain.
+    """
     prices = refutation.prices
     if not prices:
         return [AGAIN_AND_AGAIN]

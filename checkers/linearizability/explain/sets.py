@@ -30,7 +30,10 @@ class Sets(DataType):
     knows_every_state: ClassVar[bool] = True
 
     def view(self, calls: Calls, kinds: Kinds) -> Kinds:
-        """Return the kinds with what the calls about one element read and write."""
+        """Return the table of calls with the calls on one element of a set described as register accesses.
+
+        The register holds either the set of just that element, or the empty set.
+        """
         if not calls.kinds:
             return kinds
         values = list(kinds.values)
@@ -71,9 +74,10 @@ class Sets(DataType):
         return [f"{show(operation.value)} -> {show(operation.result[1])}"] if call.known else None
 
     def state(self, names: Names, state: Any) -> str:
-        """Describe whether the element is present.
+        """Return a state in words, such as "a set with 5" or "a set without 5".
 
-        There are only two states, so one that no call observes is the other one.
+        There are only these two states. So a merged state that no call looks for is the opposite of the one
+        that calls do look for.
         """
         element = names.operations[0].value
         inside = freeze(state) == freeze((element,))

@@ -27,7 +27,10 @@ MAX_STATE_PAIRS = 4_000
 
 
 def superfluous(transitions: Transitions, candidates: Iterable[int], kept: Collection[int]) -> set[int]:
-    """Return those of the candidate kinds of calls that may be left out beside the kept ones."""
+    """Return those of `candidates` that can be dropped from a witness, because they never help a `kept` call.
+
+    Both are given as kinds of calls. The result is empty if the model has too many states to explore.
+    """
     candidates = set(candidates)
     states = _explored(transitions, candidates | set(kept))
     if states is None:
@@ -54,7 +57,11 @@ def _explored(transitions: Transitions, kinds: Collection[int]) -> list[int] | N
 def _does_no_good(
     transitions: Transitions, candidate: int, kept: Collection[int], states: Iterable[int]
 ) -> bool:
-    """Return whether each state simulates the state that the candidate leads to."""
+    """Return whether the call `candidate` never makes an illegal sequence of `kept` calls legal.
+
+    That is checked from each of `states`. The result is False if there are too many pairs of states to
+    compare.
+    """
     steps = ((transitions.step(candidate, state), state) for state in states)
     waiting = [(after, state) for after, state in steps if after not in (IMPOSSIBLE, state)]
     seen = set(waiting)

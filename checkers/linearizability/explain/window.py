@@ -55,16 +55,24 @@ class Window(NamedTuple):
     end: int = FOREVER
 
     def shows(self, invoked: int, returned: int) -> bool:
-        """Return whether a call with these positions is neither past nor future, nor the start itself."""
+        """Return whether a call with these invocation and return positions is part of the window.
+
+        It is not if it returned before the window's starting call was invoked, was invoked after the window's
+        end, or is the starting call itself.
+        """
         return invoked <= self.end and returned > self.invoked and invoked != self.invoked
 
     def crashes(self, invoked: int, returned: int) -> bool:
-        """Return whether a completed call in the window becomes crashed because it overlaps an edge."""
+        """Return whether a completed call in the window has to be treated as if it had never returned.
+
+        That is so if it overlaps the window's starting call or its end, since it may then take effect
+        outside.
+        """
         return returned > self.end or invoked < self.returned
 
 
 class Batch(NamedTuple):
-    """Windows with starts at about one distance from the end, and the calls that any of them may show."""
+    """Several windows of a history with the same end and nearby starts, and all the calls in them."""
 
     windows: Sequence[Window]
     calls: Sequence[int]
@@ -76,12 +84,16 @@ def left_behind(kinds: Kinds, kind: int) -> int:
 
 
 def overwritten_with(kinds: Kinds, column: Iterable[int]) -> frozenset[int]:
-    """Return the ids of the values that calls of those kinds write, whatever they find."""
+    """Return the ids of all values that are written by calls of the kinds in `column`."""
     return frozenset(kinds.writes[kind] for kind in set(column)) - {NONE}
 
 
 def states_left(calls: Calls, kinds: Kinds, model: Model, end: int) -> dict[int, Any]:
-    """Return the states that the model knows some calls to leave, by call, for windows that end at `end`."""
+    """Return the recent calls before the position `end` after which the object's state is certain.
+
+    The result maps each such call to that state, as `Model.state_after` gives it. A witness can start from
+    there.
+    """
     if type(model).state_after is Model.state_after:
         return {}
     invoked = range(bisect_right(calls.invokes, end))
@@ -98,10 +110,11 @@ def states_left(calls: Calls, kinds: Kinds, model: Model, end: int) -> dict[int,
 
 
 def windows(calls: Calls, kinds: Kinds, end: int, left: Mapping[int, int] | None = None) -> Iterator[Batch]:
-    """Yield windows that end at a position; each batch starts up to four times as far back.
+    """Yield stretches of a key's history that end at the position `end`, in batches of growing length.
 
-    They start at accesses, and at the calls of `left`, which has the id of the state that each leaves. The
-    shortest calls are preferred as starts, since they overlap the fewest others.
+    Each batch starts up to four times as far back as the one before. A stretch starts at a call after which
+    the state is certain: a register access, or a call in `left`, which maps calls to the id of the state
+    after them. The shortest calls are preferred as starts, since they overlap the fewest others.
     """
     known = left or {}
     starts = (

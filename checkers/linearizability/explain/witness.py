@@ -52,13 +52,13 @@ class Witness(NamedTuple):
 
     @property
     def kept(self) -> set[int]:
-        """The members that are as the history has them."""
+        """The witness's calls that keep their recorded outcome, as opposed to being treated as timed out."""
         return set(self.members).difference(self.crashed)
 
     def problem(self, initial: Any) -> tuple[Calls, Kinds, Any]:
-        """Return the members as a key of their own: its calls, its kinds and its initial state.
+        """Return the witness's calls, kinds and initial state, so that it can be checked like a whole key.
 
-        `initial` is that of the whole key.
+        `initial` is the initial state of the key from which the witness comes.
         """
         is_whole = self.window.start is None and self.elements is None
         calls = self.calls.restricted(range(len(self.members)))
@@ -66,7 +66,10 @@ class Witness(NamedTuple):
 
 
 class _Twice(Sequence[Call]):
-    """The calls of `with_crashed`, built on demand because one key needs few of them."""
+    """A sequence of the given calls, followed by a copy of each as a call that never returned.
+
+    The copies are built on demand, because one key needs few of them.
+    """
 
     def __init__(self, calls: Sequence[Call]) -> None:
         self._calls = calls
@@ -93,7 +96,10 @@ class _Twice(Sequence[Call]):
 
 
 def with_crashed(kinds: Kinds) -> Kinds:
-    """Return the original kinds, followed by a crashed variant of each."""
+    """Return the table of distinct calls with a second half added, in which each call has never returned.
+
+    The copy of kind k is kind `k + len(kinds.calls)`.
+    """
     return kinds._replace(
         calls=_Twice(kinds.calls),
         observer=_doubled(kinds.observer),
@@ -105,7 +111,10 @@ def with_crashed(kinds: Kinds) -> Kinds:
 
 
 def _doubled(values: Sequence[Any]) -> Sequence[Any]:
-    """Return values twice over. A column stays one: a list would need an object for each of its numbers."""
+    """Return `values` followed by a second copy of them.
+
+    An array stays an array, since a list would need a Python object for each number.
+    """
     return (column(values) if isinstance(values, (array, memoryview)) else list(values)) * 2
 
 
@@ -119,7 +128,10 @@ MAX_UNPRICED_OPTIONAL_CALLS = 6
 
 @dataclass(frozen=True, slots=True)
 class Completion:
-    """Completes the witnesses of one refuted key, whose kinds hold crashed ones, too (`with_crashed`)."""
+    """Adds to a shrunk witness the details that its explanation and its certificate need.
+
+    `kinds` must be a table from `with_crashed`.
+    """
 
     calls: Calls
     kinds: Kinds
@@ -130,11 +142,18 @@ class Completion:
     """Configurations that a search may visit at most."""
 
     def complete(self, witness: Witness) -> Witness:
-        """Add prices, the furthest order and the context."""
+        """Return the witness with the details for its explanation and its certificate added.
+
+        Those are a proof by counting if it has many timed-out calls, the point at which a search of it gets
+        stuck, and the earlier calls that the explanation mentions.
+        """
         return self._with_context(self._with_furthest(self._with_prices(witness)))
 
     def _with_prices(self, witness: Witness) -> Witness:
-        """Add prices that refute a witness with many optional calls, where there are such prices."""
+        """Add a proof by counting to a witness with many timed-out calls, if such a proof can be found.
+
+        The proof gives each of those calls a price (`search/lagrangian/pricing.py`).
+        """
         refutation = witness.refutation
         if (
             refutation.prices is not None
@@ -150,7 +169,10 @@ class Completion:
         return witness._replace(refutation=refutation._replace(prices=outcome.prices, cost=outcome.cost))
 
     def _with_furthest(self, witness: Witness) -> Witness:
-        """Add the furthest order of the members; a small witness without a cut is walked to find it."""
+        """Return the witness with `furthest` set to the point where a search for its order gets stuck.
+
+        If its refutation doesn't have that point, and the witness is small, a search is run to find it.
+        """
         cut = witness.refutation.cut
         if cut is None and len(witness.members) <= MAX_EXPLAINED_CALLS:
             shown = self.kinds if witness.elements is None else witness.kinds
@@ -163,7 +185,11 @@ class Completion:
         return witness._replace(furthest=cut)
 
     def _with_context(self, witness: Witness) -> Witness:
-        """Add the calls in front of a window that its explanation names."""
+        """Return the witness with up to two earlier calls appended, which its explanation mentions.
+
+        They are the call from whose state the witness starts, and the last call before it that left the value
+        which was wrongly found.
+        """
         if witness.window.start is None:
             return witness
         calls = self.calls

@@ -44,7 +44,10 @@ CITED = ("process", "f", "value", "result", "status", "invoke", "complete", "app
 
 
 class Retold(NamedTuple):
-    """A violation's summary, title and steps; and an operation that these name, with what it shows."""
+    """A violation described in the terms of its workload, such as a bank's wrong total.
+
+    `cited` is an operation that the description mentions, and `says` is a remark on it.
+    """
 
     summary: str
     title: str
@@ -62,7 +65,11 @@ class Transfers(NamedTuple):
 
 
 class HalfTransfer(NamedTuple):
-    """A transfer of the amount by which a total is wrong. `is_shown` if every balance fits it."""
+    """A transfer that may have been applied to only one of its two accounts.
+
+    Its amount is that by which a read's total is wrong. `is_shown` says that it also explains every single
+    balance.
+    """
 
     transfer: Operation
     is_shown: bool
@@ -71,7 +78,10 @@ class HalfTransfer(NamedTuple):
 def in_workload_words(
     violation: Violation, history: History, model: Model, opening: Any, *, keyed: bool
 ) -> Violation:
-    """Return a violation retold, or as it is. `opening` is the state in which its witness begins."""
+    """Return a violation of a bank or of consensus described in that workload's terms, if that is possible.
+
+    Otherwise the violation is returned unchanged. `opening` is the state in which its witness begins.
+    """
     evidence = violation.evidence
     is_built_in = type(model).__module__.startswith(BUILT_IN_PREFIX)
     if not is_built_in or model.name not in ("bank", "overdraft-bank", "consensus"):
@@ -92,9 +102,9 @@ def in_workload_words(
 
 
 class _BegunBefore:
-    """The other operations of an answer's key that had begun when it came, the latest first.
+    """The other operations on the key of `answer` that had begun when `answer` returned, the latest first.
 
-    They are made on demand, since the first few usually show that the answer can't be retold.
+    They are loaded on demand, since the caller usually stops after the first few.
     """
 
     def __init__(self, history: History, answer: Operation, *, keyed: bool) -> None:

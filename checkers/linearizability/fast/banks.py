@@ -61,7 +61,11 @@ class _TooHardError(Exception):
 
 
 class _Node(NamedTuple):
-    """The state after a read. Its `reads` and `transfers`, and the calls from `cursor` on, are unplaced."""
+    """A state of the search for a bank's linearization, just after a read has been ordered.
+
+    `balances` are those of that read. The calls in `reads` and `transfers`, and all calls from the index
+    `cursor` on, are not ordered yet.
+    """
 
     cursor: int
     reads: tuple[int, ...]
@@ -105,7 +109,11 @@ def _decide(calls: Calls, kinds: Kinds, watch: Watch, model: Bank) -> Outcome:
 
 
 def _by_counting(search: _Search, calls: Calls, model: Bank) -> Outcome | None:
-    """Try the exact argument that suits the number of timeouts."""
+    """Try to decide a bank's history exactly, and return None if that fails.
+
+    With many timed-out transfers, it counts the money that they would have to move (`shortfalls.py`), which
+    can only refute. With few, it searches all subsets of the transfers.
+    """
     if calls.returns.count(FOREVER) >= SHORTFALL_MIN_CRASHED_TRANSFERS:
         return shortfalls.refute(calls, search.is_read, search.terms)
     with suppress(_TooHardError):
@@ -156,7 +164,7 @@ class _Search:
         return next((call for call, total in totals.items() if total != expected), None)
 
     def read_by_read(self, calls: Calls, bank: Bank) -> ReadByRead:
-        """Return a search of the same calls that tries the likely sets first, with numbered accounts."""
+        """Return a heuristic search of the same calls, which tries the likeliest sets of transfers first."""
         places = {account: place for place, account in enumerate(self._units)}
 
         def balances(terms: Mapping[str, int]) -> tuple[int, ...]:
@@ -176,7 +184,10 @@ class _Search:
         return ReadByRead(calls, LikelyTransfers(calls, reads, transfers, overdraft=bank.overdraft), opening)
 
     def is_legal(self, order: Sequence[int], bank: Bank) -> bool:
-        """Return whether the model accepts an order. Only the model knows the rules of an unknown opening."""
+        """Return whether the bank's model accepts the calls in `order`.
+
+        The model is asked because only it knows what is legal if the opening balances are unknown.
+        """
         model, state = bank.starting(self._opening)
         states = accumulate([state, *map(self._calls.__getitem__, order)], model.step)
         return all(each is not ILLEGAL for each in states)
@@ -215,7 +226,11 @@ class _Search:
         return self._replayed([*(segment for segment, _ in path), placed], rest, model)
 
     def _widened(self, cursor: int, reads: list[int], transfers: list[int], balances: int | None) -> _Node:
-        """Return a node, with the calls that were invoked before any remaining read returned."""
+        """Return a search state whose candidates include all calls that may come before the next read.
+
+        Those are the calls, from the index `cursor` on, that were invoked before any of the unordered reads
+        returned.
+        """
         invokes = self._invokes
         returns = self._returns
         while cursor < len(invokes) and (not reads or invokes[cursor] < returns[reads[0]]):
@@ -227,7 +242,7 @@ class _Search:
         return _Node(cursor, tuple(reads), tuple(transfers), balances)
 
     def _steps(self, node: _Node) -> Iterator[tuple[Sequence[int], _Node]]:
-        """Yield the transfers and the read that may come next, and the node after them."""
+        """Yield each way to order one more read: its transfers and the read, and the state after them."""
         invokes = self._invokes
         returns = self._returns
         packed = self._packed
@@ -291,7 +306,12 @@ class _Search:
             raise _TooHardError("too many sets of transfers may explain the reads")
 
     def _replayed(self, segments: Sequence[Sequence[int]], rest: Sequence[int], model: Model) -> Outcome:
-        """Order each segment: first whichever transfer is due and has the funds, and last its read."""
+        """Turn the search's result into a linearization in which the model accepts every transfer.
+
+        Each of `segments` is a set of transfers followed by a read, and `rest` are the calls after the last
+        read. Within a set, each step takes a transfer that real time allows and that has the funds. Returns
+        `Undecided` if none has.
+        """
         model, state = model.starting(self._opening)
         order: list[int] = []
         for some in (*(part for segment in segments for part in (segment[:-1], segment[-1:])), rest):
@@ -313,7 +333,7 @@ class _Search:
         return Linearization(order)
 
     def _refutation(self, furthest: _Node) -> Refutation:
-        """Return the read that no choice explains, after the longest order of reads."""
+        """Return a refutation that blames the next read in `furthest`, the search's furthest state."""
         stuck = furthest.reads[0]
         left = sorted(furthest.reads + furthest.transfers)
         running = [call for call in left if self._returns[stuck] < self._returns[call] != FOREVER]

@@ -65,7 +65,11 @@ def refute(calls: Calls, kinds: Kinds, watch: Watch) -> Refutation | None:
 def _counted_additions(
     calls: Calls, described: Sequence[Call], earlier: int, later: int, sign: int
 ) -> Iterator[int]:
-    """Yield the gains that must lie between two reads, and the losses that may. Their sum is the bound."""
+    """Yield the additions that bound the counter's change from below between the reads `earlier` and `later`.
+
+    Those are the increases that must lie between the two reads, and the decreases that may. With a `sign` of
+    -1, increases and decreases swap roles.
+    """
     began, ended = (-1, -1) if earlier == BEGINNING else (calls.invokes[earlier], calls.returns[earlier])
     for number, (call, invoked, returned) in enumerate(
         zip(described, calls.invokes, calls.returns, strict=True)
@@ -78,10 +82,11 @@ def _counted_additions(
 
 
 class _LowerBounds:
-    """Follows the events, and keeps the earlier reads that bound a later one most from below.
+    """Goes through a counter's events in order, and finds a read that is lower than an earlier read allows.
 
-    Two are kept. `_by_value` ignores the gains since that read. `_by_gains` counts all completed gains except
-    those that had begun when it returned.
+    It remembers only the two earlier reads that give the highest lower bounds. `_by_value` is the best if the
+    increases since that read are ignored. `_by_gains` is the best if all completed increases are counted,
+    except those that had begun when the read returned.
     """
 
     def __init__(self, calls: Calls, described: Sequence[Call], initial: int, sign: int) -> None:
@@ -93,7 +98,11 @@ class _LowerBounds:
         self._running: dict[int, tuple[tuple[int, int], int]] = {}
 
     def follow(self, number: int, *, is_return: bool) -> int | None:
-        """Take the next event. If it is the return of a read that is too low, return the earlier read."""
+        """Process the invocation or the return of the call `number`.
+
+        If it is the return of a read whose value is too low, return the earlier read that proves this.
+        Otherwise return None.
+        """
         call = self._described[number]
         if call.f != "read":
             self._add(number, self._sign * call.value, is_return=is_return)

@@ -125,7 +125,10 @@ class _History:
         return sorted(found, key=self.calls.returns.__getitem__)
 
     def refuted(self, rule: str, core: Sequence[int], *elements: Hashable) -> Refutation:
-        """Return a refutation by a few calls and the first adds of the elements that one of them found."""
+        """Return a `Refutation` of the calls in `core`, which break `rule` with regard to `elements`.
+
+        If a read in `core` found one of those elements, the first add of that element is included too.
+        """
         reads = (call for call in core if self.calls.kinds[call] not in self.added)
         found = {name for call in reads for name in self.names(call)}
         calls = list(core)
@@ -147,7 +150,12 @@ class _History:
 
 
 class _Stages(NamedTuple):
-    """The stage of each non-initial element that was read, that of each kind of read, and the last."""
+    """The order in which a grow-only set grew, according to its reads.
+
+    The distinct sets that were read are numbered by size from 1 to `last`. `of_read` has that number for each
+    kind of read, and `of_element` the number of the first set that has the element. Initial elements are left
+    out.
+    """
 
     of_element: Mapping[Hashable, int]
     of_read: Mapping[int, int]
@@ -155,9 +163,9 @@ class _Stages(NamedTuple):
 
 
 def _stages(history: _History, watch: Watch) -> _Stages | Refutation:
-    """Put the reads into a chain, or refute one, or two.
+    """Sort the reads of a grow-only set so that each contains the one before, or return a refutation.
 
-    Sets are compared with their neighbours only, and two of them are held at a time.
+    Each set is compared only with its neighbour, so only two of them are held in memory at a time.
     """
     of_element: dict[Hashable, int] = {}
     of_read: dict[int, int] = {}
@@ -198,7 +206,12 @@ def _named_twice(history: _History, kind: int) -> Refutation:
 
 
 def _slots(history: _History, stages: _Stages, watch: Watch) -> tuple[list[int], list[int]]:
-    """Return the lower and the upper slot of each call; the lower one is `_LEFT_OUT` if it needs none."""
+    """Return the earliest and the latest slot in which each call can take effect, as two lists.
+
+    Slot 2i + 1 is for the reads of the i-th smallest set that was read, and slot 2i for the adds of the
+    elements that are new in that set. The earliest slot is `_LEFT_OUT` for a timed-out call that is not
+    needed.
+    """
     lower: list[int] = []
     upper: list[int] = []
     first_adds = history.first_adds
@@ -230,7 +243,10 @@ def _slots(history: _History, stages: _Stages, watch: Watch) -> tuple[list[int],
 def _in_slots(
     history: _History, stages: _Stages, lower: Sequence[int], upper: Sequence[int], watch: Watch
 ) -> Linearization | Refutation:
-    """Give each call its slot, or refute the first one that has none."""
+    """Assign each call a slot between its bounds `lower` and `upper`, and return the resulting linearization.
+
+    If real time pushes a call beyond its upper bound, return a refutation instead.
+    """
     invokes, returns = history.calls.invokes, history.calls.returns
     ends = [call for call, returned in enumerate(returns) if returned != FOREVER]
     watch.begin("sorting the calls by return")
@@ -257,7 +273,7 @@ def _in_slots(
 
 
 def _too_late(history: _History, stages: _Stages, early: int, late: int) -> Refutation:
-    """Refute two calls of which the early one returned first but has the larger lower slot."""
+    """Return the refutation for a call `early` that returned before `late` began, but must come after it."""
     calls, added = history.calls, history.added
     early_kind, late_kind = calls.kinds[early], calls.kinds[late]
     if late_kind not in added:
@@ -280,9 +296,10 @@ def _apart(
     one: frozenset[Hashable],
     other: frozenset[Hashable],
 ) -> Refutation:
-    """Refute the larger of two kinds of reads, or both, because it lacks an element of the smaller.
+    """Return the refutation for two reads of a set, of which the larger lacks an element of the smaller.
 
-    If `smaller` is None, the missing element is an initial one.
+    `smaller` and `larger` are the reads' kinds, and `one` and `other` their sets. If `smaller` is None, `one`
+    is the initial set.
     """
     gone = _by_first_add(history, one - other)
     more = _by_first_add(history, other - one)
@@ -305,7 +322,7 @@ def _apart(
 
 
 def _by_first_add(history: _History, elements: Iterable[Hashable]) -> list[Hashable]:
-    """Put elements in an order that depends on the history alone."""
+    """Sort elements by when they were first added, so that the result doesn't depend on the hash seed."""
     return sorted(elements, key=lambda each: (history.first_adds.get(each, -1), repr(each)))
 
 

@@ -29,7 +29,10 @@ MAX_ORDERINGS = 200
 
 
 class _Paid(NamedTuple):
-    """A set that is being ordered. The most urgent of the waiting transfers is the first."""
+    """Some transfers that are being ordered: the `order` so far, the `balances`, and those `waiting`.
+
+    The most urgent of the waiting transfers is the first.
+    """
 
     waiting: tuple[int, ...]
     balances: tuple[int, ...]
@@ -37,7 +40,10 @@ class _Paid(NamedTuple):
 
 
 class LikelyTransfers:
-    """A state is a tuple of balances, or None before the first read if the opening balances are unknown."""
+    """Tells the search in `read_by_read.py` which transfers most likely came before a bank's next read.
+
+    A state is a tuple of balances, or None before the first read if the opening balances are unknown.
+    """
 
     def __init__(
         self,

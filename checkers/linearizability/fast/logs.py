@@ -108,7 +108,11 @@ class _Log:
         return self._senders[self._value_at[offset][0]]
 
     def _in_order(self, watch: Watch) -> Outcome:
-        """Place each entry, and each poll, as early as possible."""
+        """Order a log's sends and polls, each as early as its offset and real time allow.
+
+        Returns the linearization, or a refutation if an entry was seen before the send of a lower offset
+        began.
+        """
         invokes, returns = self._calls.invokes, self._calls.returns
         latest = -1
         moments = dict[int, int]()

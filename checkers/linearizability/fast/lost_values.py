@@ -29,14 +29,21 @@ RULE = "lost-values"
 
 
 class LostValues(NamedTuple):
-    """The proof, by positions: each lost insertion with the call that shows it gone, and the timeouts."""
+    """A proof that more values vanished from a container than timed-out removals can have taken.
+
+    `gone` pairs the insertion of each vanished value with a call that shows that it is gone. `timeouts` are
+    the removals that timed out. All are given by their positions in the history.
+    """
 
     gone: Sequence[tuple[int, int]]
     timeouts: Sequence[int]
 
 
 def refute(model: Buffer, calls: Calls, kinds: Kinds, watch: Watch) -> Refutation | None:
-    """Return the earliest moment at which too many values are gone, if there is one."""
+    """Return a refutation if more values vanished from a container than timed-out removals can have taken.
+
+    It is for the earliest moment at which that is so. Otherwise the result is None.
+    """
     gone = sorted(_Container(model, calls, kinds).gone(watch), key=lambda pair: calls.returns[pair[1]])
     timeouts = [
         call
@@ -77,7 +84,11 @@ class _Container:
                     self._lost.append(number)
 
     def gone(self, watch: Watch) -> Iterator[tuple[int, int]]:
-        """Yield lost insertions, each with the first call that shows its value to be gone."""
+        """Yield the insertion of each value that vanished, with the first call which shows that it is gone.
+
+        A value has vanished if no completed removal returned it, yet a later call found the container empty
+        or got a value that should have come after it.
+        """
         calls = self._calls
         coming = sorted(self._lost, key=calls.returns.__getitem__, reverse=True)
         present: list[tuple[Any, int]] = []
@@ -91,7 +102,7 @@ class _Container:
                 yield heappop(present)[1], number
 
     def _turn(self, insertion: int) -> Any:
-        """Return a key that is least for the value which comes before the most others."""
+        """Return a sort key for an insertion, which is lowest for the value that should be removed first."""
         if isinstance(self._model, PriorityQueue):
             return tuple(-part for part in priority(self._described[insertion].value))
         return (
@@ -101,7 +112,10 @@ class _Container:
         )
 
     def _comes_before(self, insertion: int, result: Any) -> bool:
-        """Return whether an inserted value leaves before another, whichever insertion that one stems from."""
+        """Return whether the value of `insertion` must leave the container before the value `result`.
+
+        If `result` was inserted several times, that must hold for each of those insertions.
+        """
         model = self._model
         value = freeze(result)
         if value not in self._first_invoked or value in self._initial or isinstance(model, Queue):

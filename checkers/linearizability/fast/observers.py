@@ -56,7 +56,7 @@ def insert_observers(
 
 
 def _states(calls: Calls, kinds: Kinds, order: Sequence[int]) -> list[int]:
-    """Return the value id in each gap."""
+    """Return the id of the register's value at the start, and after each call in `order`."""
     states = [kinds.initial]
     for call in order:
         value = kinds.writes[calls.kinds[call]]
@@ -65,7 +65,7 @@ def _states(calls: Calls, kinds: Kinds, order: Sequence[int]) -> list[int]:
 
 
 def _next_change(states: Sequence[int]) -> list[int]:
-    """Return for each gap the next one with another state (one past the last if there is none)."""
+    """Return, for each index of `states`, the next index with a different state, or `len(states)` if none."""
     changed = [len(states)] * len(states)
     for gap in range(len(states) - 2, -1, -1):
         changed[gap] = changed[gap + 1] if states[gap] == states[gap + 1] else gap + 1

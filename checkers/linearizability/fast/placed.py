@@ -18,7 +18,10 @@ NOWHERE = -1
 
 
 class Row:
-    """Calls in order of invocation, with queries about those not yet placed."""
+    """A list of calls in the order of their invocations, for a search that orders them one at a time.
+
+    Its queries take a `Placed`, which says which of the calls the search has already ordered.
+    """
 
     def __init__(self) -> None:
         self.calls: list[int] = []
@@ -62,7 +65,10 @@ class Row:
 
 
 class Placed(NamedTuple):
-    """The calls of a row that are placed: all before `base`, and behind it those whose bit is in `mask`."""
+    """A compact set of the calls in a `Row` that a search has already ordered.
+
+    It has all indices below `base`, and the index `base + i` for each bit i that is set in `mask`.
+    """
 
     base: int
     mask: int

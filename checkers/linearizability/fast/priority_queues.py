@@ -92,7 +92,7 @@ def _of_unique_values(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 def _solve(ranks: Column, contents: Contents, watch: Watch) -> Steps | Refutation:
-    """Find a linearization of contents without crashed polls, or refute them."""
+    """Return a linearization of a priority queue's calls, or a refutation. No poll may have timed out."""
     watch.begin("placing the values")
     blocked = zeros(4)
     steps, found, value, call = place_all(contents, ranks, blocked)

@@ -66,7 +66,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 def _solve(contents: Contents, watch: Watch) -> Steps | Refutation:
-    """Find a linearization of contents without crashed dequeues, or refute them."""
+    """Return a linearization of a FIFO queue's calls, or a refutation. No dequeue may have timed out."""
     gaps = free_gaps(contents, watch)
     if isinstance(gaps, Refutation):
         return gaps
@@ -81,7 +81,11 @@ def _solve(contents: Contents, watch: Watch) -> Steps | Refutation:
 
 
 def _cycle(contents: Contents, v0: int, v1: int, v2: int) -> list[int]:
-    """Follow the waits of values of which none can go next, and return the cycle."""
+    """Return a cycle of values, each of which must be dequeued after the next.
+
+    It is called when no remaining value can be first. `v0` is the value whose enqueue returned first. `v1`
+    and `v2` are the two values whose dequeue or peek returned first.
+    """
     path = [v0]
     while True:
         value = path[-1]

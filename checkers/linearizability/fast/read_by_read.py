@@ -42,7 +42,11 @@ BASE_PATIENCE, PATIENCE_PER_CALL, MAX_PATIENCE = 1_000, 10, 30_000
 
 
 class AfterRead(NamedTuple):
-    """The state after a read. Its `reads` and `updates`, and the calls from `cursor` on, are not ordered."""
+    """A state of the search, just after a read has been ordered.
+
+    `state` is what that read showed. The calls in `reads` and `updates`, and all calls from the index
+    `cursor` on, are not ordered yet.
+    """
 
     cursor: int
     reads: tuple[int, ...]
@@ -58,26 +62,33 @@ class AfterRead(NamedTuple):
 
 
 class Guide(Protocol):
-    """What the search needs to know of a data type."""
+    """The interface by which a bank or a counter tells the search which updates to try before each read."""
 
     @property
     def states(self) -> Mapping[int, Any]:
         """By read, the state that it shows. All other calls count as updates."""
 
     def segments(self, node: AfterRead) -> Iterator[list[int] | None]:
-        """Yield the updates and the read that may come next, in a legal order. None is a pause."""
+        """Yield each sequence of calls that may come next: some updates in a legal order, and then one read.
+
+        It also yields None now and then, so that the search can turn to another state while this one takes
+        long.
+        """
 
     def last_segment(self, node: AfterRead) -> list[int] | None:
         """Return a legal order of the updates that are left after the last read, if one is found."""
 
 
 def patience_for(calls: Calls) -> int:
-    """Return how many turns without progress are worth trying. It is what an invalid key loses."""
+    """Return after how many turns without progress the search of these calls should give up.
+
+    The search can't refute, so on a key that is not linearizable all those turns are wasted.
+    """
     return min(MAX_PATIENCE, BASE_PATIENCE + PATIENCE_PER_CALL * len(calls.kinds))
 
 
 class _Depth:
-    """The nodes that have ordered equally many reads."""
+    """The states of the search that have all ordered the same number of reads."""
 
     def __init__(self) -> None:
         self.turns = 0
@@ -132,7 +143,11 @@ class ReadByRead:
         heappush(self._queue, (log2(1 + self._depths[number].turns) - number / READS_PER_DOUBLING, number))
 
     def _visit(self, node: AfterRead) -> None:
-        """Give a node its turns, unless earlier ones cover it. The last node needs none."""
+        """Schedule a new search state for exploration, unless equivalent states have been scheduled already.
+
+        If it has no read left, the remaining updates are ordered at once, which may complete the
+        linearization.
+        """
         if not node.reads:
             if (rest := self._guide.last_segment(node)) is not None:
                 self._last = node._replace(segment=rest, parent=node)
@@ -153,7 +168,10 @@ class ReadByRead:
             self._fruitless_turns = 0
 
     def _after(self, node: AfterRead, segment: Sequence[int]) -> AfterRead:
-        """Return the node after a segment, and after all reads that need no further update."""
+        """Return the search state after ordering `segment`, a sequence of updates that ends with a read.
+
+        Further reads that returned the same state are ordered too, if no update has to come before them.
+        """
         state = self._states[segment[-1]]
         while segment:
             is_taken = set(segment).__contains__
@@ -170,7 +188,10 @@ class ReadByRead:
         return node
 
     def _widened(self, node: AfterRead) -> AfterRead:
-        """Return a node with the further calls that were invoked before any of its reads returned."""
+        """Return the search state with all further calls added that may come before its next read.
+
+        Those are the calls that were invoked before any of its unordered reads returned.
+        """
         invokes = self._calls.invokes
         returns = self._calls.returns
         cursor = node.cursor

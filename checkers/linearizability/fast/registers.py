@@ -77,7 +77,10 @@ if TYPE_CHECKING:
 
 
 def accesses_of(calls: Calls, kinds: Kinds) -> Accesses | None:
-    """Return the calls of a key in columns, or None if one of them is more than an access."""
+    """Return what each call on a key reads and writes, as integer columns for the register algorithms.
+
+    Returns None if some call does more than access a single register.
+    """
     is_flat = len(kinds.flat) <= len(calls.kinds) and all(kinds.flat)
     if not is_flat and not all(map(kinds.flat.__getitem__, calls.kinds)):
         return None
@@ -94,7 +97,11 @@ def accesses_of(calls: Calls, kinds: Kinds) -> Accesses | None:
 
 
 def refute(calls: Calls, kinds: Kinds, watch: Watch, accesses: Accesses | None = None) -> Refutation | None:
-    """Return the first broken necessary condition in the order of invocations, or None."""
+    """Check a register's calls for three simple contradictions, and return the first one found, or None.
+
+    They are a read of a value that was never written, a read that returned before its value's write began,
+    and two cas calls that both replaced a value which was there only once.
+    """
     accesses = accesses or accesses_of(calls, kinds)
     assert accesses is not None
     watch.begin("scanning the reads")
@@ -168,7 +175,11 @@ def _no_clusters(accesses: Accesses) -> Clusters:
 
 
 def _in_order(accesses: Accesses, clusters: Clusters) -> Column | Refutation:
-    """Chain the clusters to blocks and sort those, unless there is a contradiction in one or between two."""
+    """Order the calls of a register whose values are each written once, or return a refutation.
+
+    A cluster is a write and the reads of its value. Clusters that are linked by cas calls are joined into
+    blocks, and the blocks are sorted by real time.
+    """
     heads = zones.find_heads(accesses, clusters)
     conflict = zones.link(accesses, clusters, heads)
     if conflict.kind != FINE:
@@ -189,7 +200,7 @@ def _in_order(accesses: Accesses, clusters: Clusters) -> Column | Refutation:
 
 
 def _refutation(accesses: Accesses, clusters: Clusters, conflict: Conflict) -> Refutation:
-    """Return a conflict within a block, with all the calls that it rests on."""
+    """Return the refutation for a `conflict` among values linked by cas calls, with all calls involved."""
     kind, call, other = conflict
     if kind == zones.FROM_THE_FUTURE:
         return Refutation("read-from-the-future", (call, other))
@@ -210,7 +221,7 @@ def _refutation(accesses: Accesses, clusters: Clusters, conflict: Conflict) -> R
 
 
 def _between(accesses: Accesses, clusters: Clusters, early: int, late: int) -> list[int]:
-    """Return the two calls that contradict each other and the cas that chain one's value to the other's."""
+    """Return the conflicting calls `early` and `late`, and the chain of cas calls that links their values."""
     first, last = (
         clusters.writer[accesses.reads[call]] if accesses.writes[call] == NONE else call
         for call in (early, late)

@@ -47,9 +47,11 @@ STATES_PER_CALL = 200
 
 
 class _State(NamedTuple):
-    """The placed calls: enqueues, crashed enqueues (a bit each), heads, crashed dequeues (a count), empties.
+    """A state of the search for a queue's linearization, which says which calls are already ordered.
 
-    `first` is the value at the head of the queue, enqueued but not dequeued, or `NOTHING`.
+    `enqueues`, `heads` (dequeues and peeks) and `empties` (calls that found nothing) are sets of completed
+    calls. `crashed` is a bit mask of timed-out enqueues, and `lost` a count of timed-out dequeues. `first` is
+    the value that has been enqueued but not yet dequeued, or `NOTHING`.
     """
 
     enqueues: Placed
@@ -68,7 +70,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 class _Search:
-    """One search over pairs, depth first."""
+    """A depth-first search for a queue's linearization, which orders each enqueue with its dequeue."""
 
     def __init__(self) -> None:
         self._enqueues = Row()
@@ -80,7 +82,7 @@ class _Search:
         self._count = 0
 
     def gather(self, calls: Calls, kinds: Kinds) -> bool:
-        """Sort the calls into rows; return whether all are supported."""
+        """Sort the calls into lists by what they did, and return False if one of them is not supported."""
         numbers: dict[Hashable, int] = {}
         initial: Sequence[Any] = kinds.values[kinds.initial] or ()
         self._count = len(calls.kinds)
@@ -107,7 +109,7 @@ class _Search:
         return True
 
     def run(self, watch: Watch) -> Outcome:
-        """Place pair after pair, and backtrack where nothing fits."""
+        """Search for a linearization by ordering one enqueue and its dequeue at a time, with backtracking."""
         none = Placed(0, 0)
         waiting: list[tuple[_State, Any]] = [(_State(none, 0, none, 0, none, NOTHING), None)]
         seen = {waiting[0][0]}
@@ -126,7 +128,7 @@ class _Search:
         return Refutation("repeated-values", range(self._count))
 
     def _ways(self, state: _State) -> Iterator[tuple[tuple[Row, int], _State]]:
-        """Yield the calls that may come next, the best last, each with the state behind it."""
+        """Yield each call that can be ordered next, with the search state after it, the best last."""
         heads = self._heads.soonest(state.heads)
         empties = self._empties.soonest(state.empties)
         if state.first == NOTHING:
@@ -155,7 +157,7 @@ class _Search:
             yield (self._heads, dequeue), state._replace(heads=state.heads.plus(dequeue), first=NOTHING)
 
     def _found_empty(self, state: _State, unplaced: int, empties: int) -> Iterator[int]:
-        """Yield the calls that can have found nothing where the placed calls end."""
+        """Yield the calls that found the queue empty, and that real time allows to be ordered next."""
         latest = max(self._enqueues.latest(state.enqueues), self._heads.latest(state.heads))
         if state.crashed:
             latest = max(latest, self._crashed.invokes[state.crashed.bit_length() - 1])
@@ -167,7 +169,11 @@ class _Search:
                     yield place
 
     def _next_enqueues(self, state: _State, before: int) -> Iterator[tuple[tuple[Row, int], _State]]:
-        """Yield of each value the enqueue that returns first; a crashed one only where there is no other."""
+        """Yield the enqueues to try next, each with the search state after it.
+
+        For each value, that is its enqueue that returns first. A timed-out enqueue is used only if the value
+        has no completed one available.
+        """
         best: dict[int, int] = {}
         returns, values = self._enqueues.returns, self._enqueues.values
         for place in self._enqueues.next(state.enqueues, before):
@@ -190,7 +196,10 @@ class _Search:
             )
 
     def _interleaved(self, trail: Any, state: _State) -> list[int]:
-        """Write out the rows in one order that respects real time, cut by the calls that found nothing."""
+        """Turn the steps of a successful search into a linearization that respects real time.
+
+        Between two calls that found the queue empty, the enqueues are merged with the dequeues and peeks.
+        """
         steps = []
         while trail is not None:
             step, trail = trail
@@ -209,7 +218,10 @@ class _Search:
 
 
 def _merged(part: Sequence[tuple[Row, int]], *enqueues: Row) -> list[int]:
-    """Interleave the enqueues and the heads of some pairs, each head behind its own enqueue."""
+    """Merge the enqueues in `part` with its dequeues and peeks, into one order that respects real time.
+
+    Each dequeue or peek comes after the enqueue of its value.
+    """
     rows: tuple[list[tuple[int, int, int, int]], list[tuple[int, int, int, int]]] = ([], [])
     pairs = 0
     for row, place in part:

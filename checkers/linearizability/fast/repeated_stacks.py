@@ -58,7 +58,11 @@ _Place: TypeAlias = "tuple[_Element, _Node]"
 
 
 class _Way(NamedTuple):
-    """How a place was reached first: from another by a call, perhaps `over` an element pushed and popped."""
+    """How the search first reached one of its states: from the state `before`, by ordering `calls`.
+
+    If `over` is set, the call was a push. The search then went on to the state `over`, where the call `pop`
+    removed that element again.
+    """
 
     before: _Place | None
     calls: tuple[int, ...]
@@ -75,7 +79,7 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 class _Search:
-    """One search over elements and nodes."""
+    """A search for the linearization of a stack with repeated values, which tracks only the top element."""
 
     def __init__(self, calls: Calls) -> None:
         self._all = calls
@@ -92,7 +96,7 @@ class _Search:
         self._waiting: list[_Place] = []
 
     def gather(self, kinds: Kinds) -> bool:
-        """Sort the calls into rows; return whether all are supported."""
+        """Sort the calls into lists by what they did, and return False if one of them is not supported."""
         calls = self._all
         for call, kind in enumerate(calls.kinds):
             f, value, result, known, applied, *_ = kinds.calls[kind]
@@ -112,7 +116,7 @@ class _Search:
         return self._numbers.setdefault(freeze(value), len(self._numbers))
 
     def run(self, initial: Any, watch: Watch) -> Outcome:
-        """Explore until a place is reached at which every completed call is placed."""
+        """Search until all completed calls are ordered, and return the linearization or why there is none."""
         node = _Node(Placed(0, 0), 0, 0)
         place = (_Element(EMPTY, node), node)
         self._reach(place, _Way(None, ()))
@@ -140,7 +144,10 @@ class _Search:
             self._waiting.append(place)
 
     def _go_on(self, place: _Place) -> _Place | None:
-        """Place every call that may come next; return a place where nothing is left to do."""
+        """Try each call that can be ordered next from the search state `place`, and queue the results.
+
+        Returns `place` itself if all completed calls are already ordered, and otherwise None.
+        """
         element, node = place
         soonest = self._completed.soonest(node.completed)
         if soonest == FOREVER:
@@ -164,7 +171,10 @@ class _Search:
         return None
 
     def _looking(self, element: _Element, node: _Node, before: int) -> int:
-        """Return an observer that may come next and matches the top."""
+        """Return the index of a call that can be ordered next and only sees the top `element`, or `NOWHERE`.
+
+        That is a peek of the element's value, or a call that found nothing if the stack is empty.
+        """
         for place in self._completed.next(node.completed, before):
             if self._what[place] == LOOK and self._completed.values[place] == element.value:
                 return place
@@ -206,7 +216,7 @@ class _Search:
             yield self._completed.calls[place], value, node._replace(completed=node.completed.plus(place))
 
     def _order(self, place: _Place) -> list[int]:
-        """Write out the calls on the way to a place, from its end."""
+        """Return the linearization that leads to the search state `place`, from the recorded steps."""
         order: list[int] = []
         waiting: list[_Place | int] = [place]
         bottom: _Place | None = place

@@ -57,10 +57,11 @@ class _Action(NamedTuple):
 
 
 class KnownOrder(NamedTuple):
-    """The calls, and what is known of their order.
+    """What the responses of a store with revisions, such as etcd, show about the order of its calls.
 
-    `takers` are the calls that took a revision, by revision. The ascending `gaps` were taken by `loose`
-    calls, whose outcome is unknown. `held` is the initial content of the store.
+    `takers` maps each revision to the completed call that created it. `gaps` are the other revisions, in
+    ascending order. They must have been created by the `loose` calls, whose outcome is unknown. `described`
+    has all calls, and `held` is the initial content of the store.
     """
 
     described: Sequence[Call]
@@ -71,7 +72,7 @@ class KnownOrder(NamedTuple):
 
 
 class Answers:
-    """The combined observations of the keys that loose calls may have changed."""
+    """What the responses show about each key that a call with an unknown outcome may have changed."""
 
     def __init__(self, record: KnownOrder, watch: Watch) -> None:
         described, loose = record.described, record.loose
@@ -184,7 +185,11 @@ class Answers:
                 self._observations.setdefault(key, []).append(_Observation(revision, modified))
 
     def _settle(self, described: Sequence[Call], loose: set[int]) -> None:
-        """Settle the loose calls that are the only possible writer of an observed value."""
+        """Find the calls with an unknown outcome whose revision a read shows, and add them to `settled`.
+
+        That is so if a call is the only possible writer of a value, and a read reported the revision of that
+        value.
+        """
         for name, modified in self._modified.items():
             writer = self._writers.get(name, _SHARED)
             if writer not in loose or len(modified) > 1:
@@ -202,10 +207,12 @@ class Answers:
                     self._puts.setdefault(asked["key"], []).append(revision)
 
     def rank(self, key: str, before: Cell | None, after: Cell | None, revision: int) -> Rank | None:
-        """Rank a change of a key by its next observation: lowest is best, None is impossible.
+        """Return how well a change of `key` at `revision` fits the next response that shows the key.
 
-        First come changes that must have happened by some revision, the earliest first; then those that are
-        never observed; then those that need another change before the next observation, the latest first.
+        The change is from the cell `before` to the cell `after`. A lower rank is better, and None means that
+        the change is impossible. First come changes that must have happened by some revision, the earliest
+        first. Then come those that are never observed. Last come those that need another change before the
+        next observation, the latest first.
         """
         if after is not None:
             name = key, freeze(after.value)
@@ -231,7 +238,7 @@ class Answers:
         return self._rank_by(observation, key, before, after, revision)
 
     def _may_go(self, key: str, revision: int, gone: int) -> bool:
-        """Return whether a call may delete a key between two revisions."""
+        """Return whether some call may delete `key` between the revisions `revision` and `gone`."""
         if self._deletes_ranges or key in self._deletable:
             return True
         return _between(self._deletes.get(key, ()), revision, gone) > 0
@@ -239,7 +246,7 @@ class Answers:
     def _rank_by(
         self, observation: _Observation, key: str, before: Cell | None, after: Cell | None, revision: int
     ) -> Rank:
-        """Rank a change by what is seen of its key later."""
+        """Return the rank of a change of `key`, by whether it is needed to explain a later `observation`."""
         puts = _between(self._puts.get(key, ()), revision, observation.modified or observation.at)
         if not observation.modified:
             # The key must be absent at the observation, and each completed delete before that must have found
@@ -260,7 +267,11 @@ class Answers:
         return Rank(NEEDED, observation.at) if needed else Rank(OVERWRITTEN, -observation.at)
 
     def visible(self, key: str, cell: Cell, revision: int) -> Hashable:
-        """Return the part of a key's cell that is still observable; `revision` is the next to be taken."""
+        """Return those parts of a key's value and metadata that later responses can still reveal.
+
+        `revision` is the next revision to be created. Search states that differ only in other parts are
+        equivalent.
+        """
         value = freeze(cell.value)
         if key in self._irregular_keys:
             return key, value, *cell[1:]
@@ -273,7 +284,11 @@ class Answers:
         return key, value, *cell[1:]
 
     def is_known(self, revision: int, cells: Mapping[str, Cell]) -> bool:
-        """Return whether every order has these cells at a revision, as far as they can be observed."""
+        """Return whether the responses show that any linearization has `cells` at `revision`.
+
+        Only the keys that calls with an unknown outcome may have changed are compared, as far as responses
+        show them.
+        """
         place = bisect_right(self._gaps, revision)
         since = self._gaps[place - 1] if place else 0
         return not self._has_leases and all(
@@ -281,7 +296,11 @@ class Answers:
         )
 
     def _knows(self, key: str, cell: Cell | None, since: int, revision: int) -> bool:
-        """Like `is_known`, for one key: it was seen after the last gap, or is later seen unchanged."""
+        """Return whether the responses determine that `key` held `cell` at `revision`.
+
+        They do if the key was seen since the revision `since`, the last that a call with an unknown outcome
+        created. They also do if the key is next seen with exactly this cell.
+        """
         some = self._observations.get(key, ())
         place = bisect_left(some, since, key=lambda observation: observation.at)
         for observation in some[place:]:
@@ -360,7 +379,7 @@ def _creates(each: Call) -> bool:
 
 
 def _between(revisions: Sequence[int], start: int, end: int) -> int:
-    """Count the revisions after `start`, up to and including `end`."""
+    """Count the items of the sorted list `revisions` that are above `start` and at most `end`."""
     return bisect_right(revisions, end) - bisect_right(revisions, start)
 
 

@@ -65,7 +65,11 @@ def decide(calls: Calls, kinds: Kinds, watch: Watch) -> Outcome:
 
 
 class _Timeline:
-    """The change and the reads at each revision, and the `loose` calls, which may have taken any."""
+    """The calls on a store such as etcd, arranged by the revisions in their responses.
+
+    For each revision, `takers` has the call that created it, and `looks` the calls that only read it. The
+    `loose` calls have an unknown outcome, and may have created any revision.
+    """
 
     def __init__(self, calls: Calls, kinds: Kinds) -> None:
         self.calls = calls
@@ -105,7 +109,11 @@ class _Timeline:
         return Refutation("revision-before-first", (min(early),)) if early else None
 
     def contradiction(self, watch: Watch) -> Outcome | None:
-        """Refute them by real time, or by a lack of calls that may have taken the missing revisions."""
+        """Look for two simple contradictions among the revisions, and return the outcome if there is one.
+
+        Either the revisions go backwards in real time, or too few calls with an unknown outcome had begun to
+        account for the revisions that no completed call created.
+        """
         invokes, returns = self.calls.invokes, self.calls.returns
         latest = -1
         for revision in watch.over(
@@ -146,7 +154,11 @@ class _Timeline:
         return min(candidates, key=self.calls.returns.__getitem__)
 
     def _missing(self, revision: int) -> Outcome:
-        """Refute a revision that no call can have taken, unless an assumed start may explain it."""
+        """Return the outcome for a revision that no call can have created.
+
+        That is a refutation, unless the store was only assumed to be empty at the start, and no earlier
+        revision was reported. Then the outcome is undecided.
+        """
         if ASSUMED in self.start and revision < min([*self.takers, *self.looks]):
             return Undecided(
                 f"no operation can have created revision {revision}, so the store was probably not empty at "
@@ -158,9 +170,11 @@ class _Timeline:
 
 
 class _Step(NamedTuple):
-    """A revision, the number of calls placed before it, and the untried calls for it, the best last.
+    """One level of the backtracking search: the choice of the call that created `revision`.
 
-    `lacking` are calls that could have taken this revision or a later one, had they not been used before.
+    `done` is the number of calls that were ordered before it. `left` has the calls still to try, the best
+    last. `lacking` are calls that could have created this revision or a later one, had they not been used
+    earlier.
     """
 
     revision: int
@@ -219,7 +233,7 @@ class _Search:
             right = self._take(call) and store.revision == step.revision and self._look(step.revision)
 
     def _begin(self, revision: int) -> _Step:
-        """Return the step with the calls that may take a revision in the current store."""
+        """Return the search's next level, with the calls that may have created `revision`."""
         step = _Step(revision, len(self._done), [], set())
         if self._failed:
             for lacking in self._failed.get((revision, self._visible()), ()):
@@ -237,7 +251,10 @@ class _Search:
         return step
 
     def _fail(self, step: _Step, lacking: set[int]) -> bool:
-        """Record that a step is a dead end; return whether every other path leads to it, too."""
+        """Record that no call fits at a level of the search, and return whether the whole search can stop.
+
+        It can if every other choice at the earlier levels would lead to the same dead end.
+        """
         self._go_back(step.done)
         reason = frozenset(step.lacking & self._used)
         lacking |= reason
@@ -280,7 +297,7 @@ class _Search:
             self._used.discard(call)
 
     def _kind(self, call: int) -> Hashable:
-        """Return a key that is equal for loose calls with indistinguishable effects."""
+        """Return a key that is equal for calls of unknown outcome whose effects look the same."""
         each = self._timeline.described[call]
         answers = self._answers
         put = tuple((key, answers.is_reported(key, value) and freeze(value)) for key, value in written(each))
@@ -296,7 +313,11 @@ class _Search:
         return frozenset(answers.visible(key, cells[key], revision) for key in answers.keys if key in cells)
 
     def _fitting(self, revision: int, lacking: set[int]) -> list[int]:
-        """Return the loose calls that may take a revision, one of a kind, the best last."""
+        """Return the calls with an unknown outcome that may have created `revision`, the most likely last.
+
+        Of calls with the same effect, only the oldest unused one is returned. If all of them are used, they
+        are added to `lacking`.
+        """
         timeline = self._timeline
         limit = self._timeline.limits[revision]
         ranked = []
@@ -321,7 +342,7 @@ class _Search:
         return [call for _, call in ranked]
 
     def _rank(self, call: int, revision: int) -> Rank | None:
-        """Rank a loose call for a revision; None if it can't have taken it."""
+        """Rank `call` as the possible creator of `revision`, lowest best. Return None if it can't be."""
         each = self._timeline.described[call]
         store = self._store
         answers = self._answers
@@ -335,7 +356,10 @@ class _Search:
         return None if None in ranks else max(rank for rank in ranks if rank is not None)
 
     def _finish(self) -> Outcome:
-        """Append the unused loose calls that did return, and may have happened at any time."""
+        """Complete the linearization with the calls that returned without a revision and are not ordered yet.
+
+        Returns `Undecided` if one of them is not legal at the end.
+        """
         timeline = self._timeline
         for call in timeline.loose:
             if timeline.calls.returns[call] != FOREVER and call not in self._used and not self._take(call):
@@ -343,7 +367,7 @@ class _Search:
         return Linearization([call for call, _ in self._done])
 
     def _refutation(self) -> Refutation:
-        """Return the call that no choice explains, with the possible stores before it."""
+        """Return a refutation that blames the call which no order explains, with the states before it."""
         invokes, returns = self._timeline.calls.invokes, self._timeline.calls.returns
         _, stuck = self._stuck
         begun = bisect_left(invokes, returns[stuck])

@@ -43,7 +43,10 @@ MAX_PAIRED_ELEMENTS = 40
 
 
 class View(NamedTuple):
-    """The calls projected onto one key and some of its elements (None: all), with their own kinds."""
+    """A history of transactions reduced to their actions on one `key`, so that it can be checked by itself.
+
+    If `elements` is not None, the key's list is further reduced to those elements.
+    """
 
     key: Any
     elements: list[Any] | None
@@ -59,7 +62,9 @@ class RefutedView(NamedTuple):
 
 
 def refuted(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> RefutedView | None:
-    """Return the narrowest view that refutes the calls, or None.
+    """Look for a single key on which a history of transactions is not linearizable, and return it or None.
+
+    If a few elements of the key's list are enough to show the violation, the result is reduced to those.
 
     Raises:
         BudgetExceeded: the limit on time, memory or configurations was reached.
@@ -74,7 +79,7 @@ def refuted(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budg
 
 
 class _Keys:
-    """The keys of one history, and views on them."""
+    """Checks a history of transactions one key at a time, looking only at the actions on that key."""
 
     def __init__(self, calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget) -> None:
         self._calls = calls
@@ -101,7 +106,11 @@ class _Keys:
         return sorted(self.members, key=lambda name: len(self.members[name]))
 
     def refuted(self, name: Hashable) -> RefutedView | None:
-        """Check the view of a whole key; if it is refuted or too large, try views of a few elements."""
+        """Return a refutation of the transactions' actions on the key `name`, or None if none is found.
+
+        If the key is not linearizable, or too large to decide, a few elements of its list at a time are
+        checked too.
+        """
         key = self._names[name]
         members = self.members[name]
         parts = {call: self._model.seen_by(self._call(call), key) for call in members}
@@ -130,7 +139,10 @@ class _Keys:
         return None
 
     def _walked(self, view: View) -> Refutation | Literal[False] | None:
-        """Return the refutation of a view, False if it has a linearization, None if that takes too long."""
+        """Search one key's actions for a linearization.
+
+        Returns the refutation if there is none, False if there is one, and None if the search takes too long.
+        """
         share = self._budget.part(
             configurations=CONFIGURATIONS_PER_VIEW + CONFIGURATIONS_PER_CALL * len(view.calls.kinds)
         )
@@ -145,7 +157,10 @@ class _Keys:
         return self._kinds.calls[self._calls.kinds[call]]
 
     def _view(self, key: Any, parts: Mapping[int, Call], elements: list[Any] | None) -> View:
-        """Build a view from projected calls, without empty ones and crashed observers."""
+        """Build a `View` from `parts`, which maps each transaction to its actions on `key`.
+
+        Transactions without any such action are left out, and so are read-only ones that never returned.
+        """
         calls = self._calls
         table = KindTable(self._model, self._initial)
         numbers: dict[Hashable, int] = {}

@@ -25,7 +25,10 @@ class Transfer(NamedTuple):
 
 
 class Option(NamedTuple):
-    """A transfer that a set may hold. It then holds the first `requires` options too, by real time."""
+    """A transfer that may be chosen to explain a read, and the `cost` of choosing it.
+
+    If it is chosen, real time requires that the first `requires` options in the list are chosen too.
+    """
 
     call: int
     transfer: Transfer
@@ -34,9 +37,10 @@ class Option(NamedTuple):
 
 
 class TransferSets:
-    """The sets of some options, as bit masks. No option costs less than 1, and one that is required costs 1.
+    """Enumerates subsets of some transfers (`options`), each as a bit mask.
 
-    The searches yield None every few steps, so that the caller can turn to another.
+    Every option costs at least 1, and one that another requires costs exactly 1. The generators also yield
+    None every few steps, so that the caller can switch to other work.
     """
 
     def __init__(self, options: Sequence[Option]) -> None:
@@ -56,12 +60,18 @@ class TransferSets:
         return [self._options[place].call for place in _places(chosen)]
 
     def adding_up(self, missing: Sequence[int], due: int, costs: range) -> Iterator[int | None]:
-        """Yield the sets that hold the first `due` options, and whose other options have one of the costs."""
+        """Yield the sets of transfers that change the balances by exactly `missing`.
+
+        Each set has the first `due` options. The total cost of its other options is in the range `costs`.
+        """
         forced = (1 << due) - 1
         return self._extended(self._less(missing, forced), forced, 0, 0, costs)
 
     def of_any_sum(self, chosen: int, among: range, size: int) -> Iterator[int | None]:
-        """Yield the sets that have `size` further options, `among` those at some places."""
+        """Yield each set of transfers that adds `size` options to `chosen`, whatever their amounts.
+
+        The added options have indices in `among`.
+        """
         if size == 0:
             yield chosen
             return
@@ -95,7 +105,12 @@ class TransferSets:
             refused |= 1 << place
 
     def _scarcest(self, missing: Sequence[int], free: int) -> tuple[int, int]:
-        """Return the fewest options of which a set needs one, and the least number that it still needs."""
+        """Choose the account to branch on next, and return the transfers that could correct its balance.
+
+        It is the account with the fewest such transfers among the bit mask `free`. The second value is a
+        lower bound on how many more transfers are needed to make up `missing`. Both are 0 if that is
+        impossible.
+        """
         touching = self._touching
         largest = self._largest
         fewest = len(self._options) + 1

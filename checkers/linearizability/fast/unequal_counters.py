@@ -47,7 +47,10 @@ _Change: TypeAlias = dict[int, tuple[float, tuple[int, ...]]]
 
 
 def find_order(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None:
-    """Return a linearization, if the counter is of this kind and one is found."""
+    """Search heuristically for a linearization of a counter whose additions all have the same sign.
+
+    Returns None if the counter has other operations, or if no order is found, which proves nothing.
+    """
     described = [kinds.calls[kind] for kind in calls.kinds]
     signs = {1 if each.value > 0 else -1 for each in described if each.f == "add" and each.value}
     is_plain = all(each.f in ("add", "read") for each in described)
@@ -70,7 +73,10 @@ def find_order(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None
 
 
 class _LikelyAdditions:
-    """A state is a level. No amount is negative."""
+    """Tells the search in `read_by_read.py` which additions most likely came before a counter's next read.
+
+    A state is the counter's distance from its initial value, so no amount is negative.
+    """
 
     def __init__(
         self, calls: Calls, levels: Mapping[int, int], amounts: Mapping[int, int], spending_delay: int
@@ -123,7 +129,10 @@ class _LikelyAdditions:
     def _sets(
         self, additions: Sequence[int], gap: int, read_invoked: int
     ) -> Iterator[tuple[tuple[int, ...], tuple[int, ...], int]]:
-        """Yield the additions that may come before a read, those that are left, and the rest of the gap."""
+        """Yield each subset of `additions` that may come before a read, and whose sum is at most `gap`.
+
+        Each result has the chosen additions, the others, and the part of `gap` that is still unexplained.
+        """
         stack = [(tuple[int, ...](), tuple[int, ...](), gap)] * (gap >= 0)
         while stack:
             chosen, left, rest = stack.pop()
@@ -137,7 +146,11 @@ class _LikelyAdditions:
                 stack.append(((*chosen, call), left, rest - self._amounts[call]))
 
     def _change(self, timeouts: Sequence[int], most: int) -> _Change:
-        """Return the sums of some timeouts, up to `most`. Small and scarce amounts cost the most."""
+        """Return the sums up to `most` that timed-out additions can make, each with a cheap way to do so.
+
+        A way is its cost and its additions. Small and scarce amounts cost the most, so that they are saved
+        for later.
+        """
         by_amount: dict[int, list[int]] = defaultdict(list)
         for call in reversed(timeouts):
             if self._amounts[call]:
@@ -153,7 +166,11 @@ class _LikelyAdditions:
         return change
 
     def _has_room(self, read: int, left: Sequence[int], cursor: int) -> bool:
-        """Return whether the additions in `left` and from `cursor` on fit below the next levels."""
+        """Return whether the additions left after `read` fit the next few values that were read.
+
+        Those additions are the ones in `left`, and those from the index `cursor` on. They don't fit if the
+        ones that must have taken effect by some read add up to more than its value.
+        """
         needed = self.states[read]
         first = bisect_left(self._levels, needed)
         for at in range(first, min(first + LEVELS_AHEAD, len(self._levels))):

@@ -127,7 +127,11 @@ class Searches:
         return self.by_kernel() or self.by_turns()
 
     def optimistically(self, steps: int = 0) -> Decided | None:
-        """Continue the optimistic search, until it has made no progress for this many further steps."""
+        """Continue the heuristic search that expects the key to be linearizable (`optimistic.py`).
+
+        It runs until it has made no progress for its usual number of steps plus `steps`. The calls around the
+        point where it got stuck are then checked for a violation. Returns None if the key is still undecided.
+        """
         is_easy = (
             len(self.calls.kinds) < KERNELS_FIRST_MIN_CALLS
             and self.calls.most_open() < CROWDED_MIN_OPEN_CALLS
@@ -159,13 +163,20 @@ class Searches:
         return Decided(Linearization(order), OPTIMISTIC)
 
     def if_frozen(self, passed: int) -> Decided | None:
-        """Try to refute the key where the optimistic search seems stuck, if the state stands still there."""
+        """Look for a violation in a long stretch with few states, just before where a search is stuck.
+
+        Such a stretch arises, for example, while a replica is stale. `passed` is the number of returns that
+        the search has explained.
+        """
         from .near_dead_end import refute_if_frozen
 
         return refute_if_frozen(self.calls, self.kinds, self.model, self.budget, passed=passed)
 
     def near_dead_end(self, passed: int) -> Decided | None:
-        """Try to refute the key where the optimistic search is stuck, once for each place."""
+        """Look for a violation among the calls near the point where the heuristic search is stuck.
+
+        `passed` is the number of returns that it has explained. The same point is not tried twice in a row.
+        """
         if passed == self.dead_end:
             return None
         self.dead_end = passed
@@ -174,7 +185,11 @@ class Searches:
         return refute(self.calls, self.kinds, self.model, self.budget, passed=passed)
 
     def at_once(self) -> Decided | None:
-        """Try the kernels on a register, unless the budget limits work: these steps are not counted."""
+        """Give the compiled searches a short first try on a register. Return None if they don't decide it.
+
+        This is skipped for short keys. It is also skipped if the budget limits work, since these steps are
+        not counted.
+        """
         calls = self.calls
         steps = STEPS_PER_CALL * len(self.calls.kinds)
         is_flat = self.is_flat
@@ -201,16 +216,22 @@ class Searches:
 
     @property
     def before_pricing(self) -> int:
-        """The number of configurations to visit before crashed calls are priced."""
+        """How many states the plain search visits before the method for many timed-out calls takes over."""
         return CONFIGURATIONS_BEFORE_PRICING + CONFIGURATIONS_PER_CALL * len(self.calls.kinds)
 
     @property
     def size(self) -> int:
-        """The number of configurations allowed for a history of this length with little concurrency."""
+        """How many states a search may visit in its first attempt.
+
+        That is enough for a history of this length with little concurrency.
+        """
         return FIRST_ATTEMPT_CONFIGURATIONS + 4 * len(self.calls.kinds)
 
     def attempt(self, algorithm: str, configurations_visited: int) -> Decided | None:
-        """Run an algorithm with a configuration limit; None if it needs more and there is budget left."""
+        """Run the breadth-first or the depth-first search, on at most `configurations_visited` states.
+
+        Returns None if the search needs more than that, and the overall budget is not yet used up.
+        """
         from . import configuration_graph, depth_first
 
         if algorithm == DEPTH_FIRST and self.optimistic is not None:
@@ -229,7 +250,11 @@ class Searches:
         return None
 
     def by_prices(self) -> Decided | None:
-        """Decide by pricing crashed calls; None if the model reaches too many states for it."""
+        """Decide the key by Lagrangian relaxation, the method for keys with many timed-out calls.
+
+        It takes turns with the heuristic search. Returns None if the model reaches too many states for this
+        method.
+        """
         from .lagrangian import pricing
 
         most = PRICING_TURN_FACTOR * self.before_pricing
@@ -246,7 +271,10 @@ class Searches:
             most *= 4
 
     def by_kernel(self) -> Decided | None:
-        """Decide by the compiled search, or by another if too many configurations are alive."""
+        """Decide the key with the compiled search, giving other searches a turn whenever it takes long.
+
+        Returns None if the key is too large for the compiled search.
+        """
         kernel = run.prepare(self.calls, self.kinds, self.model, self.initial, self.budget)
         if isinstance(kernel, Undecided):
             return self._unless_undecided(kernel, WALK, spent_up=self.budget.ended)
@@ -268,7 +296,10 @@ class Searches:
         return self._unless_undecided(outcome, WALK, spent_up=not kernel.wide)
 
     def greedily(self, configurations: int) -> Decided | None:
-        """Continue the greedy search, if any, for work equivalent to this many configurations."""
+        """Continue the greedy search for an order, for as long as visiting `configurations` states takes.
+
+        Returns None if there is no greedy search for this key, or if it has not found an order yet.
+        """
         if self.greedy is None:
             return None
         share = self.budget.part(configurations=configurations)
@@ -282,7 +313,7 @@ class Searches:
         return self._unless_undecided(outcome, GREEDY, spent_up=self.budget.absorb(share))
 
     def by_turns(self) -> Decided:
-        """Alternate the searches that can take the key, doubling the limit."""
+        """Run the searches in turn, doubling their work each round, until one decides or the budget ends."""
         most = self.size
         before = len(self.tried)
         lead = 1

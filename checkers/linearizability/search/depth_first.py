@@ -67,7 +67,11 @@ class _Way(NamedTuple):
 
 
 class _Frame(NamedTuple):
-    """A node on the current path: its return, the length of the order there, and its untried edges."""
+    """One level of the depth-first search's stack.
+
+    `stage` is the number of returns passed, `length` the length of the order so far, and `ways` the moves
+    still to try.
+    """
 
     stage: int
     length: int
@@ -75,7 +79,10 @@ class _Frame(NamedTuple):
 
 
 class _Frontier(NamedTuple):
-    """What the search saw at the furthest stage. It becomes the cut of a refutation."""
+    """The states and the running calls at the furthest return that the search has reached.
+
+    If the search fails, they describe where the violation is.
+    """
 
     states: list[int]
     open_calls: tuple[int, ...]
@@ -115,7 +122,7 @@ class _Search:
             node = self._take_next_way(path[-1])
 
     def _take_next_way(self, frame: _Frame) -> _Node:
-        """Undo everything that came after a frame, and follow the best of its untried edges."""
+        """Backtrack to `frame`, make the most promising of its untried moves, and return the new state."""
         while self.stages.stage > frame.stage:
             self.stages.back()
         del self._order[frame.length :]
@@ -124,7 +131,10 @@ class _Search:
         return way.node
 
     def _settle(self, node: _Node) -> _Node:
-        """Linearize observers, and let calls return as long as those that are next are linearized."""
+        """Advance from `node` as far as possible without making a choice, and return the resulting state.
+
+        Each read-only call that is legal is ordered, and each return is passed whose call is already ordered.
+        """
         stages = self.stages
         walk = self._walk
         state, used, mask = node
@@ -191,7 +201,7 @@ class _Stages:
         """For each return passed, how many calls had begun before it."""
 
     def forward(self) -> None:
-        """Pass the wanted call's return, and open all calls invoked before the next return."""
+        """Move on to the next return in the history, and mark the calls invoked before it as running."""
         if self.stage >= 0:
             self._walk.open.end(self.completed[self.stage])
         self.stage += 1

@@ -48,7 +48,10 @@ SEARCHES = {WALK: configuration_graph.decide, PRICED: pricing.decide}
 
 
 class _Shown(NamedTuple):
-    """The calls that a window shows: by their numbers in the key, and as a key of their own."""
+    """The calls that lie in a `window` of a key's history.
+
+    `members` are their indices in the key, and `calls` has them as a history that can be checked by itself.
+    """
 
     window: Window
     members: list[int]
@@ -60,7 +63,10 @@ class _Shown(NamedTuple):
 
 
 def refute(calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: int) -> Decided | None:
-    """Return the refutation of a window that ends soon after `passed` returns, or None."""
+    """Look for a violation in the stretches of a key's history that end just after a search got stuck.
+
+    `passed` is the number of returns that the search has explained. Returns None if no violation is found.
+    """
     dead_end = _DeadEnd(calls, kinds, model, budget, passed)
     return dead_end.by_narrow_windows() or dead_end.by_wide_windows()
 
@@ -68,7 +74,10 @@ def refute(calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: 
 def refute_if_frozen(
     calls: Calls, kinds: Kinds, model: Model, budget: Budget, *, passed: int
 ) -> Decided | None:
-    """Like `refute`, if a long window with few states is refuted. A valid history seldom has one to try."""
+    """Look for a violation as `refute` does, but only if a long stretch with few states shows one.
+
+    A valid history seldom has such a stretch, so this is cheap enough to try early.
+    """
     dead_end = _DeadEnd(calls, kinds, model, budget, passed)
     refuted = dead_end.by_wide_windows(FROZEN_MIN_CALLS, count=1)
     return refuted and (dead_end.by_narrow_windows() or refuted)  # a narrow one is easier to read
@@ -106,7 +115,11 @@ class _DeadEnd:
         return None
 
     def by_wide_windows(self, least: int = 0, count: int = WIDE_WINDOWS) -> Decided | None:
-        """Price the `count` widest windows with few states, of `least` completed calls or more."""
+        """Look for a violation in the `count` longest stretches before the dead end that have few states.
+
+        They are checked by the method for many timed-out calls. Stretches of fewer than `least` completed
+        calls are skipped.
+        """
         if FOREVER not in self._calls.returns:
             return None
         widest: list[_Shown] = []
@@ -151,9 +164,11 @@ class _DeadEnd:
         return _Shown(window, members, calls.restricted(members, crashed, len(self._kinds.calls) // 2))
 
     def _is_too_wide(self, window: Window, end: int) -> bool:
-        """Return whether the calls up to `end` touch more than the start does, or lead to too many states.
+        """Return whether the stretch from the start of `window` to `end` is unfit for checking by itself.
 
-        Without a merging of states, pricing the whole key is as easy as pricing a window.
+        It is if its calls touch keys that its starting call doesn't determine, or lead to too many states. It
+        also is if the model can't merge states, since the whole key is then no harder to check than the
+        stretch.
         """
         calls = self._through(window._replace(end=end)).calls
         described = [self._kinds.calls[kind] for kind in set(calls.kinds)]

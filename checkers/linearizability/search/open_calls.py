@@ -16,7 +16,10 @@ class Opening(NamedTuple):
 
 
 class OpenCalls:
-    """Allocates the bits. Undoing steps in reverse order gives each call its previous bit."""
+    """Gives each running call a bit, so that a set of running calls can be a small bit mask.
+
+    If steps are undone in reverse order, each call gets back the bit that it had.
+    """
 
     def __init__(self, kinds: Kinds, most: int) -> None:
         self.by_bit: dict[int, Opening] = {}

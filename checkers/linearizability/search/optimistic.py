@@ -109,12 +109,19 @@ def problem_of(calls: Calls, kinds: Kinds, model: Model, initial: Any) -> Proble
 
 
 def is_worth_trying(budget: Budget) -> bool:
-    """Return False for the small budget of a candidate witness, which hopes for a refutation."""
+    """Return whether the budget is large enough for this heuristic search to be worth running.
+
+    It is not for the small budgets with which a witness is shrunk. There the caller hopes for a refutation,
+    which this search can't give.
+    """
     return budget.remaining > 2 * PATIENCE_STEPS_WITH_TIMEOUTS
 
 
 def first_patience(calls: Calls) -> int:
-    """Return how many steps without progress end the first turn. It is what an invalid key loses by it."""
+    """Return after how many steps without progress the heuristic search first gives way to other searches.
+
+    It can't refute, so on a key that is not linearizable all those steps are wasted.
+    """
     most = PATIENCE_STEPS
     if FOREVER in calls.returns:
         most = PATIENCE_STEPS_WITH_TIMEOUTS
@@ -235,7 +242,10 @@ class OptimisticSearch:
             self._push(0, node[0], iter([node]))
 
     def _due(self, level: int) -> int:
-        """Return when a level's next turn is. Level n gets 1 / (n + 1) as much work as level 0."""
+        """Return the priority of a level of untried moves. The lowest value gets the next turn.
+
+        Level n thereby gets 1 / (n + 1) as much work as level 0.
+        """
         head_start = HEAD_START_STEPS << self._restarts
         return level * head_start + (level + 1) * self._steps_since_progress.get(level, 0)
 
@@ -263,7 +273,10 @@ class OptimisticSearch:
         return None
 
     def _pass_returns(self, node: Node) -> Node:
-        """Order the queries that fit the state, and pass the returns of all calls that are ordered."""
+        """Advance from `node` as far as possible without making a choice, and return the resulting node.
+
+        Each read-only call that is legal is ordered, and each return is passed whose call is already ordered.
+        """
         stage, state, ordered, used, trail = node
         stages = self._stages
         step = self._problem.step
@@ -286,7 +299,7 @@ class OptimisticSearch:
         return stage, state, ordered, used, trail
 
     def _visit(self, node: Node, level: int) -> None:
-        """Add the moves from a node, unless an earlier visit covers them."""
+        """Queue the moves from a search state at `level` or above, unless an earlier visit covers them."""
         stage, state, ordered, used, _ = node
         configuration = (stage, state, ordered)
         visits = self._visits.get(configuration, ())
@@ -313,7 +326,10 @@ class OptimisticSearch:
         heappush(self._levels[level], (-stage, -self._pushed, moves))
 
     def _completed_moves(self, node: Node, level: int) -> Iterator[Node]:
-        """Yield the nodes after each open call. If none leads anywhere, the next level tries timeouts."""
+        """Yield the search states that follow from ordering one running call that changes the object.
+
+        Once those are exhausted, the moves that order a timed-out call are queued on the next level.
+        """
         stage, state, ordered, used, trail = node
         step = self._problem.step
         for bit, kind, call in self._stages[stage].mutators:
@@ -324,7 +340,10 @@ class OptimisticSearch:
             self._push(level + 1, stage, self._timeout_moves(node, level + 1, unused, RECENT_TIMEOUTS))
 
     def _timeout_moves(self, node: Node, level: int, untried: int, count: int) -> Iterator[Node]:
-        """Yield the nodes after the latest untried timeouts, one of each kind. The next level tries more."""
+        """Yield the search states after ordering one of the `count` latest `untried` timed-out calls.
+
+        Only one of several identical calls is tried. Afterwards, the older ones are queued on the next level.
+        """
         stage, state, ordered, used, trail = node
         kinds = self._problem.kinds
         timeouts = self._stages.timeouts

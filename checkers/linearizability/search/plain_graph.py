@@ -72,9 +72,11 @@ def steps(calls: Calls, transitions: Transitions) -> Iterator[Step]:
 
 
 def _cost(calls: Calls, step: Step) -> int:
-    """Let the cheapest path take crashed calls as seldom and as late as it can, as the other searches do.
+    """Return the weight of an edge: 0 for a completed call, and more the earlier a timed-out call is taken.
 
-    Only in such an order does it not matter which element a crashed dequeue took, which no proof states.
+    So the cheapest path takes timed-out calls as seldom and as late as it can, as the other searches do. Only
+    in such an order does it not matter which element a timed-out dequeue took, which a certificate doesn't
+    state.
     """
     if calls.returns[step.call] != FOREVER:
         return 0

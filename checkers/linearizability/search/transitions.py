@@ -70,7 +70,7 @@ class Transitions:
         return after
 
     def _accessed(self, kind: int, state: int) -> int:
-        """Return the state after an access, by the ids of values alone."""
+        """Return the state after a register access, or `IMPOSSIBLE`, without asking the model."""
         kinds = self._kinds
         held = self._values[state]
         if kinds.reads[kind] not in (NONE, held) or kinds.differs[kind] == held:
@@ -114,7 +114,7 @@ class Canonical(NamedTuple):
 
 
 def canonical(calls: Calls, kinds: Kinds, model: Model, initial: Any) -> Canonical:
-    """Merge the kinds of a key's calls, by their accesses or by the model's lens."""
+    """Prepare a key for a search: give equivalent calls one kind, and set up its transition table."""
     merged, flat = canonical_kinds(calls, kinds)
     lens = None if flat else model.lens(kinds.calls[kind] for kind in dict.fromkeys(calls.kinds))
     if lens is not None:
@@ -123,10 +123,10 @@ def canonical(calls: Calls, kinds: Kinds, model: Model, initial: Any) -> Canonic
 
 
 def canonical_kinds(calls: Calls, kinds: Kinds) -> tuple[Calls, bool]:
-    """Merge the kinds of equivalent register accesses; also return whether all calls are accesses.
+    """Give equivalent register accesses the same kind. Also return whether all calls are register accesses.
 
-    Values that no call reads, compares with or excludes count as one value (pruning 6). Whether a call
-    crashed is no longer part of its kind.
+    If they aren't, the calls are returned unchanged. Writes of values that no call reads or compares with
+    count as equivalent, and so do calls that differ only in whether they returned.
     """
     if not all(map(kinds.flat.__getitem__, calls.kinds)):
         return calls, False
@@ -143,7 +143,7 @@ def canonical_kinds(calls: Calls, kinds: Kinds) -> tuple[Calls, bool]:
 
 
 def merge_crashed(calls: Calls, kinds: Kinds, lens: Merging) -> Calls:
-    """Merge the kinds of crashed calls that the lens can't distinguish (pruning 6 beyond registers)."""
+    """Return `calls` with the same kind for all timed-out calls whose effects `lens` can't tell apart."""
     representatives: dict[Hashable, int] = {}
     renamed = [
         representatives.setdefault(lens.call(kinds.calls[kind]), kind) if returned == FOREVER else kind

@@ -37,7 +37,9 @@ _STEPS = 1 << 11
 def prepare(
     calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budget
 ) -> CompiledWalk | Undecided:
-    """Lay out one key for the compiled search, or report why it doesn't fit.
+    """Build the tables for the compiled search of one key, and return that search, ready to run.
+
+    Returns `Undecided` if the model has too many states, or the budget runs out.
 
     Raises:
         ModelError: the model contradicts itself.
@@ -87,7 +89,11 @@ class CompiledWalk:
         self.trail = zeros(_STEPS * memory.STEP)
 
     def decide(self, budget: Budget, alive: int | None = None, steps: float = inf) -> Outcome | None:
-        """Continue until decided or out of budget; None after `steps` or above `alive` configurations."""
+        """Continue the compiled search, and return its outcome once it has decided or the budget is used up.
+
+        Returns None to pause, after `steps` steps or when it has more than `alive` candidates. It can then be
+        resumed.
+        """
         if self._crashed > memory.SLOTS:
             return Undecided(f"{self._crashed} crashed operations are too many for the compiled search")
         try:
@@ -101,7 +107,7 @@ class CompiledWalk:
         return Undecided(f"{reason} when {returned:,} of {completed:,} completed operations had been ordered")
 
     def greedy(self) -> Greedy:
-        """Return a greedy search of the same key. It reads only the tables in the core."""
+        """Return a greedy search for an order of the same calls, which shares this search's tables."""
         from .greedy import Greedy
 
         return Greedy(self.problem, self.core, self.initial, len(self.states))
@@ -125,7 +131,7 @@ class CompiledWalk:
         return None
 
     def _make_room(self) -> None:
-        """Reclaim dead steps, and double the columns that are still too full."""
+        """Free the recorded steps that no candidate uses, and double each array that is still too full."""
         core = self.core
         if (core[memory.TRAILS] + memory.ROOM) * memory.STEP > len(self.trail):
             collect(core, self.entries, self.front, self.trail, zeros(core[memory.TRAILS]))
@@ -153,7 +159,7 @@ class CompiledWalk:
         return plain(order)[:written]
 
     def _refutation(self) -> Refutation:
-        """Describe the cut: no live configuration lets the wanted call return."""
+        """Return a refutation with the call that no order explains, and the possible states before it."""
         core = self.core
         front = self.front
         places = range(memory.STATE, core[memory.FRONT] * memory.ENTRY, memory.ENTRY)
@@ -167,7 +173,7 @@ class CompiledWalk:
 
 
 def core_of(tables: Tables) -> Column:
-    """Lay out the core at the beginning of the walk."""
+    """Return the compiled search's initial main array: counters, the calls' rules and transitions."""
     core = filled(memory.RULES, 0) + column(tables.rules)
     core[memory.FREE] = (1 << memory.SLOTS) - 1
     core[memory.FRONT] = 1

@@ -31,7 +31,11 @@ STATES_PER_CHECK = 64
 
 
 class Edges(NamedTuple):
-    """The appends that lead to a visible state: their table (`memory.BY_EDGES`), and numbered pieces."""
+    """The transitions that string appends cause, for the compiled search.
+
+    `table` has only those that lead to a prefix of a string that some call looks for (see `memory.BY_EDGES`).
+    `pieces` numbers the appended strings.
+    """
 
     table: array[int]
     pieces: Mapping[str, int]
@@ -61,7 +65,7 @@ class Strings:
         return self.visible(value)
 
     def visible(self, value: Any) -> int:
-        """Like `number`, for a state that is known not to be hidden."""
+        """Return the number of a state, without checking whether it is one that no call observes."""
         number = self._numbers.setdefault(freeze(value), len(self.states))
         if number == len(self.states):
             self.states.append(value)

@@ -37,7 +37,10 @@ OF_ONE_VALUE = (Register, CasRegister, Kv)
 
 
 class Tables(NamedTuple):
-    """A key's kinds in columns. `kinds` has one entry per call (`NIL`: crashed, and never needed)."""
+    """The calls of one key and the model's transitions, as integer tables for the compiled search.
+
+    `kinds` has the number of each call's rule, or `NIL` for a timed-out call that can never be needed.
+    """
 
     kinds: list[int]
     rules: list[int]
@@ -173,7 +176,10 @@ def _useful(calls: Calls, rules: dict[int, _Rule]) -> set[int]:
 def _closure(
     transitions: Transitions, present: Sequence[int], budget: Budget
 ) -> dict[int, tuple[int, ...]] | None:
-    """Ask for every transition from every state that the kinds reach; None if there are too many."""
+    """Return the model's full transition table: for each kind in `present`, the next state from every state.
+
+    Returns None if the calls reach too many states.
+    """
     rows: dict[int, list[int]] = {kind: [] for kind in present}
     state = 0
     while state < len(transitions.states):
@@ -200,7 +206,10 @@ def _assemble(
     initial: int,
     of_values: Mapping[int, int],
 ) -> Tables:
-    """Number the different rules, and give each call the number of its rule."""
+    """Build the `Tables` of the compiled search from `rules`, which says what each kind of call does.
+
+    Kinds with equal rules share a number. Timed-out calls whose kind is not in `useful` get `NIL`.
+    """
     numbers: dict[_Rule, int] = {}
     number_of = {kind: numbers.setdefault(rule, len(numbers)) for kind, rule in rules.items()}
     numbered = list(map(number_of.__getitem__, calls.kinds))

@@ -36,15 +36,18 @@ class FeasiblePath(NamedTuple):
 
 
 class Exhausted(NamedTuple):
-    """Every label was visited or pruned: there is no feasible path."""
+    """The result that the search has tried everything: no order fits the timed-out calls that there are."""
 
 
 class Stopped(NamedTuple):
-    """The limit on labels was reached."""
+    """The result that the search reached its limit on visited states before it could decide."""
 
 
 class Way(NamedTuple):
-    """A run: its uses (packed like a label's), its groups, and its cost."""
+    """A sequence of timed-out calls that leads from one state to another, and its total price (`cost`).
+
+    `run` has the group of each call. `uses` packs the number of calls from each group into one integer.
+    """
 
     uses: int
     run: Run
@@ -52,7 +55,11 @@ class Way(NamedTuple):
 
 
 class Label(NamedTuple):
-    """A node, the packed uses of each kind on the path to it, their cost, and the path."""
+    """A state of the search: a `node` of the graph, and the path to it (`trail`).
+
+    `used` packs into one integer how many timed-out calls of each kind the path has used. `paid` is their
+    price.
+    """
 
     node: int
     used: int
@@ -113,7 +120,11 @@ class GuidedSearch:
     def _onward(
         self, label: Label, rates: Costs, to_go: Sequence[int], ways: dict[int, Sequence[Way]]
     ) -> list[tuple[int, Label]]:
-        """Return the successor labels that may still reach the end, with the remaining worth of each."""
+        """Return the search states that follow `label` and may still lead to a linearization.
+
+        Each comes with its slack: the total price of all timed-out calls, less what it has paid and must
+        still pay.
+        """
         relaxed = self._relaxed
         spare = self._spare
         onward = []
@@ -138,7 +149,7 @@ class GuidedSearch:
         return onward
 
     def _ways(self, change: int, rates: Costs) -> Sequence[Way]:
-        """Return the runs of a change with what they cost."""
+        """Return the sequences of timed-out calls that cause the state change `change`, with prices."""
         epoch, start, goal = self._relaxed.changes[change]
         if (epoch, start) not in self._runs:
             self._runs[epoch, start] = self._runs_from(start, epoch)
@@ -149,7 +160,11 @@ class GuidedSearch:
         ]
 
     def _runs_from(self, start: int, epoch: int) -> Mapping[int, Sequence[Run]]:
-        """Return the undominated runs to each other state, shortest first."""
+        """Return the sequences of timed-out calls that lead from the state `start` to each other state.
+
+        They use only calls that were invoked by `epoch`, and the shortest come first. A sequence is left out
+        if another reaches the same state with a subset of its calls.
+        """
         step = self._relaxed.transitions.step
         spare = self._spare
         available = self._limits[epoch]

@@ -102,7 +102,10 @@ def decide(calls: Calls, kinds: Kinds, model: Model, initial: Any, budget: Budge
 
 
 class Pricing:
-    """Finds prices that refute a key, or a path that keeps all limits."""
+    """Decides a key with many timed-out calls, by adjusting a price for each use of such a call.
+
+    It ends with prices which prove that every order needs too many of them, or with an order that doesn't.
+    """
 
     def __init__(self, budget: Budget) -> None:
         self._budget = budget
@@ -134,7 +137,11 @@ class Pricing:
         raise AssertionError("rounds never end by themselves")
 
     def _walk(self, relaxed: Relaxation, updates: PriceUpdates, prices: Prices) -> Outcome | None:
-        """Find the cheapest path and learn from it, unless it decides the key."""
+        """Find the cheapest order of the calls under `prices`, and return the outcome if that decides.
+
+        The key is refuted if that order costs more than all timed-out calls together. It is linearizable if
+        the order uses no such call too often. Otherwise `updates` adjusts the prices, and the result is None.
+        """
         rates = costs_under(relaxed, prices)
         cost, path = cheapest_path(relaxed, distances(relaxed, rates, self._budget))
         if cost > rates.worth:
@@ -147,7 +154,7 @@ class Pricing:
         return None
 
     def _refute(self, relaxed: Relaxation, prices: Prices) -> Refutation:
-        """Round the prices while they still refute the key, and find the first return that they refute."""
+        """Return the refutation that `prices` prove, rounded to small prices if those still prove it."""
         for largest in PRICE_SCALES:
             rounded = _rounded(prices, largest)
             rates = costs_under(relaxed, rounded)
@@ -159,7 +166,7 @@ class Pricing:
 
 
 def _unlimited(relaxed: Relaxation, step: Layer) -> Refutation:
-    """Return the refutation of a key that no path explains: it needs no prices."""
+    """Return the refutation of a key that has no order even if timed-out calls may take effect repeatedly."""
     states = dict.fromkeys(relaxed.state_of[node] for node in relaxed.ends)
     return Refutation("supply", tuple(range(step.invoked)), _cut(relaxed, step, states), prices={})
 
@@ -170,7 +177,10 @@ def _rounded(prices: Prices, largest: int) -> Prices:
 
 
 def _first_return_refuted(relaxed: Relaxation, prices: Prices) -> Refutation:
-    """Return the refutation at the first return up to which the cheapest path exceeds the worth."""
+    """Return the refutation at the first return by which every order needs too many timed-out calls.
+
+    That is when the cheapest order costs more than the sum of the `prices` of all such calls invoked by then.
+    """
     rates = costs_under(relaxed, prices)
     best = [INFINITE_COST] * len(relaxed.state_of)
     best[0] = 0

@@ -55,7 +55,10 @@ class Group(NamedTuple):
 
 
 class StateChange(NamedTuple):
-    """A run from one state to another, of crashed calls that were invoked by the epoch."""
+    """A change from the state `start` to the state `goal`, caused by a sequence of timed-out calls.
+
+    `epoch` identifies which of those calls had been invoked by then.
+    """
 
     epoch: int
     start: int
@@ -63,9 +66,10 @@ class StateChange(NamedTuple):
 
 
 class Layer(NamedTuple):
-    """The walk up to one return: its first edge, and the open calls by the bit that they have in its edges.
+    """The part of the graph that leads up to the return of one `call`.
 
-    `wanted` is the bit of the call that returns, `invoked` how many calls had been invoked.
+    `first` is the index of its first edge. `opened` maps bits to the calls that are running, and `wanted` is
+    the bit of the call that returns. `invoked` is the number of calls that had been invoked.
     """
 
     call: int
@@ -111,7 +115,11 @@ def relax(calls: Calls, kinds: Kinds, transitions: Transitions, budget: Budget) 
 
 
 class _Fan(NamedTuple):
-    """The edges that linearize the same calls from one state: the change and the next state of each."""
+    """The edges that order one call from one state, directly or after timed-out calls.
+
+    For each edge, `changes` has the state change by the timed-out calls, and `states` the state after the
+    call.
+    """
 
     changes: list[int]
     states: list[int]
@@ -206,7 +214,11 @@ class _Builder:
             self._fans.clear()
 
     def _pass(self, alive: Mapping[int, int], wanted: int) -> dict[int, int]:
-        """Extend the live configurations until they contain the wanted call; return those that do."""
+        """Add the graph's edges up to the next return, and return the nodes in which its call is ordered.
+
+        `wanted` is that call's bit. `alive` and the result map each configuration (state and ordered calls)
+        to its node.
+        """
         width = self._width
         full = (1 << self._width) - 1
         relaxed = self._relaxed
@@ -266,7 +278,10 @@ class _Builder:
             yield bit, self._fans.get((state, kind_of[bit])) or self._new_fan(state, kind_of[bit])
 
     def _new_fan(self, state: int, kind: int) -> _Fan:
-        """Return the edges of a call alone, and after each run that it demands."""
+        """Return the edges that order a call of `kind` from `state`, directly or after timed-out calls.
+
+        Timed-out calls are put first only if that makes the call legal, or changes the state after it.
+        """
         if state not in self._reach:
             self._reach[state] = self._reachable(state)
         alone = self._step(kind, state)

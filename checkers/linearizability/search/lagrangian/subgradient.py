@@ -42,7 +42,11 @@ class _Cut(NamedTuple):
 
 
 class PriceUpdates:
-    """The points of both rules. A point is a flat list; `whole` turns it into prices."""
+    """Adjusts the prices of timed-out calls from round to round, by two subgradient methods.
+
+    `projected` and `roaming` are the current vectors of the two methods, and `mean` is a running mean of
+    `roaming`. `whole` converts such a vector into integer prices.
+    """
 
     def __init__(self, sizes: Sequence[int]) -> None:
         self._sizes = sizes
@@ -53,7 +57,10 @@ class PriceUpdates:
         self.mean = list(self.projected)
 
     def learn(self, exceeded: Sequence[Sequence[int]]) -> None:
-        """Add the cut of a path, given its excess over each limit, and move both points."""
+        """Update the price vectors after an order has used some timed-out calls more often than they exist.
+
+        `exceeded` has, for each limit on their uses, by how much the order exceeded it.
+        """
         flat = [float(excess) for row in exceeded for excess in row]
         cut = _Cut(list(map(mul, flat, self._scale)))
         self._cuts = [cut, *self._cuts[: MAX_CUTS - 1]]
@@ -70,7 +77,7 @@ class PriceUpdates:
                 break
 
     def whole(self, point: Sequence[float], resolution: int = RESOLUTION) -> Prices:
-        """Return a point as prices, the largest of which is `resolution`."""
+        """Convert a vector of real prices into integer prices, scaled so that the largest is `resolution`."""
         scaled = list(map(mul, point, self._scale))
         unit = resolution / (max(scaled, default=0.0) or 1.0)
         numbers = iter([round(coordinate * unit) for coordinate in scaled])
