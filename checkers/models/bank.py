@@ -103,14 +103,20 @@ class OverdraftBank(Bank):
 
 
 class _Unopened(Bank):
-    """A bank of unknown opening balances; see the module."""
+    """A bank of unknown opening balances; see the module.
+
+    The first read in a linearization determines the opening balances.
+    """
 
     def __init__(self, *, overdraft: bool) -> None:
         self._overdraft = overdraft
         self._bank: Bank = OverdraftBank() if overdraft else Bank()
 
     def is_observer(self, call: Call) -> bool:
-        """Only a read without a result is an observer: any other call constrains the opening."""
+        """Return True only for a read that never returned.
+
+        Any other call may change the state, because it narrows down the unknown opening balances.
+        """
         return call.f == "read" and not call.known
 
     def loosen(self, call: Call) -> Call:
@@ -155,7 +161,11 @@ class _Unopened(Bank):
 
 
 class _UnopenedOverdraftBank(_Unopened):
-    """The same with overdraft: certificates state the name, by which the verifier finds its rules."""
+    """The same with overdraft: certificates state the name, by which the verifier finds its rules.
+
+    This is the model of a bank with overdrafts whose opening balances are unknown. It keeps the `name` of
+    `OverdraftBank`.
+    """
 
     name: ClassVar[str] = OverdraftBank.name
     fast: ClassVar[str] = OverdraftBank.fast

@@ -43,16 +43,22 @@ class BankTotal(Model):
         return self, state
 
     def is_observer(self, call: Call) -> bool:
-        """A completed read is not an observer, since it may be the first to fix the total."""
+        """Return whether a call leaves the model's state, the total, unchanged.
+
+        A completed read may not, since the first read determines the total if it was unknown.
+        """
         return call.f == "transfer" or not call.known
 
     def loosen(self, call: Call) -> Call:
-        """Make a read of null legal in any state, although reads are no observers here."""
+        """Return the call, changed to match any state if it is a completed read of null.
+
+        The base class does that only for the functions in `observers`, and reads are not among them here.
+        """
         is_empty = call.f == "read" and call.known and call.result is None
         return call._replace(result=ANYTHING) if is_empty else call
 
     def step(self, state: Any, call: Call) -> Any:
-        """Return the total."""
+        """Return the bank's total after `call`, or `ILLEGAL` if the call read balances with another total."""
         if call.f == "transfer" or not call.known or call.result is ANYTHING:
             return state
         found = total(call.result)

@@ -354,7 +354,7 @@ def _text(state: Any) -> str:
 
 
 class Possibilities(Model):
-    """Wraps a nondeterministic model as a deterministic one, whose state is the set of all possible states.
+    """Makes a nondeterministic model deterministic. Its state is the set of possible states.
 
     This is the subset construction of finite automata. An order of calls is legal exactly if the set never
     becomes empty along that order. A set of states is a state like any other, so every algorithm can check
@@ -410,9 +410,9 @@ class Possibilities(Model):
 
 
 class WorkloadModel(Model):
-    """The base of models that have their own checker, named in `checked_by`.
+    """A model that is decided by `checked_by`, and not by the search for a linearization.
 
-    Their histories are not searched for a linearization.
+    `checked_by` names a function that looks for the anomalies of one workload directly.
     """
 
     checked_by: ClassVar[str] = ""

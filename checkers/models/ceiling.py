@@ -1,7 +1,7 @@
-"""A lens for models with a number that only grows, such as a version.
+"""Merges states to speed up the search, for models with a number that only grows, such as a version.
 
-Once the number is above all that were returned, no call that returns it will ever be legal again. Merging
-those states spares the search the countless ways in which crashed calls lead to them.
+Once the number is above all that any call returned, no call that returns it will ever be legal again.
+Treating all those states as one spares the search the countless ways in which timed-out calls lead to them.
 """
 
 from __future__ import annotations
@@ -17,7 +17,10 @@ if TYPE_CHECKING:
 
 
 class TooHigh(str):
-    """The merged state, as its description. In it, a call is legal unless it returned the number."""
+    """The one state that stands for all states whose number is higher than any that a call returned.
+
+    Its text describes it. In this state, a call is legal unless it returned the number.
+    """
 
     __slots__ = ()
 

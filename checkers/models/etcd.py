@@ -356,7 +356,10 @@ def _from_answer(answer: Request) -> Any:
 
 
 def _own_form(state: Any) -> Any:
-    """Return the revision and the cells as tuples, or None if they aren't that."""
+    """Return an initial state that is given in this model's own format, with its lists turned into tuples.
+
+    That format is a revision and a list of cells. Returns None if `state` has another format.
+    """
     if not isinstance(state, (list, tuple)) or not is_integer((*state, None)[0]):
         return None
     revision, *rest = state

@@ -116,7 +116,10 @@ def _by_values(history: History, functions: set[str], watch: Watch, *, sequentia
 
 
 def jepsen_test(history: History, functions: set[str]) -> type[WorkloadModel] | None:
-    """Return the one of Jepsen's tests whose shapes the first operations of each function have."""
+    """Return the model of the Jepsen test that the history seems to come from, or None.
+
+    It is recognised by the values in the first few operations of each function.
+    """
     tests = list(with_functions(catalog.JEPSEN_TESTS, functions))
     calls = []
     if tests:
@@ -147,9 +150,11 @@ def _happened(history: History) -> set[int]:
 def _workload(
     history: History, functions: set[str], watch: Watch, *, has_other: bool, sequential: bool
 ) -> str | None:
-    """Return the model that the test's own files name, or a workload that the history indicates.
+    """Return the name of the model that the test's own files state, or of a workload that the history fits.
 
-    `functions` are those that may have happened, and `has_other` is whether a sequential model has them.
+    Such a workload promises less than linearizability. The result is None if neither applies. `functions` are
+    those of the operations that didn't fail, and `has_other` says whether a linearizable model has those
+    functions too.
     """
     stated = None if history.tested is None or sequential else history.tested.model
     tested = with_name(catalog.ALL, stated)

@@ -127,7 +127,10 @@ class DirtyReads(_JepsenTest):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise reads of one length, in which values repeat."""
+        """Return whether the history looks like Jepsen's dirty-reads test.
+
+        It does if it has writes, all reads returned lists of one length, and a value repeats in one of them.
+        """
         reads = _results(calls, "read")
         repeats = any(len(set(each)) < len(each) for each in reads)
         return _has_writes(calls) and repeats and len(set(map(len, reads))) == 1
@@ -204,7 +207,10 @@ class MonotonicKeys(_JepsenTest):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise reads that are invoked with the keys which they return."""
+        """Return whether the history looks like TiDB's monotonic test.
+
+        It does if it has increments with results, and each read names the keys whose counts it asks for.
+        """
         reads = [call for call in calls if call.f == "read"]
         return bool(_results(calls, "inc", "add") and reads) and all(
             _are_counts(each.value) for each in reads
@@ -230,7 +236,10 @@ class MonotonicReads(_JepsenTest):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise increments without an argument. Those that return a plain count are a `counter`."""
+        """Return whether the history looks like this test: it has reads, and increments without an argument.
+
+        If the increments return a plain number, the model `counter` is meant instead.
+        """
         increments = [call for call in calls if call.f in ("inc", "add")]
         is_bare = all(each.value is None and not is_integer(each.result) for each in increments)
         return bool(increments) and is_bare and any(_results(calls, "read", "read-at"))

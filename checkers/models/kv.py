@@ -49,7 +49,10 @@ class Kv(Model):
         return call.f in self.observers or (call.f == "cas" and cas_changes_nothing(call))
 
     def access(self, call: Call) -> Access | None:
-        """Describe everything but an append, whose result depends on what it finds."""
+        """Describe a get, put, cas or delete as an access to a register.
+
+        Returns None for an append, since the value that it leaves depends on the value that it finds.
+        """
         f = call.f
         if f in self.observers:
             if not call.known or call.result is ANYTHING:
@@ -62,7 +65,7 @@ class Kv(Model):
         return Access(writes=None) if f == "delete" else None
 
     def may_leave(self, call: Call, state: Any) -> bool:
-        """Return whether the state is a string that ends with the appended one."""
+        """Return whether the append `call` may leave `state`, which must end with the appended string."""
         return isinstance(state, str) and state.endswith(call.value)
 
     def step(self, state: Any, call: Call) -> Any:
@@ -74,7 +77,7 @@ class Kv(Model):
         return state + call.value if isinstance(state, str) else ILLEGAL
 
     def lens(self, calls: Iterable[Call]) -> PrefixLens | None:
-        """Return a lens over the strings that the calls read, compare with or exclude."""
+        """Return a `PrefixLens`, which merges the strings that `calls` can never see."""
         accesses = [access for access in map(self.access, calls) if access is not None]
         return PrefixLens(
             value for access in accesses for value in (access.reads, access.differs) if isinstance(value, str)
@@ -91,7 +94,7 @@ class Objects(Kv):
     preference: ClassVar[int] = -1  # in a file, `list` more likely returns all keys
 
     def lens(self, calls: Iterable[Call]) -> None:
-        """Merge no values: nothing is appended."""
+        """Return None: an object store has no appends, so there are no partial strings to merge."""
 
 
 class PrefixLens:
@@ -110,7 +113,11 @@ class PrefixLens:
         self._hidden: str | None = None
 
     def state(self, state: Any) -> Any:
-        """Return the state itself, or the first hidden string that was met."""
+        """Return the state, or one fixed stand-in for it if it is a string that no call can ever observe.
+
+        That is so if it is not a prefix of any string that a call reads or compares with. The stand-in is the
+        first such string that was passed in.
+        """
         if not isinstance(state, str) or self._visible(state):
             return state
         if self._hidden is None:
@@ -118,7 +125,7 @@ class PrefixLens:
         return self._hidden
 
     def call(self, call: Call) -> Hashable:
-        """Identify a call by what it does to strings that can be told apart."""
+        """Return a key that is equal for calls whose effects differ only in strings that no call observes."""
         if call.f == "append":
             return ("append", call.value if call.value in self._text else NOTHING)
         access = Kv().access(call)
@@ -132,10 +139,12 @@ class PrefixLens:
         )
 
     def hides(self, calls: Sequence[Call], origins: Iterable[Any]) -> Sequence[bool]:
-        """Return for each call whether it leads only to unnamed strings, even after more appends.
+        """Return, for each of `calls`, whether no call can ever observe the string that it leaves.
 
-        Every state is an origin followed by appends. So a piece can be part of a named string only after an
-        origin that is a prefix of that string. If any origin is not a string or null, nothing is hidden.
+        That must hold even after further appends. Every state is one of `origins`, the initial and the
+        written values, followed by appends. So an appended piece can be part of an observed string only after
+        an origin that is a prefix of that string. If any origin is not a string or null, the answer is False
+        for all calls.
         """
         known = list(origins)
         if not all(value is None or isinstance(value, str) for value in known):

@@ -52,7 +52,7 @@ class Mutex(Model):
         return self, initial or FREE
 
     def access(self, call: Call) -> Access | None:
-        """Describe the lock as a register: to acquire it is a cas from free."""
+        """Describe an acquire as a register's cas from free to held, and a release as the reverse."""
         held = self.held_by(call)
         return Access(FREE, held) if call.f == "acquire" else Access(held, FREE)
 
@@ -87,7 +87,7 @@ class ReentrantLock(OwnedMutex):
     fast: ClassVar[str] = ""
 
     def access(self, call: Call) -> Access | None:
-        """Return None: how often it was acquired matters."""
+        """Return None: a reentrant lock is no plain register, since its state counts the nested acquires."""
         del call
         return None
 
@@ -126,7 +126,7 @@ class FencedLock(OwnedMutex):
         return problem
 
     def access(self, call: Call) -> Access | None:
-        """Return None: the tokens matter."""
+        """Return None: a fenced lock is no plain register, since each token must exceed the one before."""
         del call
         return None
 
@@ -153,7 +153,11 @@ class FencedLock(OwnedMutex):
 
 
 class _LastToken(NamedTuple):
-    """Merges the tokens from the greatest that was returned on: after each, no acquire returns its token."""
+    """Speeds up the search for a fenced lock, by treating all tokens above `greatest` as equal to it.
+
+    `greatest` is the highest token that any acquire returned. From there on, no acquire that returned a token
+    is legal any more, so higher tokens make no difference.
+    """
 
     greatest: int
 

@@ -60,7 +60,10 @@ class Log(Model):
 
 
 def _with_offsets(state: Any, start: int, reported: Sequence[Any]) -> Any:
-    """Return the log with the polled offsets filled in from `start`, or None if the entries differ."""
+    """Return the log with the offsets from a poll's result filled in, beginning at the index `start`.
+
+    Returns None if the polled entries, `reported`, don't match the log's entries there.
+    """
     segment = state[start : start + len(reported)]
     for (offset, value), (other, read) in zip(segment, reported, strict=True):
         if offset not in (None, other) or not same(value, read):
@@ -69,7 +72,7 @@ def _with_offsets(state: Any, start: int, reported: Sequence[Any]) -> Any:
 
 
 def _has_room(state: Any) -> bool:
-    """Return whether offsets increase, with room for the unknown ones."""
+    """Return whether a log's known offsets increase, and leave room for the entries between them."""
     least = 0
     for offset, _ in state:
         if offset is not None and offset < least:

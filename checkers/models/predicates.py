@@ -44,7 +44,11 @@ class ClosedPredicate(WorkloadModel):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise transactions beside an `init`, or with an action that registers lack."""
+        """Return whether the history's transactions seem to be meant for this model.
+
+        They do if there is also an `init` operation, or if one has an action that registers lack, such as a
+        read by predicate.
+        """
         transactions = [call.value for call in calls if call.f == "txn" and isinstance(call.value, list)]
         actions = (action for each in transactions for action in each if isinstance(action, list) and action)
         has_init = any(call.f == "init" for call in calls)

@@ -51,7 +51,7 @@ class Buffer(Model):
         return self, items
 
     def loosen(self, call: Call) -> Call:
-        """Return the call unchanged: null means empty."""
+        """Return the call unchanged. A null result means an empty container, so it is no wildcard."""
         return call
 
     def step(self, state: Any, call: Call) -> Any:
@@ -65,15 +65,15 @@ class Buffer(Model):
         return state if call.f == self.look else state[:place] + state[place + 1 :]
 
     def with_item(self, items: tuple[Any, ...], value: Any) -> tuple[Any, ...]:
-        """Return the items with one more."""
+        """Return the container's `items` with `value` added at the end."""
         return (*items, value)
 
     def next(self, items: tuple[Any, ...]) -> int:
-        """Return the place of the one that is taken next."""
+        """Return the index in `items` of the element that the next removal takes."""
         raise NotImplementedError
 
     def place(self, items: tuple[Any, ...], value: Any) -> int | None:
-        """Return the place at which that value may be taken now, or None."""
+        """Return the index in `items` from which `value` can be removed now, or None if it can't."""
         place = self.next(items)
         return place if same(items[place], value) else None
 
@@ -91,7 +91,7 @@ class FifoQueue(Buffer):
     alike: ClassVar[tuple[str, ...]] = ("queue",)
 
     def next(self, items: tuple[Any, ...]) -> int:
-        """Return the place of the oldest."""
+        """Return 0, the index of the oldest element, which is dequeued next."""
         del items
         return 0
 
@@ -105,11 +105,11 @@ class Queue(FifoQueue):
     fast: ClassVar[str] = "splitbrain.checkers.linearizability.fast.unordered_queues:decide"
 
     def with_item(self, items: tuple[Any, ...], value: Any) -> tuple[Any, ...]:
-        """Return the items with one more, in canonical order."""
+        """Return `items` with `value` added, sorted so that equal contents give equal states."""
         return in_order((*items, value))
 
     def place(self, items: tuple[Any, ...], value: Any) -> int | None:
-        """Return the place of such a value."""
+        """Return the index of an element that equals `value`, or None. Any element may be dequeued next."""
         return next((place for place, item in enumerate(items) if same(item, value)), None)
 
 
@@ -126,7 +126,7 @@ class Stack(Buffer):
     take: ClassVar[str] = "pop"
 
     def next(self, items: tuple[Any, ...]) -> int:
-        """Return the place of the youngest."""
+        """Return the index of the element that was pushed last, which is popped next."""
         return len(items) - 1
 
 
@@ -156,11 +156,11 @@ class PriorityQueue(Buffer):
         return super().starting(initial)
 
     def with_item(self, items: tuple[Any, ...], value: Any) -> tuple[Any, ...]:
-        """Return the numbers with one more, the largest last."""
+        """Return `items` with `value` added, sorted so that the largest number is last."""
         return tuple(sorted((*items, value), key=priority))
 
     def next(self, items: tuple[Any, ...]) -> int:
-        """Return the place of the largest, the last."""
+        """Return the index of the largest number, which is removed next. It is always the last."""
         return len(items) - 1
 
 

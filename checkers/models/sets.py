@@ -60,7 +60,7 @@ class Set(Model):
         return self, in_order(items_of(self.name, initial))
 
     def loosen(self, call: Call) -> Call:
-        """Return the call: no result here is null."""
+        """Return the call unchanged. No operation of this model returns null, so there is none to relax."""
         return call
 
     def step(self, state: Any, call: Call) -> Any:

@@ -30,7 +30,7 @@ class RwRegister(MultiRegister):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise the short names of actions."""
+        """Return whether all actions in the history are named `r` or `w`, which suggests this model."""
         return all(action[0] in ("r", "w") for call in calls for action in call.value)
 
 
@@ -45,7 +45,7 @@ class ListAppend(Model):
 
     @staticmethod
     def is_meant(calls: Sequence[Call]) -> bool:
-        """Recognise that something was appended, or a list read."""
+        """Return whether some transaction appends, or reads a list, which suggests this model."""
         asked = (action for call in calls for action in call.value)
         results = (action for call in calls if call.known for action in call.result)
         return any(f == "append" for f, _, _ in asked) or any(
@@ -96,7 +96,7 @@ class ListAppend(Model):
         return call._replace(value=kept(call.value), result=kept(call.result) if call.known else None)
 
     def loosen(self, call: Call) -> Call:
-        """Return the call: null reads an empty list."""
+        """Return the call unchanged. A read of null means an empty list here, so it is no wildcard."""
         return call
 
     def step(self, state: Mapping[Any, Any], call: Call) -> Any:

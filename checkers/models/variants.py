@@ -32,7 +32,11 @@ _KEPT_IF_OWN = ("is_observer", "partition", "access")
 
 
 def to_decide(model: Model | type[Model]) -> Model:
-    """Return an instance of the model, without the short cuts that may not hold for it."""
+    """Return the model instance that a checker should use for `model`, a class or an instance.
+
+    A subclass that changes the rules of a built-in model is wrapped, so that it doesn't inherit the fast
+    algorithms that are valid only for the built-in rules.
+    """
     model = model() if isinstance(model, type) else model
     kinds = type(model).__mro__
     built_in = [kind for kind in kinds if kind.__module__.startswith(BUILT_IN_PREFIX) and kind is not Model]
@@ -48,7 +52,7 @@ def to_decide(model: Model | type[Model]) -> Model:
 
 
 def original(model: Model) -> Model:
-    """Return the model as its author wrote it."""
+    """Return the model inside any wrappers (`Variant`, `Possibilities`) that checkers have put around it."""
     return original(model.model) if isinstance(model, (Variant, Possibilities)) else model
 
 
@@ -67,7 +71,12 @@ def history_for(model: Model, history: History) -> History:
 
 
 class Variant(Model):
-    """The rules of a subclass of a built-in model, and the short cuts among the members that it `owns`."""
+    """The rules of a subclass of a built-in model, and the short cuts among the members that it `owns`.
+
+    This wraps a user's subclass, and hides the speed-ups that it has inherited, since those are valid only
+    for the built-in rules. `owns` names the members that the subclass defines itself. Speed-ups among those
+    are kept.
+    """
 
     def __init__(self, model: Model, owns: set[str]) -> None:
         self.model = model
@@ -78,7 +87,11 @@ class Variant(Model):
             setattr(self, name, getattr(model, name))
 
     def starting(self, initial: Any) -> tuple[Model, Any]:
-        """Start as the model does, unless that would hand the history to a built-in model."""
+        """Return the model and the state with which to check a history that begins with `initial`.
+
+        Raises `ModelMismatch` if the wrapped model would switch to a built-in one, which lacks the user's
+        rules.
+        """
         begun, state = self.model.starting(initial)
         if begun is not self.model and not isinstance(begun, Possibilities):
             if type(begun).__module__.startswith(BUILT_IN_PREFIX):

@@ -64,7 +64,7 @@ class VersionedRegister(Model):
         return call._replace(result=ANYTHING) if is_empty else call
 
     def access(self, call: Call) -> Access | None:
-        """Describe a read that learned the version. It shows the whole state."""
+        """Describe a read that returned the version as a read of the whole state. Other calls give None."""
         if call.f == "read" and _returned_a_version(call):
             return Access(reads=tuple(call.result))
         return None
