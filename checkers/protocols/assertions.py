@@ -58,7 +58,7 @@ class Assertions(Property):
     check_so_far = check
 
     def untested(self, run: Run) -> str:
-        """Require an assertion that was reached."""
+        """Return a sentence if no node reached any assertion, so that nothing was tested, or else ""."""
         return "" if any(run.noted(ASSERTION, hit=True)) else "No node reached an assertion"
 
 
@@ -68,7 +68,7 @@ def _is_failure(note: NodeNote) -> bool:
 
 
 def has_assertions(notes: Mapping[str, Sequence[NodeNote]]) -> bool:
-    """Return whether a node reached an assertion, or may have tried to say so."""
+    """Return whether a node reached an assertion, or wrote a malformed line that may have reported one."""
     return any(
         (note.kind == ASSERTION and note.fields.get("hit", False) is not False)
         or (note.kind == "bad-event" and "assert" in note.fields.get("hides", ()))
@@ -77,7 +77,10 @@ def has_assertions(notes: Mapping[str, Sequence[NodeNote]]) -> bool:
 
 
 def coverage_of(notes: Mapping[str, Sequence[NodeNote]]) -> dict[str, bool]:
-    """Return the assertions that should be covered, by message, and whether this run did."""
+    """Return the assertions that a search should cover, by message, each with whether this run covered it.
+
+    An assertion is covered once it is reached. One of the type `sometimes` must also have held.
+    """
     covered: dict[str, bool] = {}
     for fields in (note.fields for note in all_of_kind(notes, ASSERTION)):
         if fields.get("type") in TO_COVER:

@@ -49,7 +49,10 @@ class AtomicCommitment(Property):
         return _contradictions(run, "voted")
 
     def check_so_far(self, run: Run) -> Iterator[Broken]:
-        """Ignore the votes: the note of a later yes may not have arrived yet."""
+        """Yield the violations that are already certain while the run is still going on.
+
+        A commit after a vote of no is not reported yet, since the note of a later yes may not have arrived.
+        """
         return _contradictions(run)
 
 
@@ -71,7 +74,10 @@ def _contradictions(run: Run, *kinds_of_votes: str) -> Iterator[Broken]:
 
 
 def _outcomes(notes: Iterable[NodeNote]) -> Iterator[tuple[str, str]]:
-    """Yield each transaction with the outcomes that its decisions and votes call for."""
+    """Yield pairs of a transaction and an outcome, "commit" or "abort", that one of the notes implies.
+
+    A decision implies its own outcome, a full set of yes votes implies commit, and a no vote implies abort.
+    """
     for note in notes:
         txn = _transaction(note)
         if note.kind == "decided":
@@ -92,7 +98,7 @@ def _had_all_votes(decision: NodeNote) -> bool:
 
 
 def _disagreement(txn: str, notes: list[NodeNote]) -> Broken | None:
-    """AC1 and AC2."""
+    """Return a violation if the decisions on transaction `txn` differ, or else None (rules AC1 and AC2)."""
     first = notes[0]
     other = next((note for note in notes if note.fields["outcome"] != first.fields["outcome"]), None)
     if other is None:
@@ -105,7 +111,7 @@ def _disagreement(txn: str, notes: list[NodeNote]) -> Broken | None:
 
 
 def _against(txn: str, notes: list[NodeNote], refused: dict[str, NodeNote]) -> Broken | None:
-    """AC3."""
+    """Return a violation if transaction `txn` was committed although a node voted no, or else None (AC3)."""
     no = refused.get(txn)
     commit = next((note for note in notes if note.fields["outcome"] == "commit"), None)
     if no is None or commit is None:
@@ -115,7 +121,7 @@ def _against(txn: str, notes: list[NodeNote], refused: dict[str, NodeNote]) -> B
 
 
 def _needless(txn: str, notes: list[NodeNote]) -> Broken | None:
-    """AC4."""
+    """Return a violation if transaction `txn` was aborted although all had voted yes, or else None (AC4)."""
     for note in notes:
         if note.fields["outcome"] == "abort" and _had_all_votes(note):
             sentence = (

@@ -49,13 +49,13 @@ class _Jobs:
         return [note for note in self.notes.get(job, ()) if note.kind == kind]
 
     def unfinished(self) -> list[str]:
-        """Return the accepted jobs that the drain waited for, and that did not end."""
+        """Return the accepted jobs that had not ended when the run stopped waiting for them."""
         unawaited = (LAST, FILLER, VERY_LAST) if VERY_LAST in self.submitted else (LAST, FILLER, DRAIN)
         accepted = (job for job, call in self.submitted.items() if call.status == "ok")
         return [job for job in accepted if not job.startswith(unawaited) and not self.of(job, END)]
 
     def life(self, job: str) -> tuple[tuple[NodeNote | ClientOperation, str], ...]:
-        """Return all that happened to a job, as citations."""
+        """Return a job's submission and its notes of starting and ending, with remarks, as evidence."""
         outcomes = {"ok": "accepted", "fail": "refused", "info": "outcome unknown"}
         call = self.submitted.get(job)
         notes = [
@@ -64,7 +64,7 @@ class _Jobs:
         return (*([(call, outcomes[call.status])] if call is not None else []), *notes)
 
     def drain_seconds(self) -> float:
-        """Return how long the drain lasted."""
+        """Return for how many seconds the run waited for the remaining jobs after the faults had ended."""
         times = [
             call.time or 0 for job, call in self.submitted.items() if job.startswith((DRAIN, LAST, VERY_LAST))
         ]
@@ -75,7 +75,7 @@ class _JobProperty(Property):
     reads: ClassVar[Reads] = {END: {"job": str}, START: {"job": str}}
 
     def untested(self, run: Run) -> str:
-        """Require a job that was seen to start and to end."""
+        """Return a sentence if no job was seen to start and end, so that nothing was tested, or ""."""
         jobs = _Jobs(run)
         is_tested = any(jobs.of(job, START) and jobs.of(job, END) for job in jobs.notes)
         return "" if is_tested else f"No worker reported the events {START!r} and {END!r} for a job"
@@ -88,7 +88,7 @@ class JobsEnd(_JobProperty):
     summary: ClassVar[str] = "each accepted job ends at least once"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield accepted jobs that had not ended when the drain gave up."""
+        """Yield a violation for each accepted job that had not ended when the run stopped waiting for it."""
         jobs = _Jobs(run)
         missing = jobs.unfinished()
         if missing:
@@ -107,7 +107,11 @@ class JobsEnd(_JobProperty):
             )
 
     def untested(self, run: Run) -> str:
-        """Also require that every accepted job had its time."""
+        """Return a sentence on why the run can't show that all jobs end, or "" if it can.
+
+        It can't if no job was seen to start and end, if the run ended before some jobs did, or if none of the
+        jobs that were accepted after the faults ended.
+        """
         jobs = _Jobs(run)
         if untested := super().untested(run):
             return untested
@@ -129,7 +133,7 @@ class JobsWereSubmitted(_JobProperty):
     summary: ClassVar[str] = "no job runs that was never submitted, or that was refused"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield such jobs."""
+        """Yield a violation for each job that ran although nobody submitted it, or its submission failed."""
         jobs = _Jobs(run)
         phantoms = [
             job for job in jobs.notes if job not in jobs.submitted or jobs.submitted[job].status == "fail"
@@ -199,7 +203,7 @@ class JobsExclusive(_JobProperty):
                 running.append((start, end))
 
     def untested(self, run: Run) -> str:
-        """Require a lock under which two jobs ran."""
+        """Return a sentence if no two jobs ran under the same lock, so that nothing was tested, or ""."""
         is_tested = any(len(executions) > 1 for executions in _executions(run).values())
         return "" if is_tested else f"No two jobs with the same `lock` in {START!r} ended"
 
@@ -232,7 +236,7 @@ class WorkersRecover(_JobProperty):
     summary: ClassVar[str] = "every worker takes jobs again after the faults"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield the workers that got none of the many jobs of the drain."""
+        """Yield a violation for each worker that finished no job after the faults, while others did."""
         jobs = _Jobs(run)
         if idle := self._idle(jobs):
             check_no_bad_event(run, "job-")
@@ -247,7 +251,11 @@ class WorkersRecover(_JobProperty):
             )
 
     def untested(self, run: Run) -> str:
-        """Also require that the drain had jobs for each worker."""
+        """Return a sentence on why the run can't show that the workers recover, or "" if it can.
+
+        It can't if no job was seen to start and end, or if too few jobs ran after the faults to reach every
+        worker.
+        """
         idle = " and ".join(self._idle(_Jobs(run)))
         return super().untested(run) or (
             f"Too few jobs ran after the faults to see {idle} work again" if idle else ""
@@ -259,7 +267,10 @@ class WorkersRecover(_JobProperty):
 
     @staticmethod
     def _idle(jobs: _Jobs) -> dict[str, NodeNote]:
-        """Return the last end on each worker that ended no job of the drain."""
+        """Return the workers that finished none of the jobs that were submitted after the faults.
+
+        Each comes with the note of the last job that it did finish.
+        """
         ends = sorted((note for job in jobs.notes for note in jobs.of(job, END)), key=lambda note: note.time)
         working = {note.node for note in jobs.drained}
         return {note.node: note for note in ends if note.node not in working}

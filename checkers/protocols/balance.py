@@ -80,7 +80,10 @@ class Balance(Property):
 
 
 def _took(run: Run, balancer: str, note: NodeNote) -> int | None:
-    """Return how long a server had been down or back at this note, or None if it was not."""
+    """Return how long the balancer took to eject a server that was down, or to readmit one that was back.
+
+    `note` is the note of that ejection or readmission. Returns None if the server was not in that state.
+    """
     server = note.fields["server"]
     gone = note.kind == "ejected"
     since: int | None = None
@@ -122,7 +125,10 @@ def count(notes: Iterable[NodeNote]) -> tuple[dict[str, float], Counter[str], No
 
 
 def chi_squared(shares: Mapping[str, float], got: Mapping[str, int]) -> tuple[float, int]:
-    """Return chi-squared over the servers with a share that counts, and how many these are."""
+    """Return the chi-squared statistic of the servers' request counts, and how many servers it includes.
+
+    `shares` are the expected counts. Servers that expect fewer than `MIN_EXPECTED_REQUESTS` are left out.
+    """
     counted = [server for server, share in shares.items() if share >= MIN_EXPECTED_REQUESTS]
     return sum((got[each] - shares[each]) ** 2 / shares[each] for each in counted), len(counted)
 

@@ -49,7 +49,10 @@ class Consensus(Property):
     }
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield the first contradiction of each decision, in the order of their first notes."""
+        """Yield the violations of consensus, at most one of agreement or validity for each key or slot.
+
+        Ballots that were used for two values come last.
+        """
         learnt = Statements(map(_statement, run.known("chosen")))
         proposals = Statements(map(_statement, run.known("proposed")))
         suspects = learnt.disputed()
@@ -80,7 +83,11 @@ class Consensus(Property):
         yield from _reused_ballots(run)
 
     def check_so_far(self, run: Run) -> Iterator[Broken]:
-        """Skip validity: the note of a proposal may not have arrived yet."""
+        """Yield the violations that are already certain while the run is still going on.
+
+        A chosen value that nobody proposed is not reported yet, since the note of its proposal may not have
+        arrived.
+        """
         return (broken for broken in self.check(run) if broken.kind != "VALIDITY")
 
     def unjudged(self, run: Run) -> str:
@@ -112,7 +119,7 @@ def _reused_ballots(run: Run) -> Iterator[Broken]:
 
 
 def _disagreement(earlier: NodeNote, later: NodeNote) -> Broken:
-    """Agreement, or integrity where it is the same node."""
+    """Return the violation for two notes that report different chosen values, on one node or on two."""
     first = show(earlier.fields["value"])
     second = show(later.fields["value"])
     who = "later" if earlier.node == later.node else f"{later.node} learnt"
@@ -132,7 +139,10 @@ def _ballot(note: NodeNote) -> Hashable:
 
 
 def _statement(note: NodeNote) -> tuple[Hashable, object]:
-    """Return a note's decision and value. The value comes with its decision, since two may share a hash."""
+    """Return a note as a pair for `Statements`: which decision it is about, and what it says was decided.
+
+    The second item repeats the decision, since two different decisions may have the same hash.
+    """
     decision = _decision(note)
     return decision, (decision, note.fields["value"])
 

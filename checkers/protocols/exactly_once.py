@@ -53,7 +53,10 @@ class ExactlyOnce(Property):
                     yield _lost(request, *misrouted[key])
 
     def check_so_far(self, run: Run) -> Iterator[Broken]:
-        """Skip LOST: an answer or a note may not have arrived yet."""
+        """Yield the duplicate executions, which are already certain while the run is still going on.
+
+        Lost requests are not reported yet, since an answer or a note may still arrive.
+        """
         return (each for each in self.check(run) if each.kind == "DUP")
 
 

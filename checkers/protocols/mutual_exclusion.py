@@ -49,7 +49,7 @@ class MutualExclusion(Property):
 
 
 def _by_lock(run: Run, kind: str) -> dict[str, list[NodeNote]]:
-    """Return the notes of each lock in order of time, those of one node in their own."""
+    """Return the notes of this `kind`, grouped by their lock and sorted by time."""
     found: dict[str, list[NodeNote]] = {}
     for note in run.noted(kind):
         found.setdefault(note.fields["lock"], []).append(note)
@@ -57,7 +57,7 @@ def _by_lock(run: Run, kind: str) -> dict[str, list[NodeNote]]:
 
 
 def _shared(lock: str, notes: list[NodeNote]) -> Iterator[Broken]:
-    """M1."""
+    """Yield a violation if two nodes held `lock` with the same fencing token (rule M1)."""
     owners: dict[int, NodeNote] = {}
     for note in notes:
         token = note.fields["token"]
@@ -70,7 +70,7 @@ def _shared(lock: str, notes: list[NodeNote]) -> Iterator[Broken]:
 
 
 def _outlived(lock: str, notes: list[NodeNote], run: Run) -> Iterator[Broken]:
-    """M2."""
+    """Yield a violation if a node acted as the holder of `lock` after one with a higher token had (M2)."""
     found: list[tuple[NodeNote, NodeNote]] = []
     newer: dict[str, NodeNote] = {}  # of each node the first note with a greater token
     for token in sorted({note.fields["token"] for note in notes}, reverse=True):
@@ -91,7 +91,7 @@ def _outlived(lock: str, notes: list[NodeNote], run: Run) -> Iterator[Broken]:
 
 
 def _unfenced(lock: str, notes: list[NodeNote]) -> Iterator[Broken]:
-    """M3."""
+    """Yield a violation if the resource behind `lock` was changed with a lower token than before (M3)."""
     newest: dict[str, NodeNote] = {}
     for note in notes:
         former = newest.setdefault(note.node, note)

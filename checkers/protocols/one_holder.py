@@ -49,13 +49,16 @@ class OneHolder(Property):
     check_so_far = check
 
     def untested(self, run: Run) -> str:
-        """Require a lock that changed hands."""
+        """Return a sentence if no two clients wrote under one lock, so that nothing was tested, or ""."""
         holders = ({each.write.process for each in sections} for sections in _sections(run).values())
         return "" if any(len(each) > 1 for each in holders) else "No two clients wrote under the same lock"
 
 
 def _between_read_and_write(sections: list[Section]) -> Iterator[Broken]:
-    """Yield the sections in which another holder wrote. They are in the order of their writes."""
+    """Yield a violation for each holder of a lock between whose read and write another holder wrote.
+
+    `sections` must be sorted by when their writes began.
+    """
     starts = [section.write.invoke for section in sections]
     for place, outer in enumerate(sections):
         if outer.read is None:

@@ -27,10 +27,10 @@ class DecidesAlone(Protocol):
 
 @runtime_checkable
 class SaysWhatItSaw(Protocol):
-    """A built-in property with a sentence of its own for a pass."""
+    """The interface of a built-in property that writes its own sentence for a run that passes."""
 
     def kept(self, run: Run) -> str:
-        """Return that sentence."""
+        """Return a sentence that says what the run showed, given that the property held."""
 
 
 class _WatchedNotes(Mapping[str, Sequence[NodeNote]]):
@@ -83,7 +83,7 @@ def decide(prop: Property, run: Run) -> CheckResult:
 
 
 def _kept(prop: Property, run: Run) -> str:
-    """Say what a run showed, in the words of the property."""
+    """Return the sentence for a run in which the property held, in the property's own words if it has any."""
     if isinstance(prop, SaysWhatItSaw) and type(prop).__module__.startswith("splitbrain."):
         return prop.kept(run)
     return f"The property {prop.name} held: {prop.summary.removesuffix('.')}."

@@ -62,7 +62,7 @@ def readable(prop: Property, run: Run) -> Run:
 
 
 def check_no_bad_event(run: Run, word: str) -> None:
-    """Raise `UnreadableError` if a server wrote a bad line that may have had this word in it."""
+    """Raise `UnreadableError` if a server reported a malformed event whose text may have contained `word`."""
     for note in run.noted("bad-event"):
         if word in note.fields.get("hides", ()):
             raise UnreadableError(note, f"for a line that may matter ({note.fields.get('why')})")

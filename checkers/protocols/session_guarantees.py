@@ -44,7 +44,7 @@ Past: TypeAlias = "Mapping[Session, int]"
 
 
 class Write(NamedTuple):
-    """A write, the number that it has in its session, and its past."""
+    """A client's write, its `number` within its session, and the writes that causally precede it."""
 
     operation: ClientOperation
     session: Session
@@ -56,7 +56,10 @@ class Write(NamedTuple):
 
 
 class Read(NamedTuple):
-    """A read, its past, and the only write that it can stem from, if there is only one."""
+    """A client's read, and the writes that causally precede it (`past`).
+
+    `source` is the write that it returned, or None if that is not unique.
+    """
 
     operation: ClientOperation
     session: Session
@@ -89,14 +92,17 @@ class Key:
         self.by_session[write.session].append(write)
 
     def latest(self, past: Past) -> Iterator[Write]:
-        """Yield the last write of each session in a past."""
+        """Yield, for each session, its last write to this key that is within the causal `past`."""
         for session, writes in self.by_session.items():
             known = bisect_right(writes, past.get(session, 0), key=lambda each: each.number)
             if known:
                 yield writes[known - 1]
 
     def replaced(self, write: Write, past: Past) -> list[WriteDependency]:
-        """Return the steps from this write to a newer one in the past, if there is one."""
+        """Return a chain of orderings from `write` to a newer write within the causal `past`.
+
+        The list is empty if there is no such write, so that a read with this past may still return `write`.
+        """
         steps: dict[int, WriteDependency] = {}
         ahead = [write]
         for older in ahead:
@@ -175,7 +181,7 @@ def in_order(operations: Sequence[ClientOperation]) -> Iterator[tuple[ClientOper
 
 
 def joined(past: Past, source: Write) -> dict[Session, int]:
-    """Return a past with a write in it, and with that one's past."""
+    """Return the causal `past` extended by the write `source` and by all writes that causally precede it."""
     both = dict(past)
     for session, number in (*source.past.items(), (source.session, source.number)):
         if number > both.get(session, 0):
@@ -212,7 +218,10 @@ def _step_back(key: Key, read: Read, sources: Sequence[Write], earlier: Sequence
 def _violation(
     read: Read, newer: Write, earlier: Sequence[Read], way: Sequence[WriteDependency] = ()
 ) -> Broken:
-    """Name the guarantee that a read violates, from how the newer write entered its past."""
+    """Return the violation for a read that missed the write `newer`, naming the session guarantee it breaks.
+
+    Which guarantee that is depends on how the reading client had learnt of that write.
+    """
     operation = read.operation
     by = newer.operation
     place = _place(operation.key)

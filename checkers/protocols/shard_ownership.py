@@ -35,7 +35,7 @@ class ShardOwnership(Property):
     }
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield the shards that two groups served in one turn, then the operations that two carried out."""
+        """Yield a violation for each shard that two groups owned at once, or operation that two executed."""
         served = [(note, shard, turn) for note in run.known("owns") for shard, turn in _shards(note)]
         for shard, turn, one, two in _claimed_twice(served):
             groups = f"{_group(one)} and {_group(two)}"
@@ -62,7 +62,11 @@ def _shards(note: NodeNote) -> Iterator[tuple[int | str, int]]:
 
 
 def _claimed_twice(claims: list[tuple[NodeNote, Any, Any]]) -> Iterator[tuple[Any, Any, NodeNote, NodeNote]]:
-    """Yield what two groups claim, with a note of each; once for each shard or client."""
+    """Yield the things that two different groups have claimed, such as one period of a shard's ownership.
+
+    Each result has the shard or client, the number of the period or request, and a note from each group.
+    There is at most one result for each shard or client.
+    """
     first: dict[tuple[Any, Any], NodeNote] = {}
     reported = set()
     for note, subject, number in sorted(claims, key=lambda claim: claim[0].time):

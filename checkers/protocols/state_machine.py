@@ -72,7 +72,10 @@ def _gaps(notes: Sequence[NodeNote]) -> Iterator[Broken]:
 
 
 def _slot(note: NodeNote) -> int:
-    """Return the last slot that a note stands for. The snapshot of some other protocol stands for none."""
+    """Return the slot of an applied command or the last slot of a snapshot, from its note.
+
+    Returns -1 if the note has none, as the snapshot of another protocol may not.
+    """
     slot = note.fields.get("slot", note.fields.get("index"))
     return slot if type(slot) is int else -1
 

@@ -89,7 +89,7 @@ def _pair(value: Any) -> tuple[int, int] | None:
 
 
 def _back(given: list[_Given]) -> Iterator[Broken]:
-    """MONO: compare each timestamp with the greatest that its clock had returned before the request."""
+    """Yield a violation for each timestamp that is not above all that its node had returned before (MONO)."""
     by_end = sorted(given, key=lambda each: each.ended)
     greatest: dict[str, _Given] = {}
     ended = 0
@@ -107,7 +107,7 @@ def _back(given: list[_Given]) -> Iterator[Broken]:
 
 
 def _before_their_causes(given: list[_Given]) -> Iterator[Broken]:
-    """CAUSAL."""
+    """Yield a violation for each timestamp that is not later than the one that its client sent (CAUSAL)."""
     for each in given:
         sent = _pair(each.operation.value)
         if sent is not None and each.time <= sent:
@@ -121,7 +121,11 @@ def _before_their_causes(given: list[_Given]) -> Iterator[Broken]:
 
 
 def _outside_error_bound(given: list[_Given], epoch: int) -> Iterator[Broken]:
-    """BOUND: true time went from `began` to `ended` while the timestamp was made."""
+    """Yield a violation for each timestamp that is further from true time than its error bound (BOUND).
+
+    A timestamp may have been made at any instant of its operation. `epoch` is the true time at the start of
+    the run.
+    """
     for each in given:
         early = epoch + each.began - (each.time[0] + each.error)
         late = each.time[0] - each.error - (epoch + each.ended)
@@ -137,7 +141,7 @@ def _outside_error_bound(given: list[_Given], epoch: int) -> Iterator[Broken]:
 
 
 def _duplicate_ids(run: Run) -> Iterator[Broken]:
-    """DUP."""
+    """Yield a violation for each id that was issued a second time (DUP)."""
     first: dict[str | int, ClientOperation] = {}
     for operation in filter(_got_id, run.operations):
         other = first.setdefault(operation.result, operation)

@@ -81,7 +81,11 @@ class Commit(NamedTuple):
 
 
 class Vote(NamedTuple):
-    """A node voted for `candidate` in `term`, after so many `replacements` of its machine."""
+    """A node's vote for `candidate` in `term`.
+
+    `replacements` is how often the node's machine had been replaced before, since a new machine may vote
+    again.
+    """
 
     term: int
     candidate: str
@@ -90,7 +94,11 @@ class Vote(NamedTuple):
 
 
 class Prefixes(Generic[Subject]):
-    """Digests that must be unique per subject. Each subject belongs to one index."""
+    """Collects the hashes that nodes report for prefixes of their logs, and detects when two disagree.
+
+    A subject identifies a prefix, such as by the index and term of its last entry. It must always have the
+    same hash.
+    """
 
     def __init__(self) -> None:
         self.first: Pages[Subject, Statement] = Pages()
@@ -99,7 +107,10 @@ class Prefixes(Generic[Subject]):
         """The lowest disputed subject, the first statement about it, and the first that differs."""
 
     def add(self, index: int, subject: Subject, digest: Digest, place: Place) -> None:
-        """Record a statement, and a conflict if it differs from the first. `index` only chooses the page."""
+        """Record that the note at `place` gives `digest` for `subject`, and any conflict with another note.
+
+        `index` is the log index of the subject. It only decides where the record is stored.
+        """
         page = self.first.at(index)
         known = page.get(subject)
         if known is None:

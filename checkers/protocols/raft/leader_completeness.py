@@ -52,7 +52,11 @@ def leader_completeness(facts: Facts) -> Iterator[Violation]:
 
 
 def _build_chain(spans: Spans) -> Chain:
-    """Link each entry that a node's log ever held to the digest below it, and to the note that says so."""
+    """Return a map from each entry that a node's log ever held to the digest of the entry before it.
+
+    The keys are pairs of an index and a digest. Each value also has the place of the note that says so. It is
+    None if two notes disagree.
+    """
     chain: Chain = Pages()
     for span in spans:
         before = span.before
@@ -110,7 +114,7 @@ def _walk_down(election: Election, chain: Chain) -> Iterator[tuple[int, Digest, 
 
 
 def _find_different(election: Election, chain: Chain, facts: Facts) -> Violation | None:
-    """Return the violation if the leader's chain differs from a digest that an earlier term had committed."""
+    """Return a violation if a new leader's log has another entry than an earlier term committed, or None."""
     # The lowest index at which the log differs from a commit of this term or a later one. That is no
     # violation for this election, but may be one for the node's next.
     lowest_dispute = election.last + 1

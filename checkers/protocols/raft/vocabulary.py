@@ -203,7 +203,7 @@ class _NodeReader:
         self.log.append(span)
 
     def add_snapshot(self, index: int, term: int, digest: Digest, place: Place) -> None:
-        """Record that the state machine has the prefix up to the entry of an index and a term."""
+        """Record a snapshot up to `index` as two facts: the log had that entry, and it was applied."""
         self.facts.entries.add(index, (index, term), digest, place)
         self.facts.states.add(index, index, digest, place)
         self.facts.snapshots.append(place)
