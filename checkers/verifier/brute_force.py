@@ -33,7 +33,7 @@ Configuration: TypeAlias = "tuple[State, frozenset[int]]"
 
 
 def exhaust(tasks: Sequence[Task], held: Mapping[Hashable, Hashable], budget: Budget) -> list[int] | None:
-    """Return a legal order of the tasks as their positions, or None if there is none.
+    """Try all orders of some operations, and return a legal one as their positions, or None if there is none.
 
     `held` is what the registers hold at first.
 
@@ -75,7 +75,10 @@ def exhaust(tasks: Sequence[Task], held: Mapping[Hashable, Hashable], budget: Bu
 
 
 def _twins(tasks: Sequence[Task]) -> list[int | None]:
-    """Return for each optional task the previous optional task with the same steps."""
+    """Return, for each operation of unknown outcome, the index of the previous one with the same effect.
+
+    The entry is None if there is no such operation, and for completed operations.
+    """
     latest: dict[tuple[Transition, ...], int] = {}
     twins: list[int | None] = []
     for number, one in enumerate(tasks):

@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def word(certificate: Mapping[str, Any], name: str, known: Collection[str]) -> str:
-    """Return a field that must be one of some words."""
+    """Return the certificate's field `name`. Raise `RejectedError` unless it is one of `known`."""
     value = certificate.get(name)
     if not isinstance(value, str) or value not in known:
         raise RejectedError(

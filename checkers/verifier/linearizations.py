@@ -170,7 +170,7 @@ def _replay(
 
 
 def _respect_real_time(semantics: Semantics, ordered: Sequence[Row], name: str) -> None:
-    """Scan from the back: the earliest return of all later operations must not precede an invocation."""
+    """Raise `RejectedError` if an operation is ordered before one that had returned when it was invoked."""
     earliest: Row | None = None
     for row in reversed(ordered):
         if earliest is not None and earliest.complete < row.invoke:

@@ -79,7 +79,10 @@ class _Walk:
         self._runs: dict[State, dict[State, int]] = {}
 
     def cost(self) -> int | None:
-        """Track the cheapest path to each configuration through all events."""
+        """Return the lowest total price of the timed-out operations that a legal order needs.
+
+        Each of them may be used any number of times. Returns None if there is no legal order even so.
+        """
         alive: dict[Configuration, int] = {(self._start, frozenset()): 0}
         for _, number, returns in events_of(self._tasks):
             if returns:
@@ -94,7 +97,7 @@ class _Walk:
         return min(alive.values())
 
     def _offer(self, optional: Task) -> None:
-        """Let an optional operation take effect from now on, unless a cheaper one does the same."""
+        """Make an operation of unknown outcome available, unless an equal one is no more expensive."""
         price = self._prices.get(optional.invoke, 0)
         if price < self._optional.get(optional.steps, price + 1):
             self._optional[optional.steps] = price
@@ -102,7 +105,10 @@ class _Walk:
             self._runs.clear()
 
     def _return(self, number: int, alive: Mapping[Configuration, int]) -> dict[Configuration, int]:
-        """Extend configurations by open operations until this one has taken effect, fewest effects first."""
+        """Extend each partial order in `alive` until it includes the operation `number`, which returns now.
+
+        Returns the resulting partial orders, each with its lowest cost.
+        """
         returned: dict[Configuration, int] = {}
         waiting: dict[int, dict[Configuration, int]] = {}
         for (state, effective), cost in alive.items():
@@ -119,7 +125,11 @@ class _Walk:
         return returned
 
     def _extensions(self, state: State, effective: frozenset[int]) -> list[tuple[Configuration, int]]:
-        """Return the successors by one more operation, each with the cost of the run before it."""
+        """Return the partial orders after applying one more running operation, each with its added cost.
+
+        The cost is the price of the timed-out operations that are put before it. If some running reads are
+        legal, the only result applies all of them.
+        """
         pending = [number for number in self._open if number not in effective]
         reads = [number for number in pending if self._only_reads(number) and self._takes(number, state)]
         # Rule 2: taking all legal reads at once replaces every subset of them.

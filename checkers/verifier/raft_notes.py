@@ -264,7 +264,10 @@ def _commits(notes: Sequence[NodeNote]) -> Iterator[tuple[int, int, Any]]:
 
 
 def _reach_down(last: int, digest: Any, notes: Sequence[NodeNote]) -> dict[int, Any]:
-    """Return a log's digests from its end at `last` down, as far as the node's notes link them."""
+    """Return the digests of a node's log by index, from its last entry down as far as its notes allow.
+
+    Each note of an entry also gives the digest before it. The walk stops where that is missing or ambiguous.
+    """
     links: dict[tuple[int, str], set[str]] = {}
     texts: dict[str, Any] = {}
     for index, _, above, before in (entry for note in notes for entry in _log(note)):

@@ -122,7 +122,10 @@ def verify_refutation(certificate: Mapping[str, Any], history: History, budget: 
 
 
 def _are_as_recorded(semantics: Semantics, remaining: Sequence[Remaining], window: Window) -> bool:
-    """Return whether the past is kept, and no operation has lost its result but where the window cuts it."""
+    """Return whether a certificate's operations start at the beginning of the history and keep their results.
+
+    Operations that were still running at the end of the certificate's part of the history may lose theirs.
+    """
     crashed = (task(semantics, entry.operation) for entry in remaining if entry.crashed)
     return window.past is None and all(
         window.makes_optional(recorded) or recorded.complete is None for recorded in crashed
@@ -136,7 +139,11 @@ def _cost_and_worth(
     held: Mapping[Hashable, Hashable],
     budget: Budget,
 ) -> tuple[int | None, int]:
-    """Return the cost of the cheapest order with repetitions, if there is one, and the sum of all prices."""
+    """Return the two numbers that a `prices` certificate compares.
+
+    The first is the cost of the cheapest legal order if each timed-out operation may be used repeatedly at
+    its price, or None if there is no order. The second is the sum of all prices.
+    """
     prices = _prices(certificate, tasks)
     merged = MODELS[semantics.model].merged
     merge = None if merged is None else merged([step for one in tasks for step in one.steps])
@@ -144,7 +151,11 @@ def _cost_and_worth(
 
 
 def _too_costly(named: str, cost: int | None, worth: int) -> str:
-    """Return why the prices exclude every order of the tasks, as the end of a sentence, or reject them."""
+    """Return the end of a sentence that says why the certificate's prices rule out every order.
+
+    They do if the cheapest order's `cost` exceeds `worth`, the sum of all prices. Otherwise `RejectedError`
+    is raised.
+    """
     if cost is None:
         return ", however often the indeterminate ones took effect"
     # A real order uses each optional operation at most once, so it can't cost more than all prices together.
@@ -191,10 +202,11 @@ def _prices(certificate: Mapping[str, Any], tasks: Sequence[Task]) -> dict[int, 
 def _remaining(
     semantics: Semantics, certificate: Mapping[str, Any], known: Mapping[int, Operation], window: Window
 ) -> list[Remaining]:
-    """Read the operations of the sub-history.
+    """Read the certificate's list of the operations that are claimed to have no legal order.
 
     Raises:
-        RejectedError: an entry is malformed, or says more of an operation than the window leaves.
+        RejectedError: an entry is malformed, lies outside the certificate's part of the history, or keeps the
+            result of an operation that overlaps an edge of that part.
     """
     remaining: dict[int, Remaining] = {}
     for entry in entries(certificate, "operations"):

@@ -49,7 +49,7 @@ class _Amount(NamedTuple):
 
 
 def verify_shortfall(certificate: Mapping[str, Any], history: History, budget: Budget) -> Verification:
-    """Add up the shortfalls anew, and compare them with the transfers of unknown outcome.
+    """Verify a proof that a bank's accounts gained or lost more than timed-out transfers can explain.
 
     Raises:
         RejectedError: the certificate is malformed, or those transfers may explain the reads.
@@ -92,7 +92,11 @@ def _pairs(
     known: Mapping[int, Operation],
     weights: Mapping[str, int],
 ) -> list[tuple[_Amount, _Amount]]:
-    """Return the pairs of reads, if they follow each other."""
+    """Return the pairs of reads that the certificate names.
+
+    Raises `RejectedError` unless each read returned before the next began. A pair may begin with the read
+    that ended the pair before.
+    """
     named = entries(certificate, "reads")
     if not named or not all(isinstance(pair, list) and len(pair) == 2 for pair in named):
         raise RejectedError(f"The certificate's `reads` must be pairs of positions, not {show(named)}.")

@@ -79,7 +79,7 @@ class _UnknownVersionError(Exception):
 
 
 def limited(timeout: float | None = None, max_memory_mb: float | None = None) -> Budget:
-    """Return a budget that begins now, with the default for each limit that isn't given."""
+    """Return a time and memory budget for a verification, with defaults for limits that aren't given."""
     return Budget(
         DEFAULT_SECONDS if timeout is None else timeout,
         round(resident_megabytes() + DEFAULT_MEGABYTES) if max_memory_mb is None else max_memory_mb,

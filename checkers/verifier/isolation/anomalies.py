@@ -97,7 +97,7 @@ class Lists:
         )
 
     def overwritten(self, source: TransactionRecord, target: TransactionRecord) -> bool:
-        """Whether an element of the source was there before one of the target."""
+        """Return whether a read shows an element appended by `source` before one by `target`: a ww edge."""
         return any(
             is_before(first, second, found)
             for register, first in self.appends(source)
@@ -107,7 +107,7 @@ class Lists:
         )
 
     def observed(self, source: TransactionRecord, target: TransactionRecord) -> bool:
-        """Whether the target read an element of the source."""
+        """Return whether the transaction `target` read an element that `source` appended: a wr edge."""
         return any(
             element in found
             for register, element in self.appends(source)
@@ -115,7 +115,7 @@ class Lists:
         )
 
     def missed(self, source: TransactionRecord, target: TransactionRecord) -> bool:
-        """Whether the source read a list without an element of the target."""
+        """Return whether `source` read a list without an element that `target` appended: an rw edge."""
         return any(
             element not in found
             for register, element in self.appends(target)
@@ -123,7 +123,7 @@ class Lists:
         )
 
     def outdated(self, source: TransactionRecord, target: TransactionRecord) -> set[Hashable]:
-        """Return the lists to which both appended, the source after a read without the target's element."""
+        """Return the lists that `source` read without the append of `target`, and then appended to."""
         found = set()
         for register, element in self.appends(target):
             steps = [step for step in source.steps if step.register == register]
@@ -235,7 +235,11 @@ def _holds(source: TransactionRecord, target: TransactionRecord, why: str, lists
 
 
 def _rank(whys: Sequence[str]) -> int:
-    """Return the weakest level that forbids a cycle, given that it keeps the order that the cycle needs."""
+    """Return the index of the weakest isolation level that forbids a cycle with these kinds of edges.
+
+    If the cycle has session or real-time edges, the level must also keep that order, which is not checked
+    here.
+    """
     if "update" in whys:
         replaced = ["ww" if why == "update" else why for why in whys]
         return max(_rank(replaced), BASE_LEVELS.index("parallel-snapshot-isolation"))
@@ -257,10 +261,12 @@ def _rank(whys: Sequence[str]) -> int:
 def _rank_of_missed_write(
     rank: int, edges: Sequence[tuple[TransactionRecord, TransactionRecord, str]], lists: Lists
 ) -> int:
-    """Correct the rank of a cycle of one rw edge, any ww edges, and a path by which the reader saw a writer.
+    """Return the weakest level that forbids a cycle in which a transaction saw a writer, yet missed a write.
 
-    Below parallel snapshot isolation a ww edge makes nothing visible, so the reader must have missed that
-    very writer. If it did so after reading from it, monotonic atomic view is violated too.
+    The cycle has one rw edge, then any ww edges, and then a path by which the reader saw the writer. `rank`
+    is the level that follows from the kinds of the edges alone. Below parallel snapshot isolation a ww edge
+    makes nothing visible, so `rank` holds only if the reader missed a write of that very writer. If it did so
+    after reading from the writer, monotonic atomic view is violated too.
     """
     begin = next(place for place, (_, _, why) in enumerate(edges) if why == "rw")
     reader = edges[begin][0]

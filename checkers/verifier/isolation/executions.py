@@ -126,7 +126,7 @@ def _has_sessions(certificate: Mapping[str, Any]) -> bool:
 
 
 def _keep_sessions(orders: Sequence[_Order], budget: Budget) -> bool:
-    """Return whether the snapshots and commits have one order that keeps each key's and each client's."""
+    """Return whether the commit `orders` of all keys can be merged without breaking a client's own order."""
     after: dict[Hashable, list[Hashable]] = defaultdict(list)
     for key, order in enumerate(orders):
         commits = 0
@@ -259,7 +259,11 @@ class _Group:
         self.restrict(set(self.transactions))
 
     def restrict(self, members: set[int]) -> None:
-        """Keep only these transactions, and collect the writes that they may see without a commit."""
+        """Limit the check to the transactions at the positions `members`.
+
+        The writes of all other transactions may then be seen at any time. At read uncommitted, so may any
+        other write.
+        """
         self._foreign = defaultdict(list)
         for operation in self._operations:
             for action in self._actions[operation.invoke]:
@@ -302,7 +306,10 @@ class _Group:
             self._versions[row].append((self._commits, value))
 
     def has_order(self, left: frozenset[int], dead_ends: set[Hashable]) -> bool:
-        """Return whether the committed ones of the transactions that are left can follow in some order."""
+        """Return whether the transactions in `left` can be ordered after those that are already placed.
+
+        All that committed must be included. Those of unknown outcome may be left out.
+        """
         if all(self.transactions[each].status != "ok" for each in left):
             return True
         if self._sees == "serializable":  # only then do the latest values say all
@@ -319,7 +326,10 @@ class _Group:
         return False
 
     def orders(self, left: frozenset[int]) -> Iterator[_Order]:
-        """Yield every order in which the committed ones of the transactions that are left can follow."""
+        """Yield every legal order of the transactions in `left`, after those that are already placed.
+
+        Each order has all that committed. Those of unknown outcome may be left out.
+        """
         if all(self.transactions[each].status != "ok" for each in left):
             yield ()
             return
@@ -338,7 +348,10 @@ class _Group:
             self._versions[row] = [each for each in self._versions[row] if each[0] <= self._commits]
 
     def executions(self, operation: Operation, snapshot: int) -> set[_Writes]:
-        """Return the writes of each way in which a transaction gets its results."""
+        """Return the sequences of writes that a transaction can have made, given its results and `snapshot`.
+
+        The set is empty if it can't have got its recorded results.
+        """
         ways: set[_Writes] = {()}
         for action in self._actions[operation.invoke]:
             if _is_write(action) or (operation.status == "ok" and action[0] != "undone"):

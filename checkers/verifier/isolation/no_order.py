@@ -54,7 +54,10 @@ class UnexplainedError(Exception):
 
 
 class Part:
-    """A numbered subset of a history's transactions. Sets of them are bit masks."""
+    """The few transactions that a certificate names, with the constraints on their commit order.
+
+    They are numbered from 0, and sets of them are bit masks.
+    """
 
     def __init__(self, about: Sequence[TransactionRecord], level: Level, budget: Budget) -> None:
         self.about = about
@@ -81,7 +84,7 @@ class Part:
             self.behind[each] |= 1 << read.writer
 
     def follow(self, stated: Stated) -> None:
-        """Add the constraints of the stated version order."""
+        """Add the constraints on the commit order that follow from reported versions and assumptions."""
         for each, record in enumerate(self.about):
             for read in self.reads[each]:
                 stated.add(record, read.place, read.writer)
@@ -335,7 +338,11 @@ def _sole_appenders(part: Part, writers: Writers) -> dict[Hashable, dict[Hashabl
 
 
 def _order_appends(part: Part, found: Sequence[int], missed: Iterable[int]) -> None:
-    """Order writers as one read lists them. An element that it lacks is newer than all that it has."""
+    """Add the constraints on the commit order that one read of a list implies.
+
+    `found` are the writers of its elements, which committed in that order. The writers in `missed`, whose
+    elements it lacks, committed after all of those.
+    """
     for one, other in pairwise(found):
         part.behind[other] |= 1 << one if one != other else 0
     older = sum(1 << each for each in set(found))

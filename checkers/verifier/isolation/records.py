@@ -50,7 +50,10 @@ SETS = ("grow-set", "set-full")
 
 
 class Level(NamedTuple):
-    """A level: its index in `BASE_LEVELS`, and the order that it keeps."""
+    """An isolation level. `rank` is its index in `BASE_LEVELS`.
+
+    `order` says whether it also keeps the order of each session, or real time.
+    """
 
     rank: int
     order: int
@@ -147,7 +150,10 @@ def _added(semantics: Semantics, history: History) -> dict[Hashable, list[Hashab
 
 
 def _counts(operation: Operation, added: Sequence[Hashable]) -> tuple[Transition, ...]:
-    """Translate an operation on a set to steps on its elements. An absent element holds null."""
+    """Translate an add or a read of a set into writes and reads of registers, one register for each element.
+
+    A register holds how often its element is in the set, or null if it is absent.
+    """
     if operation.f == "add":
         return (Transition("write", left=1, register=identity(operation.value)),)
     found = Counter(map(identity, operation.result or ()))

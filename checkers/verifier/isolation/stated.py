@@ -1,8 +1,11 @@
-"""The version order of registers that the history's versions or the certificate's assumptions state.
+"""The order of a register's values that follows from the database's versions or a certificate's assumptions.
 
-Both are intervals on a line. A version is a point among the versions of its register, and a transaction spans
-the positions from its invocation to its completion. A step that ends before another one begins observed no
-newer value. `wfr-keys` has no line: `no_order` applies it, and a replayed commit order implies it.
+Both are treated as intervals on an axis. A reported version is a single point among the versions of its
+register. Under an assumption about time, a transaction spans the positions from its invocation to its
+completion. If one read or write ends before another begins on the same axis, the first saw no newer value
+than the second.
+
+The assumption `wfr-keys` needs no axis: `no_order` applies it, and a replayed commit order implies it.
 """
 
 from __future__ import annotations
@@ -22,7 +25,11 @@ ASSUMPTIONS = ("sequential-keys", "linearizable-keys", "wfr-keys")
 
 
 class Met(NamedTuple):
-    """A step's interval, the number of the writer whose value it observed, and its transaction's position."""
+    """One read or write of a register, as an interval of versions or of positions in the history.
+
+    `writer` is the number of the transaction whose value it saw or wrote. `position` is that of its own
+    transaction.
+    """
 
     begins: float
     ends: float
@@ -31,7 +38,7 @@ class Met(NamedTuple):
 
 
 class Stated:
-    """Collects the steps of each line.
+    """Collects the reads and writes of each register whose order is known from versions or from assumptions.
 
     Raises:
         RejectedError: the certificate assumes something unknown.
@@ -48,7 +55,7 @@ class Stated:
         return "".join(f" Also --assume {each}." for each in self.assume)
 
     def add(self, record: TransactionRecord, place: int, writer: int) -> None:
-        """Record the step with this index in a transaction."""
+        """Record that the action at the index `place` of a transaction saw or wrote the value of `writer`."""
         register = record.steps[place].register
         position = record.position
         if record.versions and (version := record.versions[place]) is not None:
@@ -59,7 +66,9 @@ class Stated:
             self.lines.setdefault((register, whose), []).append(Met(position, ends, writer, position))
 
     def require_rising(self) -> None:
-        """Check that the writers, numbered in commit order, never decrease along a line.
+        """Check that no action saw an older value than one that is known to come before it.
+
+        Writers are numbered in commit order, so a lower number means an older value.
 
         Raises:
             RejectedError: a later step observed an older value.

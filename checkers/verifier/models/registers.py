@@ -39,7 +39,7 @@ def _changes_nothing(step: Transition) -> bool:
 
 
 def _kv(request: ModelRequest) -> tuple[Transition, ...]:
-    """Translate an operation on the register of its key: the only one, or one of a whole store's."""
+    """Translate an operation of a key-value store into steps on the register that stands for its key."""
     return tuple(step._replace(register=request.key) for step in _of_one_key(request))
 
 

@@ -159,7 +159,11 @@ def _within(cells: Cells, action: tuple[Any, ...]) -> list[str]:
 
 
 def _act(cells: Cells, action: tuple[Any, ...], revision: int, *, changed: bool) -> tuple[Any, ...]:
-    """Change the cells and return what was found, in the form of `_answer`."""
+    """Apply one action of an etcd request to `cells`, and return the result that it should report.
+
+    The result has the number of deleted keys, the count, and the keys found. A part that doesn't apply is
+    None.
+    """
     if action[0] == "put":
         _, key, value, lease = action
         _, created, _, version, _ = cells.get(key, (None, revision + 1, 0, 0, 0))

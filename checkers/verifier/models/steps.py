@@ -24,7 +24,11 @@ MAX_SHOWN_CHARS = 40
 
 
 class Transition(NamedTuple):
-    """One step; `found` and `left` are identities of values. A model of one register has no name for it."""
+    """One elementary step of an operation on one register, such as a read or a write.
+
+    `found` is the value that it saw and `left` the value that it wrote, both in the hashable form of
+    `identity`. `register` is None if the model has only one.
+    """
 
     kind: str
     found: Hashable = None
@@ -61,12 +65,12 @@ ILLEGAL: Final = object()
 
 
 def never(_: Transition) -> bool:
-    """`Rule.observes` for steps that may change the state."""
+    """Return False. This is the `Rule.observes` of a kind of step that may change the state."""
     return False
 
 
 def always(_: Transition) -> bool:
-    """`Rule.observes` for steps that change no state in which they are legal."""
+    """Return True. This is the `Rule.observes` of a kind of step that never changes the state."""
     return True
 
 
@@ -75,7 +79,10 @@ UNKNOWN: Final = object()
 
 
 def or_nothing(sure: After) -> After:
-    """Return the same step with an unknown outcome: where it is not legal, it does nothing."""
+    """Return a variant of the transition function `sure` for an operation whose outcome is unknown.
+
+    Where `sure` would be illegal, the variant leaves the register unchanged.
+    """
     return lambda step, held: held if (after := sure(step, held)) is ILLEGAL else after
 
 
@@ -119,9 +126,10 @@ class DataType(NamedTuple):
 
 
 def above_ceiling(steps: Sequence[Transition], counting: Hashable = None) -> Merge:
-    """Merge the numbers of one register that exceed all that the steps name, unless a step lowers it.
+    """Return a function that maps all values of the register `counting` above those that `steps` read to one.
 
-    No step that needs a certain number is legal on any of them, or on any number that follows.
+    That is sound because no step that needs a certain number is legal on such a value, or on any that follows
+    it. If some step can lower the number, the function changes nothing.
     """
     own: list[Any] = [step for step in steps if step.register == counting]
     if any(step.kind == "plus" and step.left < 0 for step in own):
@@ -137,7 +145,7 @@ def read_steps(request: ModelRequest, *, register: Hashable = None) -> tuple[Tra
 
 
 def says_nothing(request: ModelRequest) -> bool:
-    """Whether a read is legal in every state."""
+    """Return whether a read is legal in every state: its result is unknown, or is a null that matches any."""
     return not request.known or (request.nil_reads_any and request.result is None)
 
 

@@ -112,7 +112,7 @@ def _pushed(step: Transition, held: Any) -> Hashable:
 
 
 def _named(model: str, initial: Any) -> Any:
-    """Return the initial values by register, or one for all."""
+    """Return the initial values of a model of transactions: a dict by register, or one value for all."""
     is_lists = isinstance(initial, dict) and all(isinstance(held, list) for held in initial.values())
     if model == "list-append" and initial is not None and not is_lists:
         raise cannot_begin(model, initial)

@@ -97,7 +97,11 @@ def _check_tested(rule: Rule, evidence: RunEvidence) -> None:
 
 
 def _check_notes(rule: Rule, evidence: RunEvidence) -> None:
-    """Reject notes that the rule would misread. One with none of several fields may not be meant for it."""
+    """Raise `RejectedError` if a note that the rule reads has a missing or invalid field.
+
+    A note that has none of several expected fields is skipped if others of its kind have some, since it may
+    belong to another protocol.
+    """
     for kind, fields in rule.notes.items():
         every = [note for node_notes in evidence.notes.values() for note in node_notes if note.kind == kind]
         meant = [note for note in every if len(fields) == 1 or fields.keys() & note.fields.keys()]

@@ -30,7 +30,7 @@ class _Write(NamedTuple):
 
 
 def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
-    """Yield each lock under which a spoiled critical section wrote."""
+    """Yield each lock that two clients held at once, as their reads and writes show, with a description."""
     budget.charge(len(evidence.operations))
     acquires: dict[tuple[str, int], Operation] = {}
     exposed: dict[tuple[str, int], int] = {}
@@ -54,7 +54,10 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[str, str]]:
 
 
 def _intruder(own: _Write, earlier: list[_Write], budget: Budget) -> Operation | None:
-    """Return one of the writes that began earlier, if it fell into the critical section of this one."""
+    """Return another client's write that fell into the critical section of the write `own`, or None.
+
+    `earlier` are the writes under the same lock that began before `own`.
+    """
     for other in reversed(earlier):
         budget.charge(1)
         if other.write.invoke < (own.acquire.invoke if own.read_at is None else own.read_at):

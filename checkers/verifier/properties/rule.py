@@ -55,25 +55,28 @@ class Rule(NamedTuple):
 
 
 def field(name: str) -> Callable[[NodeNote | Operation], Any]:
-    """Return the `subject` of rules about one field of notes. Operations then have none."""
+    """Return a function that gives the field `name` of a cited note, for use as a `Rule.subject`.
+
+    For a cited operation, that function gives None.
+    """
     return lambda cited: getattr(cited, "fields", {}).get(name)
 
 
 def place_of(cited: NodeNote | Operation) -> Any:
-    """The `subject` of rules about single notes."""
+    """Return the node and line of a cited note. This is the `Rule.subject` of rules about single notes."""
     return getattr(cited, "node", None), getattr(cited, "line", None)
 
 
 def node_of(cited: NodeNote | Operation) -> Any:
-    """The `subject` of rules about nodes."""
+    """Return the node of a cited note. This is the `Rule.subject` of rules that blame a node."""
     return getattr(cited, "node", None)
 
 
 def position_of(cited: NodeNote | Operation) -> Any:
-    """The `subject` of rules about single operations."""
+    """Return the position of a cited operation. This is the `Rule.subject` of rules about operations."""
     return getattr(cited, "invoke", None)
 
 
 def key_of(cited: NodeNote | Operation) -> Any:
-    """The `subject` of rules about the keys of operations."""
+    """Return the key of a cited operation. This is the `Rule.subject` of rules that blame a key."""
     return identity(getattr(cited, "key", None))

@@ -29,7 +29,7 @@ CHANGES = ("write", "put", DELETE)
 
 
 class Known:
-    """The writes so far as bits of a set, and the writes known when each was made or read."""
+    """Tracks the causal order of a history's writes. A set of writes is a bit mask of their numbers."""
 
     def __init__(self, budget: Budget) -> None:
         self.budget = budget

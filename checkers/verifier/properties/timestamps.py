@@ -50,7 +50,7 @@ def broken(evidence: RunEvidence, budget: Budget) -> Iterator[tuple[int, str]]:
 
 
 def _back(of_one_node: list[Operation]) -> Iterator[tuple[int, str]]:
-    """Check MONO against the running maximum of timestamps in order of completion."""
+    """Yield each operation whose timestamp is not above all that its node had returned before it began."""
     ended = sorted(of_one_node, key=lambda each: each.end_time or 0)
     ends = [each.end_time or 0 for each in ended]
     greatest: list[Any] = [()]

@@ -73,12 +73,14 @@ def check_values_dropped(
     *,
     held: Mapping[Hashable, Hashable],
 ) -> dict[Hashable, Hashable]:
-    """Check that the values that these operations move may be dropped; return what is `held` without them.
+    """Check that a certificate may leave out the `dropped` operations of a queue or stack.
 
-    `everything` are all operations of the key, `lasting` those that the window doesn't forget.
+    Returns the initial contents `held` without the values of those operations. `everything` has all
+    operations on the key, and `lasting` those within the certificate's part of the history.
 
     Raises:
-        RejectedError: a value of theirs remains, or a take of unknown outcome may have taken one that does.
+        RejectedError: a kept operation is about one of those values, or a dropped removal of unknown
+            outcome may have taken a value that is kept.
     """
     moves = [(each, step) for each in dropped for step in semantics.steps(each) if moves_values(step)]
     chosen = {_about(step) for _, step in moves} - {None}
@@ -113,7 +115,11 @@ def _is_list(held: Any) -> TypeGuard[tuple[Hashable, ...]]:
 def _left_over(
     semantics: Semantics, everything: Iterable[Operation], lasting: Iterable[Operation]
 ) -> set[Hashable]:
-    """Return the values that are in before the end and have more ways in than takes that completed."""
+    """Return the values that a removal of unknown outcome may have taken from a queue or stack.
+
+    They are there at first or are inserted by one of `lasting`, and were inserted more often than completed
+    removals returned them.
+    """
     (first,) = semantics.start([None])
     left: Counter[Hashable] = Counter(first[1:] if _is_list(first) else ())
     put = set(left)
@@ -133,10 +139,11 @@ def _left_over(
 def whole_holds(
     semantics: Semantics, operations: Iterable[Operation], dropped: Container[int], future: int | None
 ) -> bool:
-    """Whether the operations at the dropped positions are holds of a lock, which may go as a whole.
+    """Return whether the operations at the positions `dropped` are whole pairs of an acquire and its release.
 
-    `operations` are all of the key, in the order of their invocations; what is behind the position `future`
-    is forgotten before.
+    A certificate may leave out such pairs if the lock is free at first, and each client alternates the two
+    calls. `operations` are all those on the key, in the order of their invocations. Those after the position
+    `future` are ignored.
     """
     if semantics.model not in LOCKS or semantics.start((None,)) != ("free",):
         return False

@@ -92,7 +92,7 @@ OBSERVES = ("read", "equal", "attempt")
 
 
 class Remaining(NamedTuple):
-    """An operation of the sub-history, and the steps it has there."""
+    """An operation that a certificate keeps, and its steps. If it is `crashed`, its result is ignored."""
 
     operation: Operation
     crashed: bool
@@ -195,7 +195,7 @@ def _check_mutator(operation: Operation, mutator: Transition, register: Register
 
 
 def _has_part_in(dropped: Transition, value: Hashable, register: Register) -> bool:
-    """Whether the register may hold the value after the dropped step, before it is overwritten."""
+    """Return whether the write or append `dropped` may have contributed to the register's holding `value`."""
     own = dropped.left
     if dropped.kind == "append":
         base = next(

@@ -71,7 +71,7 @@ class Window(NamedTuple):
         return one.invoke == self.past.invoke or one.complete < self.past.invoke
 
     def makes_optional(self, one: Task) -> bool:
-        """Whether a completed operation, not forgotten, ran beside `past` or still ran at `future`."""
+        """Return whether a completed operation overlaps an edge of the window, so its result is unusable."""
         if one.complete is None:
             return False
         if self.future is not None and one.complete > self.future:
@@ -79,7 +79,9 @@ class Window(NamedTuple):
         return self.past is not None and one.invoke < self.past.complete
 
     def require(self, steps: Sequence[Transition], name: str) -> None:
-        """Check that the window knows the state that an operation of this name begins with.
+        """Check that the state at the start of the window is known for each register that `steps` touch.
+
+        `name` describes their operation in the error message.
 
         Raises:
             RejectedError: `past` does not fix a register that a step touches.

@@ -80,7 +80,11 @@ def _possible_final_balances(
 
 
 def _judge_wrong_total(transfers: Sequence[Operation], finals: Mapping[str, Sequence[Operation]]) -> Found:
-    """Blame the last of the final reads (`finals`, by account), unless a late transfer explains it."""
+    """Return the anomaly `wrong-total` for a bank whose final balances don't add up, or `UNDECIDED`.
+
+    It is undecided if a timed-out transfer may have taken effect between the final reads. `finals` has those
+    reads by account.
+    """
     # A transfer that timed out may take effect between two final reads, and the total then only seems wrong.
     has_timed_out_transfer = any(transfer.status != "ok" for transfer in transfers)
     if has_timed_out_transfer and not _is_snapshot(finals):
@@ -119,7 +123,10 @@ def _unexpected_balances(
 
 
 def _is_snapshot(finals: Mapping[str, Sequence[Operation]]) -> bool:
-    """Return whether each account had its last balance both before some moment and after it."""
+    """Return whether the final reads show balances that all held at one moment.
+
+    They do if each account was read with the same balance both before and after that moment.
+    """
     moment = min(reads[-1].invoke for reads in finals.values())
     for name, reads in finals.items():
         was_read_before = len(reads) > 1 and end(reads[-2]) < moment

@@ -33,7 +33,7 @@ def _elements(facts: Facts, read: Operation) -> set[Hashable]:
 
 
 def g2(facts: Facts) -> Iterator[Found]:
-    """At most one insert succeeds."""
+    """Yield the anomalies of Jepsen's G2 test, in which at most one insert on a key may succeed."""
     inserts = facts.ok("insert")
     yield from (("G2", each) for each in inserts[1:])
     if not inserts:
@@ -41,7 +41,10 @@ def g2(facts: Facts) -> Iterator[Found]:
 
 
 def sequential_writes(facts: Facts) -> Iterator[Found]:
-    """No null follows a part in a read."""
+    """Yield each read that found one part of a write, but missed a part that was written before it.
+
+    A read lists the parts in reverse order of writing, so that is a null after a value.
+    """
     tested = False
     for read in facts.ok("read"):
         parts = shaped(read, (None, *shaped(read, read.result, list))[-1], list)
@@ -53,7 +56,7 @@ def sequential_writes(facts: Facts) -> Iterator[Found]:
 
 
 def dirty_reads(facts: Facts) -> Iterator[Found]:
-    """No read returns a value of which every write failed."""
+    """Yield each read that returned a value of which every write had failed."""
     writes = _writes(facts)
     tested = False
     for read in facts.ok("read"):
@@ -66,7 +69,11 @@ def dirty_reads(facts: Facts) -> Iterator[Found]:
 
 
 def comments(facts: Facts) -> Iterator[Found]:
-    """A read has only what was written, and all that had been acknowledged when one of those writes began."""
+    """Yield the anomalies of Jepsen's comments test.
+
+    A read may contain only values that were written. If it contains a write, it must also contain every write
+    that had been acknowledged before that one began.
+    """
     writes = _writes(facts)
     tested = False
     acknowledged = [(end(each), identity(each.value)) for each in facts.ok("write")]
@@ -89,7 +96,11 @@ def comments(facts: Facts) -> Iterator[Found]:
 
 
 def strong_reads(facts: Facts) -> Iterator[Found]:
-    """A strong read after all writes has what was acknowledged or read before, and what the others have."""
+    """Yield the anomalies of Jepsen's strong-read test.
+
+    Each strong read after the last write must contain every value that was acknowledged, that an earlier read
+    found, or that another such strong read contains.
+    """
     quiet = max((each.complete or each.invoke for each in facts.of("write")), default=-1)
     finals = [(each, _elements(facts, each)) for each in facts.ok("strong-read") if each.invoke > quiet]
     written = {identity(each.value) for each in facts.ok("write")}
@@ -108,10 +119,11 @@ def strong_reads(facts: Facts) -> Iterator[Found]:
 
 
 def monotonic_rows(facts: Facts) -> Iterator[Found]:
-    """The values in a read rise, and its time stamps don't fall.
+    """Yield the anomalies of CockroachDB's monotonic test.
 
-    It has the rows of the adds that had completed. Above the first acknowledged row, each other row needs an
-    add of unknown outcome.
+    The values in a read must rise, and their time stamps must not fall. A read must have the row of each add
+    that had completed. Above the first acknowledged row, each unacknowledged row needs an add of unknown
+    outcome.
     """
 
     def value(operation: Operation, row: Any) -> int:
@@ -145,9 +157,10 @@ def monotonic_rows(facts: Facts) -> Iterator[Found]:
 
 
 def monotonic_keys(facts: Facts) -> Iterator[Found]:
-    """Operations can be taken away in turn, each with no lower count and no earlier return among the rest.
+    """Yield anomalies unless the operations have an order that keeps real time and in which no count falls.
 
-    Those that remain lie on a cycle, or after one.
+    Operations are removed one at a time. One can go if no remaining operation saw a lower count or returned
+    before it began. Those that remain lie on a cycle, or after one, and are reported.
     """
     operations = facts.ok("inc", "add", "read")
     counts = {
@@ -185,7 +198,11 @@ def monotonic_keys(facts: Facts) -> Iterator[Found]:
 
 
 def monotonic_reads(facts: Facts) -> Iterator[Found]:
-    """Counts and time stamps never fall for a client, and no later time stamp has a lower count."""
+    """Yield each operation that saw a counter go backwards.
+
+    For one client, neither the count nor the time stamp may fall. Nor may a later time stamp have a lower
+    count.
+    """
     last: dict[int, tuple[int, int]] = {}
     stamped = []
     counts = set()

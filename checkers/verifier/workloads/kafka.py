@@ -80,7 +80,10 @@ def kafka(facts: Facts) -> Iterator[Found]:
 def _committed_by(
     facts: Facts, polled: Sequence[KafkaRecord], only: Mapping[Any, Operation]
 ) -> dict[int, float]:
-    """Return a deadline for each operation that committed: its own end, or that of whoever depends on it."""
+    """Return, by operation index, the position by which each operation had certainly committed.
+
+    That is its own completion, or an earlier deadline of an operation that polled a value which only it sent.
+    """
     deadlines = {operation.index: end(operation) for operation in facts.ok("send", "poll", "txn")}
     changed = True
     while changed:
@@ -135,7 +138,10 @@ def _conflicts(placed: Sequence[KafkaRecord], writers: Mapping[Hashable, list[Op
 
 
 def _steps(facts: Facts, polled: Sequence[KafkaRecord], placed: Sequence[KafkaRecord]) -> Iterator[Found]:
-    """Each entry that a consumer gets is the next known one, unless something may have moved the consumer."""
+    """Yield the polls in which a consumer went back in a log, or skipped an offset that is known to exist.
+
+    Two polls are not compared if something between them may have moved the consumer.
+    """
     known = defaultdict(list)
     for log, offset in sorted({(each.log, each.offset) for each in placed}):
         known[log].append(offset)
@@ -169,7 +175,10 @@ def _moves(facts: Facts, operation: Operation, log: str) -> bool:
 
 
 def _reread(facts: Facts) -> dict[str, int]:
-    """Return, by log, the position of the last assignment of the final phase that a poll followed."""
+    """Return, by log, the position at which a consumer last began to re-read it at the end of the test.
+
+    That is an `assign` or `rewind` of the final phase that was followed by a successful poll.
+    """
     assigned: dict[int, Operation] = {}
     reread: dict[str, int] = defaultdict(lambda: -1)
     for operation in facts.ok("assign", "rewind", "send", "poll", "txn"):
@@ -190,9 +199,10 @@ def _unpolled(
     committed: Mapping[int, float],
     found: Mapping[Any, int],
 ) -> Iterator[Found]:
-    """A committed value is polled if polls got as far, or if its log was read again at the end.
+    """Yield the committed sends that no poll returned, although one should have.
 
-    Without an offset, polls got as far if they `found` a send that certainly came later.
+    That is a `lost-write` if polls got as far as its offset, and `unseen` if its log was read again at the
+    end. For a send without an offset, polls got as far if they `found` a send that certainly came later.
     """
     seen = {(each.log, each.value) for each in polled}
     furthest: dict[str, int] = defaultdict(lambda: -1)
@@ -214,7 +224,10 @@ def _unpolled(
 
 
 def _send_order(sent: Sequence[KafkaRecord], committed: Mapping[int, float]) -> Iterator[Found]:
-    """No send with a higher offset is over before a send begins, or precedes it in one transaction."""
+    """Yield the sends that got a lower offset than an earlier send to the same log.
+
+    A send is earlier if it had committed before the other began, or precedes it in the same transaction.
+    """
     logs = defaultdict(list)
     for each in sent:
         logs[each.log].append(each)
@@ -231,7 +244,10 @@ def _send_order(sent: Sequence[KafkaRecord], committed: Mapping[int, float]) -> 
 
 
 def _cycles(facts: Facts, polled: Sequence[KafkaRecord], only: Mapping[Any, Operation]) -> Iterator[Found]:
-    """Transactions can commit one by one, each before it ends and after all whose sends it polled."""
+    """Yield a G1c anomaly for each transaction that can't have committed after those whose sends it polled.
+
+    That is so if they form a cycle, or if one of them, directly or indirectly, began only after it had ended.
+    """
     sources = defaultdict(set)
     readers = defaultdict(set)
     for entry in polled:

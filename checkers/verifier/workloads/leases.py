@@ -21,7 +21,11 @@ CERTAIN_SHARE_OF_TTL = 0.9
 
 
 def leases(facts: Facts) -> Iterator[Found]:
-    """A key exists from its grant until a revocation, or at least a ttl after a renewal, and never again."""
+    """Yield the anomalies in a history of leases.
+
+    A key must exist from its grant until it is revoked, or at least for its `ttl` after the last renewal.
+    Once it is gone, it must not come back.
+    """
     happened = [operation for operation in facts.operations if operation.status != "fail"]
     if any(one.time is None or (one.status == "ok" and one.end_time is None) for one in happened):
         yield UNTESTED
@@ -60,7 +64,11 @@ def leases(facts: Facts) -> Iterator[Found]:
 def _lease(
     grant: Any, own: Sequence[Any], alive: Sequence[Any], absent: Sequence[Any], tested: set[str]
 ) -> Iterator[Found]:
-    """Judge one lease by the answers that show it alive and the reads without it, and add to `tested`."""
+    """Yield the anomalies of one lease: that it ended too early, or came back after it had ended.
+
+    `alive` are the operations that show it alive, and `absent` the reads that lack its key. "renewal" and
+    "expiry" are added to `tested` if this lease has tested them.
+    """
     ttl = NANOSECONDS_PER_SECOND * (
         grant.value if type(grant.value) is float else shaped(grant, grant.value, int)
     )

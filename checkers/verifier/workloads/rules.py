@@ -65,7 +65,11 @@ def shaped(operation: Operation, value: Any, kind: type) -> Any:
 
 
 def origin(read: Operation, writers: Iterable[Operation]) -> Iterator[Found]:
-    """Yield the anomaly of a read that returned a value which only these operations tried to write."""
+    """Yield an anomaly if none of `writers` can be the source of the value that `read` returned.
+
+    `writers` are all attempts to write that value. There may be none, they may all have failed, or they may
+    all have begun after the read.
+    """
     attempts = list(writers)
     possible = [each for each in attempts if each.status != "fail"]
     if not possible:
@@ -82,7 +86,10 @@ def _by_value(operations: Iterable[Operation]) -> dict[Hashable, list[Operation]
 
 
 def echo(facts: Facts) -> Iterator[Found]:
-    """An answer is the request, or holds it as `echo`. Without faults, every request that ended has one."""
+    """Yield the echo requests whose answer is not the request, either itself or as its field `echo`.
+
+    In a run without faults, a request that ended without an answer is an anomaly too.
+    """
     for each in facts.of("echo"):
         if each.status == "ok":
             body = each.result if isinstance(each.result, dict) else {}
@@ -104,9 +111,11 @@ def unique_ids(facts: Facts) -> Iterator[Found]:
 
 
 def eventual_set(facts: Facts) -> Iterator[Found]:
-    """A client's last read has each element that was acknowledged or rightly read before it began.
+    """Yield the anomalies of an eventually consistent set.
 
-    An earlier final read may lack one, if a later read or some client's last one has it.
+    Each client's last read must have every element that was acknowledged, or validly read, before that read
+    began. An earlier final read may lack one, if a later read or some client's last read has it. No read may
+    have an element that was not added, or have it more often than it was added.
     """
     adds = _by_value(facts.of("add", "broadcast"))
     since = {element: min(map(end, own)) for element, own in adds.items()}
@@ -127,7 +136,10 @@ def eventual_set(facts: Facts) -> Iterator[Found]:
 
 
 def _gaps(facts: Facts, since: Mapping[Hashable, float]) -> Iterator[Found]:
-    """Judge the final reads. `since` has the position from which each element must be there."""
+    """Yield the anomalies of the final reads of a set that lack an element.
+
+    `since` maps each element to the position in the history from which it must be there.
+    """
     tested = False
     finals = facts.final_reads()
     tried = {
@@ -159,7 +171,11 @@ def _elements(facts: Facts, read: Operation) -> set[Hashable]:
 
 
 def eventual_counter(facts: Facts) -> Iterator[Found]:
-    """A final read is the sum of the adds that were over, and of some others that had begun."""
+    """Yield each final read of an eventually consistent counter that has an impossible value.
+
+    It must be the sum of all adds that had completed before it, plus any subset of the other adds that had
+    begun.
+    """
     adds = [each for each in facts.of("add") if each.status != "fail"]
     tested = False
     for read in facts.final_reads():
@@ -181,7 +197,11 @@ def eventual_counter(facts: Facts) -> Iterator[Found]:
 
 
 def counter_bounds(facts: Facts) -> Iterator[Found]:
-    """A read is at least the sum acknowledged when it began, and at most the sum attempted when it ended."""
+    """Yield each read of a growing counter that is outside its bounds.
+
+    It must be at least the sum that was acknowledged when it began, and at most the sum attempted when it
+    ended.
+    """
     adds = [each for each in facts.of("add") if each.status != "fail"]
     reads = facts.ok("read", "final-read")
     events = [(each.invoke, False, each) for each in (*adds, *reads)]
@@ -234,7 +254,11 @@ def total_queue(facts: Facts, unanswered: int = 0, since: int = -1) -> Iterator[
 
 
 def drained_queue(facts: Facts) -> Iterator[Found]:
-    """As `total_queue`, but a dequeue without an answer explains a loss, and no element follows the end."""
+    """Yield the anomalies of a queue as `total_queue` does, with two differences.
+
+    Each dequeue that timed out may explain one lost element. And an empty answer shows that the queue is
+    drained only if no element was dequeued later.
+    """
     unanswered = sum(each.status == "info" for each in facts.of("dequeue", "final-dequeue"))
     taken = [each.invoke for each in facts.ok("dequeue", "final-dequeue") if each.result is not None]
     return total_queue(facts, unanswered, max(taken, default=-1))

@@ -48,7 +48,11 @@ class _Watch(NamedTuple):
 
 
 def watches(facts: Facts) -> Iterator[Found]:
-    """A change was written, at a time that fits its revision. A watch delivers a range of them, in order."""
+    """Yield the anomalies in a history of watches on a store with revisions.
+
+    Each reported change must have been written, at a time that fits its revision. Each watch must deliver a
+    contiguous range of the changes, in order.
+    """
     writes = [write for write in facts.ok("put", "delete") if write.f == "put" or write.result is not None]
     acknowledged = [_asked(write, shaped(write, write.result, int)) for write in writes]
     streams = list(_streams(facts))
@@ -111,9 +115,10 @@ def _asked(write: Operation, revision: int = 0) -> _Report:
 def _unwritten(
     facts: Facts, reports: Sequence[_Report], made: list[tuple[_Report, Operation]], unseen: set[Hashable]
 ) -> list[_Report]:
-    """Add each report with its write to `made`, and return the others.
+    """Match each reported change with the write that made it, and return the reports that have none.
 
-    A write that timed out explains one report. The keys of deletes that explain none are added to `unseen`.
+    The matched pairs are appended to `made`. A write that timed out can explain one report. The keys of
+    timed-out deletes that explain no report are added to `unseen`.
     """
     in_doubt = defaultdict(list)
     others = []
@@ -139,7 +144,12 @@ def _in_time(
     proofs: Sequence[tuple[int, Operation]],
     doubtful: Collection[Hashable],
 ) -> Iterator[Found]:
-    """Each write began before any answer proved its revision. A delete finds a key that is there."""
+    """Yield the anomalies in which revisions contradict real time.
+
+    A write must have begun before any answer showed that the store had reached its revision. A delete must
+    not report that it found nothing while its key was certainly there. That is not checked for the `doubtful`
+    keys.
+    """
     of_key = defaultdict(list)
     for report, _ in made:
         of_key[report.key].append(report)
@@ -209,7 +219,11 @@ def _events(poll: Operation) -> Iterator[_Report]:
 def _stream(
     watch: _Watch, followed: Sequence[_Report], proofs: list[tuple[int, Operation]]
 ) -> Iterator[Found]:
-    """Judge one watch, and add to `proofs` the revisions that its beginning and its end prove."""
+    """Yield the anomalies of one watch: events that are unexpected, repeated, out of order or missing.
+
+    `followed` are the changes that it should deliver. If its first event or a compaction shows that the store
+    had reached some revision, that is appended to `proofs`.
+    """
     opened = watch.opened
     seen: set[Hashable] = set()
     asked = None if opened is None or opened.value is None else shaped(opened, opened.value, int)
