@@ -177,7 +177,10 @@ def _wrong_balances(
 
 
 def _wrong_final_balance(account: _Account, start: int, last: Operation, budget: Budget) -> Iterator[Anomaly]:
-    """Yield an anomaly unless `last` shows all acknowledged transfers, and some subset of the others."""
+    """Yield an anomaly if an account's final read, `last`, has an impossible balance.
+
+    The balance must be `start` plus all acknowledged transfers, plus any subset of those that timed out.
+    """
     timed_out = [transfer for transfer in account.transfers if transfer.status != "ok"]
     certain = start + sum(account.change_by(op) for op in account.transfers if op.status == "ok")
     possible = [(certain, certain)]
@@ -194,7 +197,10 @@ def _wrong_final_balance(account: _Account, start: int, last: Operation, budget:
 
 
 def _were_held_at_once(finals: Sequence[_FinalState]) -> bool:
-    """Return whether the last two final reads of each account agree, and lie on both sides of one moment."""
+    """Return whether the final balances of all accounts certainly held at one moment.
+
+    They did if each account's last two reads agree, and all the first of those ended before any second began.
+    """
     if any(len(final.reads) < 2 for final in finals):
         return False
     agree = all(final.account.balance_in(final.reads[-2]) == final.balance for final in finals)

@@ -38,9 +38,10 @@ class _Expectation(NamedTuple):
 
 
 def check_final_sums(subject: Subject) -> Report:
-    """Each final read is the sum of the certain adds, plus any choice of the possible ones.
+    """Check an eventually consistent counter by its final reads. Other reads may return anything.
 
-    Other reads may return anything.
+    Each must be the sum of all adds that were acknowledged before it, plus any subset of the other adds that
+    may have happened.
     """
     adds, reads = _adds_and_reads(subject)
     finals = final_reads(subject, reads)
@@ -136,7 +137,7 @@ def _sums(start: int, choices: Iterable[int], budget: Budget) -> Ranges:
 
 
 def sums_with(sums: Ranges, choice: int, budget: Budget) -> Ranges:
-    """Return some sums, and each of them with one more number added."""
+    """Return all numbers in `sums`, and each of them plus `choice`, as merged ranges of integers."""
     budget.charge(len(sums))
     shifted = sorted([*sums, *((low + choice, high + choice) for low, high in sums)])
     ranges = shifted[:1]

@@ -33,7 +33,7 @@ def _ok(subject: Subject, *functions: str) -> list[Operation]:
 
 
 def _attempts(subject: Subject) -> dict[Any, Operation]:
-    """Return the first write of each value. It is one that failed only if all did."""
+    """Return the first write of each value that did not fail, or its first write if all of them failed."""
     writes = (each for each in subject.operations if each.f == "write")
     return {
         each.value: each for each in sorted(writes, key=lambda each: (each.status != "fail", -each.invoke))
@@ -45,7 +45,7 @@ def _unless(tested: object, lacking: str) -> str:
 
 
 def check_g2(subject: Subject) -> Report:
-    """At most one insert succeeds."""
+    """Check Jepsen's G2 test: at most one of the inserts on a key may succeed."""
     inserts = _ok(subject, "insert")
     anomalies = [
         Anomaly(
@@ -62,7 +62,11 @@ def check_g2(subject: Subject) -> Report:
 
 
 def check_sequential_writes(subject: Subject) -> Report:
-    """A read that finds a part also finds those that were written before it, which it reads afterwards."""
+    """Check Jepsen's sequential test, in which a client writes several parts one after another.
+
+    A read fetches the parts in the opposite order. Once it has found one, it must also find all that were
+    written before that one.
+    """
     anomalies = []
     seeing = 0
     for read in _ok(subject, "read"):
@@ -101,7 +105,7 @@ def check_dirty_reads(subject: Subject) -> Report:
 
 
 def check_comments(subject: Subject) -> Report:
-    """A read that has a write also has each write that had completed before that one began."""
+    """Check Jepsen's comments test: a read that sees a write must see all writes that preceded it."""
     attempts = _attempts(subject)
     done = sorted(_ok(subject, "write"), key=end_of)
     ends = list(map(end_of, done))
@@ -136,7 +140,11 @@ def check_comments(subject: Subject) -> Report:
 
 
 def check_strong_reads(subject: Subject) -> Report:
-    """The strong reads after the last write agree, and have all that was acknowledged or read."""
+    """Check Jepsen's strong-read test.
+
+    The strong reads after the last write must agree, and contain every value that was acknowledged or read
+    before.
+    """
     writes = [each for each in subject.operations if each.f == "write"]
     quiet = max((each.complete or each.invoke for each in writes), default=-1)
     finals = [each for each in _ok(subject, "strong-read") if each.invoke > quiet]
@@ -162,7 +170,10 @@ def check_strong_reads(subject: Subject) -> Report:
 
 
 def check_monotonic_rows(subject: Subject) -> Report:
-    """The values rise with the time stamps. No acknowledged one is missing, and no failed one is there."""
+    """Check CockroachDB's monotonic test: the values of the rows must rise with their time stamps.
+
+    No row of an acknowledged add may be missing, and no row of a failed add may be there.
+    """
     adds = _ok(subject, "add")
     reads = _ok(subject, "read")
     anomalies = []
@@ -220,7 +231,7 @@ def _revived_rows(subject: Subject, read: Operation, acknowledged: set[int]) -> 
 
 
 def check_monotonic_keys(subject: Subject) -> Report:
-    """The operations have an order that keeps real time, and in which no key's count falls."""
+    """Check TiDB's monotonic test: some order of the operations must keep real time and let no count fall."""
     operations = _ok(subject, *INCREMENTS, "read")
     counts = {each.index: _counts(each) for each in operations}
     anomalies = []
@@ -255,10 +266,14 @@ def _counts(operation: Operation) -> dict[str, float]:
 def _cycle_of_counts(
     subject: Subject, operations: Sequence[Operation], counts: dict[int, dict[str, float]]
 ) -> list[tuple[Operation, Operation, str | None]]:
-    """Return operations that must each precede the next, with the key that says so, or None for real time.
+    """Return a cycle of operations that proves that some key's count went backwards, or an empty list.
 
-    An operation is placed once none that is left has a lower count, or had returned before it began. The
-    first of each queue is the one that blocks most.
+    Each item is two operations of which the first must precede the second, and the key whose counts require
+    that, or None if real time does.
+
+    It is a topological sort. An operation is placed once no remaining one saw a lower count or returned
+    before it began. Each key has a queue sorted by count, so only the operation at its front has to be
+    compared.
     """
     queues: dict[str | None, list[Operation]] = defaultdict(
         list, {None: sorted(operations, key=end_of)[::-1]}
@@ -296,7 +311,7 @@ def _cycle_of_counts(
 
 
 def check_monotonic_reads(subject: Subject) -> Report:
-    """No client sees the count or the time stamp fall, and the count rises with the time stamps."""
+    """Check that no client sees a count or time stamp fall, and that counts rise with time stamps."""
     seen = [each for each in _ok(subject, *INCREMENTS, "read", "read-at") if each.result is not None]
     stamped = [each for each in seen if isinstance(each.result, list)]
     rank = ranks(each.result[0] for each in stamped)

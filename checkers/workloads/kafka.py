@@ -106,7 +106,7 @@ class _Logs(dict[str, _Log]):
 
 
 def check_kafka(subject: Subject) -> Report:
-    """Logs agree on their offsets, lose and repeat nothing, and consumers read them in order."""
+    """Check a Kafka history: offsets agree, no message is lost or repeated, and polls are in order."""
     logs = _read_logs(subject)
     sources = _reads_from(logs)
     _settle(subject, logs, sources)
@@ -172,7 +172,11 @@ def _add_sends(logs: _Logs, operation: Operation) -> None:
 
 
 def _settle(subject: Subject, logs: _Logs, sources: Mapping[int, set[int]]) -> None:
-    """Find when each operation had committed at the latest, and add the sends of those that timed out."""
+    """Record in each log the position by which each operation had certainly committed.
+
+    An operation that timed out has committed if a poll returned its send. Its sends then count as
+    acknowledged.
+    """
     settled: dict[int, int] = {}
     for answered in sorted((one for one in subject.operations if one.status == "ok"), key=end_of):
         waiting = [answered.index]

@@ -73,7 +73,7 @@ class Lease:
 
 
 def check_leases(subject: Subject) -> Report:
-    """A lease that is renewed in time keeps its key, and one that has ended loses it for good."""
+    """Check that a lease which is renewed in time keeps its key, and that an ended lease never comes back."""
     happened = [operation for operation in for_each_key(subject.operations) if operation.status != "fail"]
     if any(
         operation.time is None or (operation.status == "ok" and operation.end_time is None)
@@ -146,7 +146,10 @@ def _invented(operations: Sequence[Operation], leases: dict[Hashable, Lease]) ->
 
 
 def _enter_absences(reads: Sequence[Operation], leases: dict[Hashable, Lease], budget: Budget) -> None:
-    """Enter into each lease the reads without its key, from its grant until its end is certain."""
+    """Add to each lease's `gone` the reads that lack its key.
+
+    Reads are added from the lease's grant on, until one of them shows that it has certainly ended.
+    """
     waiting = sorted(leases, key=lambda key: leases[key].grant.invoke, reverse=True)
     unended: dict[Hashable, int] = {}
     for read in sorted(reads, key=end_of):
@@ -161,9 +164,10 @@ def _enter_absences(reads: Sequence[Operation], leases: dict[Hashable, Lease], b
 
 
 def _wrong_end(lease: Lease) -> Anomaly | None:
-    """Return the first answer that the lease was gone which fits neither before nor after its life.
+    """Return an anomaly if a lease was reported gone too early, or came back afterwards, or else None.
 
-    Such an answer is placed after the end if possible. Otherwise it delays the creation of the key.
+    An answer that the lease is gone must fit either after its end or before its key was created. It is placed
+    after the end if possible. Otherwise it shows that the key was created later.
     """
     ttl = lease.grant.value
     begun_by = lease.begun_by

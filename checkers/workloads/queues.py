@@ -22,9 +22,10 @@ MIN_REPEATS_OF_A_BLOCKER = 20
 
 
 def check_total_queue(subject: Subject, unanswered: int = 0, since: int = -1) -> Report:
-    """Whatever was enqueued comes out, apart from `unanswered` elements, and nothing else does.
+    """Check that every acknowledged element of a queue is dequeued, and that no unknown element is.
 
-    Only a dequeue that ended after the position `since` can show that the queue was drained.
+    Up to `unanswered` elements may be missing, since dequeues that timed out may have taken them. Only an
+    empty dequeue that ended after the position `since` can show that the queue was drained.
     """
     subject.budget.charge(len(subject.operations))
     enqueues = [each for each in subject.operations if each.f == "enqueue"]

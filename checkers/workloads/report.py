@@ -80,9 +80,10 @@ def final_reads(subject: Subject, reads: Sequence[Operation]) -> list[Operation]
 
 
 def unexplained(read: Operation, value: Any, attempt: Operation | None, part: Any) -> Anomaly | None:
-    """Return the anomaly of a read that returned a value which the first attempt to write it can't explain.
+    """Return an anomaly if `read` returned a `value` that nobody can have written before it, or else None.
 
-    `attempt` is a failed one only if all failed. `part` is what to show of the read's result.
+    `attempt` is the first write of that value, or None if there is none. It is a failed write only if all of
+    them failed. `part` is the part of the read's result to show.
     """
     shown = replace(read, result=part)
     returned = f"{named(read)} returned {show(value)}"

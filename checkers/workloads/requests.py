@@ -13,9 +13,10 @@ if TYPE_CHECKING:
 
 
 def check_echo(subject: Subject) -> Report:
-    """Each answer repeats its request.
+    """Check that the answer to each echo request repeats the request.
 
-    Maelstrom also counts an error or a timeout as a wrong answer. So do we, unless faults were injected.
+    As in Maelstrom, an error or a timeout counts as a wrong answer too, but here only if no faults were
+    injected.
     """
     anomalies = []
     answered = 0

@@ -79,12 +79,15 @@ def check_set(subject: Subject, *, allows_lateness: bool = True) -> Report:
 
 
 def check_prompt_set(subject: Subject) -> Report:
-    """The same for a system that claims to be linearizable, where no element may be late."""
+    """Check a set as `check_set` does, but require that even the first final reads have every element.
+
+    This is for a system that claims to be linearizable.
+    """
     return check_set(subject, allows_lateness=False)
 
 
 def _last_reads(subject: Subject, finals: Sequence[Operation]) -> list[Operation]:
-    """Return the final reads after which their client tried no other."""
+    """Return those of the final reads that were their client's last attempt to read."""
     attempts = (
         each for each in subject.operations if each.index in subject.final and each.f.endswith("read")
     )
@@ -99,7 +102,11 @@ def _anomalies_of_gaps(
     last: Sequence[Operation],
     known: dict[Hashable, _Known],
 ) -> list[Anomaly]:
-    """Tell what became of the elements that final reads lack. Losses come first."""
+    """Return the anomalies for the elements that the final reads of a set lack, lost elements first.
+
+    An element is lost if no later read has it, and no client's last read does. Otherwise it is missing if
+    this was the client's last read, and late if the client read again.
+    """
     is_last = {read.index for read in last}
     lacking = {read.index for read, _ in gaps}
     has_whole_copy = not is_last <= lacking

@@ -43,7 +43,7 @@ class WatchEvent(NamedTuple):
 
     @property
     def shown(self) -> Operation:
-        """The source, without the other events of a poll."""
+        """The evidence to show for this change: its write, or its poll reduced to this one event."""
         if self.source.f in WRITES:
             return self.source
         return replace(self.source, result=[[self.revision, self.key, self.value]])
@@ -64,7 +64,7 @@ class Stream:
 
     @property
     def start(self) -> int | None:
-        """The revision that the watch asked for, unless it began now."""
+        """The revision from which the watch asked to start, or None if it started from the current one."""
         return (self.opened and self.opened.value) or None
 
     @property

@@ -30,7 +30,10 @@ if TYPE_CHECKING:
 
 
 class _Floor(NamedTuple):
-    """A revision that the store had reached when `by` ended, and what `by` did that proves it."""
+    """A lower bound on the store's revision: it had reached `revision` when the operation `by` ended.
+
+    `how` is a phrase that says what that operation did to prove it.
+    """
 
     revision: int
     by: Operation
@@ -67,7 +70,11 @@ class Timeline:
             self._of_key[freeze(change.key)].append(change)
 
     def judge(self, followed_by: Callable[[Stream], Sequence[WatchEvent]]) -> tuple[list[Anomaly], str]:
-        """Return the first contradiction, or else a doubt if only an unseen delete could explain one."""
+        """Compare revisions with real time. Return a list with the first anomaly, and a sentence of doubt.
+
+        Either may be empty. The doubt replaces an anomaly that a timed-out delete, which no watch saw, could
+        explain.
+        """
         proofs = self._proofs(followed_by)
         anomaly = self._contradiction(proofs, ())
         if anomaly is None:
@@ -79,7 +86,7 @@ class Timeline:
         return [], f"{anomaly.sentence}, unless a delete that timed out took effect where no watch saw it"
 
     def _proofs(self, followed_by: Callable[[Stream], Sequence[WatchEvent]]) -> dict[int, _Floor]:
-        """Return, by the index of an operation, the revision that its answer proves by itself."""
+        """Return, by operation index, the revision that the store had reached when the operation ended."""
         proofs = [
             _Floor(change.revision, change.source, f"had got revision {change.revision}")
             for change in self.changes
@@ -103,7 +110,11 @@ class Timeline:
         return {proof.by.index: proof for proof in sorted(proofs, key=lambda proof: proof.revision)}
 
     def _contradiction(self, proofs: dict[int, _Floor], doubtful: Collection[Hashable]) -> Anomaly | None:
-        """Walk through time. Deletes that found nothing are ignored for the `doubtful` keys."""
+        """Go through the history in order, and return the first operation whose result contradicts real time.
+
+        That is a write with a revision that the store had already reached when the write began, or a delete
+        that found nothing although its key was there. Such deletes are ignored for the `doubtful` keys.
+        """
         moments = [(operation.invoke, operation) for operation in self._operations]
         moments += [
             (end_of(operation), operation) for operation in self._operations if operation.status == "ok"

@@ -30,7 +30,10 @@ if TYPE_CHECKING:
 
 
 def check_watches(subject: Subject) -> Report:
-    """Each watch delivers the changes from its start on: in order, once, without a gap, and no others."""
+    """Check that each watch delivers the store's changes from its start on: in order, once, with no gap.
+
+    It must deliver no other events, and the revisions must agree with real time.
+    """
     subject.budget.charge(len(subject.operations))
     writes = [operation for operation in subject.operations if operation.f in WRITES]
     acknowledged = [written(write) for write in writes if write.status == "ok" and write.result is not None]
@@ -104,7 +107,10 @@ def _untested(
 
 
 def _conflicts(events: Sequence[WatchEvent], known: dict[Hashable, WatchEvent]) -> Iterator[Anomaly]:
-    """Enter the first report of each key's change at a revision into `known`, and yield contradictions."""
+    """Yield an anomaly wherever two of `events` disagree about how a key changed at one revision.
+
+    The first event for each revision and key is stored in `known`.
+    """
     reported = set()
     for event in events:
         first = known.setdefault(event.slot, event)
@@ -153,7 +159,10 @@ def _disorder(stream: Stream) -> Anomaly | None:
 
 
 def _gap(stream: Stream, followed: Sequence[WatchEvent]) -> Anomaly | None:
-    """Return the first event of an ordered stream before which a known change is missing."""
+    """Return an anomaly for the first event before which a watch skipped a known change, or None.
+
+    The watch's events must be in order. `followed` are the changes that it should deliver.
+    """
     delivered = {event.slot for event in stream.events}
     position = stream.start
     previous = None
@@ -191,7 +200,7 @@ def _missed(
 
 
 def _refusal(stream: Stream) -> Anomaly | None:
-    """Return a compaction that ended a watch although, by its own account, it kept what the watch needed."""
+    """Return an anomaly if a watch was cancelled by a compaction that had not removed anything it needed."""
     poll = stream.ended
     needed = stream.reached + 1 if stream.events else stream.start
     if poll is None or needed is None or (oldest := poll.result["compacted"]) is None or oldest > needed:
