@@ -69,12 +69,16 @@ class Progress:
         self._returns: Sequence[int] = ()
 
     def follow(self, returns: Sequence[int]) -> None:
-        """Begin to count `passed` for the key that has this column of returns."""
+        """Reset the count `passed` for a new key, which is identified by its list of return positions."""
         self._returns = returns
         self.passed = 0
 
     def advance(self, returns: Sequence[int], ordered: int) -> None:
-        """Note how far a search has got. One of a window or a projection has a column of its own."""
+        """Record that a search has put `ordered` completed calls in order.
+
+        `passed` is updated only if `returns` is the list that was given to `follow`. A search of only a part
+        of the key has a list of its own, and so doesn't count.
+        """
         self.ordered = ordered
         if returns is self._returns:
             self.passed = max(self.passed, ordered)
@@ -91,9 +95,10 @@ class Progress:
 
 
 class Budget:
-    """A deadline in seconds from now, a limit on this process's memory in megabytes, and one on work.
+    """A check's limits: on its time in seconds, on this process's memory in megabytes, and on its work.
 
-    Work is counted in configurations, so that this limit doesn't depend on the machine. None is no limit.
+    Work is counted in configurations, the states that a search visits, so that this limit doesn't depend on
+    the machine. A limit of None means no limit.
     """
 
     def __init__(
@@ -117,7 +122,7 @@ class Budget:
         self._deadline = None if timeout is None else clock() + timeout
 
     def spend(self) -> None:
-        """Count one configuration.
+        """Count one unit of work, which is one state visited by a search.
 
         Raises:
             BudgetExceeded: a limit is reached. Time and memory are checked every few hundred calls.
@@ -148,7 +153,7 @@ class Budget:
                 raise BudgetExceeded(f"the memory limit of {limit:g} MB")
 
     def charge(self, configurations: int) -> None:
-        """Count many configurations at once, and check the clock and the memory.
+        """Count `configurations` units of work at once, and check the clock and the memory.
 
         Raises:
             BudgetExceeded: a limit is reached.
@@ -179,11 +184,15 @@ class Budget:
 
     @property
     def remaining(self) -> int:
-        """How many configurations may still be visited."""
+        """How many more units of work (states visited by a search) the budget allows."""
         return self._most - self.spent
 
     def part(self, configurations: int) -> Budget:
-        """Return a budget with this deadline and at most `configurations` of the remaining work."""
+        """Return a smaller budget for one attempt, with the same deadline and a limit on its work.
+
+        The attempt may visit `configurations` search states, or fewer if this budget has fewer left. Pass the
+        smaller budget to `absorb` afterwards.
+        """
         left = None if self._configurations is None else self._configurations - self.spent
         share = Budget(None, self.max_memory_mb, self._clock)
         share.progress = self.progress
@@ -202,14 +211,20 @@ class Budget:
         return share
 
     def absorb(self, share: Budget) -> bool:
-        """Count what a part of this budget has spent, and return whether a limit is now reached."""
+        """Add the work done under `share`, a smaller budget made from this one, to this budget's count.
+
+        Returns whether one of this budget's limits is now reached.
+        """
         self.spent += share.spent
         self._memory_due = min(self._memory_due, share._memory_due)
         return self.ended
 
 
 def with_grace(budget: Budget) -> Budget:
-    """Return the budget, or a short new one if it is spent, in which a violation is still explained."""
+    """Return `budget`, or a new one of `GRACE_SECONDS` if `budget` is used up.
+
+    This lets a violation that was found at the last moment still be explained.
+    """
     return Budget(GRACE_SECONDS, clock=time.process_time) if budget.ended else budget
 
 
@@ -263,7 +278,10 @@ class Watch:
         return row
 
     def part(self, row: Sequence[T]) -> Iterable[T]:
-        """Yield the elements of a sequence, counting them as steps of the current pass."""
+        """Yield the elements of `row`, counting them as progress of the current loop and checking the budget.
+
+        Unlike `over`, this doesn't start a new phase in the progress report.
+        """
         if len(row) > SLICE:
             return chain.from_iterable(self._slices(row))
         self._done += len(row)
@@ -278,16 +296,19 @@ class Watch:
             self._done += len(part)
 
     def spend(self) -> None:
-        """Count one configuration of a search, which a near-linear algorithm falls back on."""
+        """Count one unit of work against the budget, for a fast algorithm that has to do some searching."""
         self._budget.spend()
 
     def step(self) -> None:
-        """Count one step of a pass that is not over a sequence."""
+        """Count one iteration of the current loop as progress, and check the budget now and then.
+
+        This is for loops that can't use `over`, because they don't iterate over a sequence.
+        """
         self._done += 1
         self.turn()
 
     def turn(self, count: int = 1) -> None:
-        """Count loop iterations that aren't steps of the pass."""
+        """Count `count` loop iterations and check the budget now and then, without reporting progress."""
         self._turns += count
         if self._turns >= SLICE:
             self.look()

@@ -147,7 +147,7 @@ def check_history(  # noqa: C901, PLR0911, PLR0912 - one branch for each way to 
 
 
 def is_transactional(model: Model) -> bool:
-    """Return whether the isolation levels that a history's test names apply to a model."""
+    """Return whether a model is one of transactions, so that isolation levels apply to it."""
     return bool(model.dependencies) or isinstance(model, ClosedPredicate)
 
 
@@ -210,7 +210,10 @@ def _no_such_level(model: Model, level: str) -> str:
 
 
 def _by_cell(history: History, initial: dict[Any, Any]) -> dict[Any, Any]:
-    """Return initial values by the history's names of cells. In a JSON object, the cell 1 is called "1"."""
+    """Return the initial values `initial`, keyed by the names that the history uses for its registers.
+
+    The keys of a JSON object are always strings. So "1" is converted to 1 if the history has a register 1.
+    """
     if not any(isinstance(name, str) and name.lstrip("-").isdigit() for name in initial):
         return initial
     cells = [cell for value in filter(is_transaction, history.values) for _, cell, _ in value]

@@ -161,7 +161,11 @@ def check_liveness(
 
 
 def _explain_pass(served: int, unproved: Sequence[_Stall], lost: int, bound: int) -> str:
-    """Return the reason of a valid result. `unproved` are the stalls that rest on lost requests."""
+    """Return the sentence that explains why the liveness check passed.
+
+    `unproved` are the outages that would be violations only if requests that were lost with their node
+    counted as waiting. `lost` is the number of such requests.
+    """
     operations_were = "1 operation was" if served == 1 else f"{served} operations were"
     reason = f"{operations_were} served while enough nodes were healthy"
     if not unproved:
@@ -191,7 +195,11 @@ def _successes(history: History) -> Sequence[int]:
 
 
 def _served(span: HealthySpan, successes: Sequence[int], history: History, bound: int) -> Sequence[int]:
-    """Return those of the successes that show that the nodes served in the span."""
+    """Return those of the successful operations that count as service during the healthy `span`.
+
+    They completed within the span. One that was invoked before the span counts only if it completed at least
+    half of `bound` into it, since its answer may already have been in flight.
+    """
     end_of = history.end_time.__getitem__
     # Until then, an answer to an earlier request may have been in flight when the span began.
     settled = span.start + bound // 2
@@ -221,7 +229,11 @@ def _find_stalls(silences: Sequence[_Silence], calls: Sequence[_TimedCall], boun
 
 
 def _stall_in(silence: _Silence, calls: Sequence[_TimedCall], bound: int) -> _Stall | None:
-    """Return the stall with which a silence begins, if clients waited too long in it."""
+    """Return the liveness violation within a period in which nothing was served, or None if there is none.
+
+    It is a violation if the period has lasted for `bound`, with a client waiting throughout the last half of
+    that.
+    """
     waiting = [call for call in calls if _waits_during(silence, call)]
     for load in _loads(waiting, silence, bound // PAUSE_DIVISOR):
         # The stall would last from the start of the silence to the end of the load.
@@ -243,10 +255,10 @@ def _waits_during(silence: _Silence, call: _TimedCall) -> bool:
 
 
 def _loads(waiting: Sequence[_TimedCall], silence: _Silence, pause: int) -> Iterator[_Load]:
-    """Yield the periods of continuous load in a silence.
+    """Yield the periods within `silence` during which some client was always waiting for an answer.
 
-    `waiting` is sorted by begin. With a `pause` of 1, operations that are open during 0-4, 5-7 and 9-12 make
-    the periods 0-7 and 9-12.
+    Gaps of up to `pause` are ignored. With a `pause` of 1, operations that are open during 0-4, 5-7 and 9-12
+    make the periods 0-7 and 9-12. `waiting` must be sorted by when the operations began.
     """
     load_start = load_end = silence.start
     operations: list[int] = []

@@ -54,7 +54,10 @@ def _only_names_were_dropped(history: History) -> bool:
 
 
 def _understands(model: Model, history: History, indices: Iterable[int]) -> bool:
-    """Return whether the model can judge these operations at all, as legal or not."""
+    """Return whether the model can process the operations at `indices` without a complaint or an exception.
+
+    Whether it finds them legal doesn't matter.
+    """
     for index in indices:
         operation = history[index]
         call = Call(operation.f, operation.value, operation.result, known=history.status[index] == OK)

@@ -38,7 +38,7 @@ class Violation:
 
 @dataclass(frozen=True)
 class Offer:
-    """One answer to a question about a log: the `options` to give if a `condition` holds."""
+    """A suggestion to the user on how to read an ambiguous history: if `condition` holds, use `options`."""
 
     condition: str
     options: str
@@ -74,11 +74,15 @@ class CheckResult:
 
 
 def truth_of(valid: Valid, field_name: str, reason: str) -> bool:
-    """Return True, as the truth value of a result, unless that would let `assert result` hide a failure.
+    """Return the truth value of a result object, which is always True, but object if it isn't valid.
 
-    Released programs may write `if result:` to tell it from None, so a result that is not valid can't simply
-    be false: they would overlook it. They get a warning, and a test of pytest fails. A test of unittest
-    fails only in an assertion, since releases have let its `if result:` pass.
+    Programs for earlier releases may write `if result:` to tell a result from None. So a result that is not
+    valid can't simply be false, since they would overlook it. But `assert result` must not hide a failure
+    either.
+
+    Under pytest, this function therefore raises `AssertionError` for such a result. Under unittest it does so
+    only within an assertion, since earlier releases let `if result:` pass there. Anywhere else it gives a
+    warning.
     """
     caller = sys._getframe(2)  # noqa: SLF001  as `warnings` finds it
     if valid is True or caller.f_globals.get("__name__", "").startswith("splitbrain."):

@@ -101,7 +101,10 @@ def show(value: Any, around: Collection[int] = ()) -> str:
 
 
 def _is_shallow(value: Any, depth: int = MAX_CUT_DEPTH) -> bool:
-    """Return whether the parts of a value can be shortened one by one, and still make a short text."""
+    """Return whether a value's lists and objects are nested at most `depth` levels deep.
+
+    Only then does shortening each part by itself give a short text.
+    """
     if not isinstance(value, (list, tuple, dict)):
         return True
     parts = value.values() if isinstance(value, dict) else value
@@ -114,7 +117,11 @@ def _show_entry(entry: tuple[Any, Any]) -> str:
 
 
 def _some_parts(parts: Sequence[Any], show_part: Callable[[Any], str], around: Collection[int]) -> str:
-    """Join the parts at the ends and `around` some indices. Without these, the ends get all the room."""
+    """Return a shortened, comma-separated text of `parts`, with "..." for those that are left out.
+
+    It shows the first and the last part, and those at the indices `around` with their neighbours. If `around`
+    is empty, as many parts from both ends are shown as fit.
+    """
     last = len(parts) - 1
     wanted = {0, last, *(index + step for index in around for step in (-1, 0, 1))}
     texts = {index: show_part(parts[index]) for index in wanted if 0 <= index <= last}
@@ -170,12 +177,12 @@ def micro_operations(value: Any) -> str | None:
 
 
 def sentence(clause: str) -> str:
-    """Return a clause as the beginning of a sentence; names of operations stay as they are."""
+    """Capitalise a clause that begins with "the". Any other is unchanged, as it may begin with a name."""
     return clause[:1].upper() + clause[1:] if clause.startswith("the ") else clause
 
 
 def listed(names: Sequence[str], word: str = "and") -> str:
-    """Return names as one enumeration."""
+    """Join names as in "a, b and c". `word` is put before the last one."""
     return names[0] if len(names) == 1 else f"{', '.join(names[:-1])} {word} {names[-1]}"
 
 

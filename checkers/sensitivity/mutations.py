@@ -97,7 +97,7 @@ class Replay:
 
     @cached_property
     def _alike(self) -> dict[tuple[str, str], list[int]]:
-        """The completed calls by what they ask. Of many keys, most are never asked for this."""
+        """The completed calls, grouped by their request. Computed on demand, as most keys don't need it."""
         alike: dict[tuple[str, str], list[int]] = {}
         for call in self._completed:
             alike.setdefault(self._question(call), []).append(call)
@@ -127,7 +127,10 @@ class Replay:
         return states
 
     def corrupt(self, way: str, random: Random, others: Sequence[Replay]) -> Mutation | None:
-        """Draw one mutation; None if the draw led to none."""
+        """Simulate one bug of the kind `way`, such as "stale", at a random call of this key.
+
+        Returns the answers that it changes, or None if the bug could not be simulated there.
+        """
         if way == "stale":
             return self._stale(random)
         if way == "lost":
@@ -202,7 +205,10 @@ class Replay:
         return Mutation("other-key", call, {call: answer}, effect)
 
     def _from(self, place: int, state: Any, way: str, call: int, effect: str) -> Mutation | None:
-        """Recompute the answers from a place on, starting from a different state."""
+        """Replay the calls from the index `place` of the order, starting in the faulty `state`.
+
+        Returns a `Mutation` with the answers that change, or None if some call has no legal answer.
+        """
         changed: dict[int, Call] = {}
         end = min(place + MAX_RECOMPUTED_CALLS, len(self.order))
         for at in range(place, end):
@@ -250,7 +256,10 @@ class Replay:
 
 
 def _held(state: Any, call: Call) -> Iterator[Any]:
-    """Yield the state as answers may show it: itself, a list of what it holds, a transaction's reads."""
+    """Yield the values that a call might return if it reads the object in `state`.
+
+    They are the state's elements as a list, or a transaction with its reads filled in, and the state itself.
+    """
     if isinstance(state, (set, frozenset)):
         yield sorted(state, key=repr)
     elif isinstance(state, tuple):

@@ -96,19 +96,19 @@ class Sensitivity:
 
     @property
     def no_effect(self) -> int:
-        """How many changed no answer."""
+        """How many simulated bugs changed no answer in the history, so that no check could catch them."""
         return sum(tally.no_effect for tally in self.by_kind.values())
 
     @property
     def share(self) -> float | None:
-        """The share that is caught; None if nothing could be corrupted."""
+        """The fraction of the simulated bugs that a check would catch, or None if none could be simulated."""
         if self.bugs:
             return self.caught / self.bugs
         return 0.0 if self.no_effect else None
 
     @property
     def caught(self) -> int:
-        """How many a check catches."""
+        """How many of the simulated bugs a check of the history would catch."""
         return sum(tally.caught for tally in self.by_kind.values())
 
     def to_json(self) -> dict[str, Any]:
@@ -228,7 +228,10 @@ def _beginning(history: History) -> History:
 
 
 def _order_within(calls: Calls, order: Sequence[int]) -> list[int]:
-    """Return the order, given by positions, in indices of the key, up to its last completed call."""
+    """Convert a linearization from positions in the history to indices of a key's `calls`.
+
+    Calls that never returned are dropped from its end.
+    """
     numbers = {position: number for number, position in enumerate(calls.invokes)}
     known = [numbers[position] for position in order if position in numbers]
     while known and calls.returns[known[-1]] == FOREVER:
@@ -279,7 +282,11 @@ class _MutationChecker:
         return Sensitivity(self._tallies, missed[:MAX_EXAMPLES], len(self._history), complete)
 
     def _able(self, way: str) -> list[int]:
-        """Return the keys that allow this kind of bug, each once per eligible call."""
+        """Return the numbers of the keys on which a bug of the kind `way` can be simulated.
+
+        A key is listed once for each suitable call, so that a random choice from the list is weighted by
+        those.
+        """
         keys = []
         for number, replay in enumerate(self._replays):
             calls = replay.mutators if way in ("lost", "repeated") else replay.observers
@@ -325,7 +332,10 @@ class _MutationChecker:
             self._missed[mutation.way].append(self._describe(self._replays[number], mutation))
 
     def _outcome(self, view: View, mutation: Mutation, budget: Budget) -> Outcome:
-        """Decide the corrupted key, through a window if it is long."""
+        """Check a key with the answers that a simulated bug has changed, and return the outcome.
+
+        Of a long key, only the part around the changed calls is checked.
+        """
         changed = {number: self._kind(call) for number, call in mutation.changed.items()}
         kinds = self._table.build()
         window = view.window(changed, kinds, mutation.until)
@@ -340,7 +350,7 @@ class _MutationChecker:
         return outcome
 
     def _kind(self, call: Call) -> int:
-        """Return the kind of a call that the history may not have."""
+        """Return the number of `call` in the table of distinct calls, adding it if it is new."""
         identity = freeze(tuple(call))
         kind = self._kinds.get(identity)
         if kind is None:
@@ -349,7 +359,7 @@ class _MutationChecker:
         return kind
 
     def _crashed(self, kind: int) -> int:
-        """Return the kind that a completed call has if its answer never came."""
+        """Return the number, in the table of distinct calls, of the call `kind` without its answer."""
         call = self._table.build().calls[kind]
         return self._kind(call._replace(result=None, known=False, applied=True))
 

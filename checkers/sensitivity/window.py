@@ -40,7 +40,11 @@ class View:
         """For each place of the order, the earliest return from there on."""
 
     def window(self, changed: Mapping[int, int], kinds: Kinds, until: int | None) -> Window:
-        """Return a window around the changed calls, or all recomputed calls if the key is short."""
+        """Return the part of the key's history to check for a simulated bug: that around the `changed` calls.
+
+        For a short key it is the whole history. In either case it ends where the recomputed answers end
+        (`until`).
+        """
         invokes, returns = self._calls.invokes, self._calls.returns
         end = FOREVER if until is None else self._first_return[until] - 1
         whole = Window(kinds.initial, frozenset(), end=end)
@@ -64,7 +68,11 @@ class View:
     def through(
         self, window: Window, changed: Mapping[int, int], kinds: Kinds, crashed: Callable[[int], int]
     ) -> Calls:
-        """Return what the window shows, with the changed kinds; `crashed` gives a kind without an answer."""
+        """Return the calls that lie in `window`, with the answers in `changed` in place of the recorded ones.
+
+        Calls that overlap an edge of the window are treated as if they had never returned. `crashed` converts
+        a call's kind to that form.
+        """
         calls = self._calls
         first = bisect_right(self._reach, window.invoked)
         last = bisect_right(calls.invokes, window.end)
