@@ -1,4 +1,4 @@
-"""The source of launches for Maelstrom programs (`runner/deployment.py`)."""
+"""Decides how the processes of Maelstrom programs are started (see `runner/deployment.py`)."""
 
 from __future__ import annotations
 
@@ -34,7 +34,10 @@ NEED_THE_RUNTIME = ("clock-skew", "clock-jump", "hostile-clients")
 
 
 class Programs(SteppedNodes):
-    """Maelstrom programs, as children of the supervisor, which is their network and their services."""
+    """Starts Maelstrom programs as children of the supervisor process.
+
+    The supervisor then acts as their network, and provides Maelstrom's services.
+    """
 
     def check(self) -> tuple[RunSpec, tuple[Path, ...]]:
         if executable := executable_of(self.resolved.system):
@@ -72,7 +75,10 @@ class Programs(SteppedNodes):
 
 
 def launches_of_programs(resolved: Resolved, spec: RunSpec) -> SteppedNodes:
-    """Return `Programs` if the supervisor can run the nodes directly. Otherwise our runtime wraps them.
+    """Return the object that starts a run's Maelstrom programs.
+
+    That is `Programs` if the supervisor can run them directly. Otherwise each is wrapped in splitbrain's node
+    runtime.
 
     Raises:
         UsageError: the run needs programs to be run directly, and its nodes or faults don't allow that.
@@ -101,7 +107,10 @@ def _why_not_direct(resolved: Resolved, spec: RunSpec) -> str:
 
 
 def _needs_the_supervisor(resolved: Resolved, spec: RunSpec) -> str:
-    """Name the part of a run that works only where the supervisor runs the programs directly."""
+    """Return a phrase for the part of a run that needs the supervisor to run the programs directly, or "".
+
+    An example is "The workload broadcast".
+    """
     if can(resolved.system, OWN_FILES):
         return f"The executable {resolved.system.name}"
     if setup_requests(resolved, spec):

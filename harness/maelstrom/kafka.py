@@ -42,7 +42,10 @@ class KafkaClient(clients.MaelstromClient):
         self._commits = True
 
     def perform(self, f: str, key: Json, value: Json) -> clients.Exchange:
-        """Send a message, poll, or turn to other keys. Positions move only when an operation succeeds."""
+        """Carry out a `send`, a `poll`, or an `assign` or `rewind`, which chooses the logs to poll.
+
+        The client's position in a log changes only when an operation succeeds.
+        """
         del key
         if f == "send":
             [(_, log, message)] = value
@@ -187,7 +190,7 @@ class CatchUp(gen.Generator):
         return gen.Invocation(f, None, value, context.processes[context.free_thread()], context.time), self
 
     def update(self, context: gen.Context, event: gen.Event) -> gen.Generator:
-        """Strike out the keys whose last message was polled."""
+        """Return the generator after an event, without the keys whose last message has now been polled."""
         if not isinstance(event, gen.Completion):
             return self
         if event.invocation.f == "rewind":  # it sends no request, so it can't fail

@@ -92,7 +92,10 @@ def count_requests(history: History, workload: type[Workload]) -> dict[str, tupl
 
 
 def replies(history: History, workload: type[Workload]) -> list[SanityCheck]:
-    """Return the sanity check that every type of request succeeded once."""
+    """Return the sanity check `requests-answered`: each type of request must have succeeded at least once.
+
+    The list is empty if the workload is not one of Maelstrom's.
+    """
     if not issubclass(workload, MaelstromWorkload):
         return []
     counts = count_requests(history, workload)

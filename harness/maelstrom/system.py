@@ -111,9 +111,9 @@ class Executable(ProgramSystem):
 
     @staticmethod
     def serves(up: Up) -> bool:
-        """Return whether all nodes are up, since nothing more is claimed.
+        """Return whether the system has to serve, which it does only while all nodes are up.
 
-        `--require availability>=...` asks for more.
+        Nothing more is known of an executable. The user can ask for more with `--require availability>=...`.
         """
         return up.members.all
 
@@ -132,7 +132,9 @@ def executable_of(system: type[System]) -> Path | None:
 
 
 def find_executable(name: str) -> Plugin:
-    """Return the system that a path names. A whole path need not exist: an old run is checked without it.
+    """Return the system for the executable at the path `name`.
+
+    An absolute path need not exist, so that an old run can be checked after its executable is gone.
 
     Raises:
         UsageError: the file can't be run.

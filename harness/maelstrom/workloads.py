@@ -78,9 +78,10 @@ class Stream(gen.Generator):
 
 
 class Keys(NamedTuple):
-    """Integer keys in use, each with its number of writes. A key retires after `lifetime` writes.
+    """The integer keys that a workload currently uses, each with its number of writes so far.
 
-    With `lifetimes`, each has one of its own instead, and is used half as often as the one before.
+    After `lifetime` writes, a key is replaced by a new one. If `lifetimes` is given, each key has its own
+    limit instead, and is used half as often as the key before it.
     """
 
     live: tuple[tuple[int, int], ...]
@@ -89,7 +90,11 @@ class Keys(NamedTuple):
 
     @classmethod
     def first(cls, options: Mapping[str, Any], mix: Mix | None = None) -> Keys:
-        """Return the keys at the start of a run. The busiest lives longest: any run has a long one."""
+        """Return the keys at the start of a run.
+
+        If the keys have different lifetimes, the most used one gets the longest, so that every run has a
+        long-lived key.
+        """
         at_least(options, key_count=1, max_writes_per_key=1)
         count, most = options["key_count"], options["max_writes_per_key"]
         lifetimes = (most, *[min(most, FEWEST_WRITES)] * (count - 1)) if mix and mix.is_wide else ()
@@ -178,7 +183,10 @@ class Converging(MaelstromWorkload):
         return with_unusual(usual, random, *self.changes()) if self.run_mix.is_wide else usual
 
     def changes(self) -> Sequence[Change]:
-        """Return what makes an update unusual. Reads keep their share, by which costs are compared."""
+        """Return the ways in which an update may be made unusual: with another value, or by sending it again.
+
+        Reads are not varied. Their share has to stay the same, so that the costs of runs can be compared.
+        """
         return other_values(self.run_mix.takes, self.functions[0]), sent_again(self.functions[0])
 
     def final_generator(self, options: Mapping[str, Any], random: Random) -> gen.Liftable:
@@ -199,7 +207,11 @@ class Broadcast(Converging):
     cannot_show = "stale reads before the final ones, which it allows"
 
     def changes(self) -> Sequence[Change]:
-        """Send a message again only if the program takes that: most may rely on unique ones."""
+        """Return the ways in which a broadcast may be made unusual.
+
+        A message is sent twice only if the program is declared to accept that, since programs may rely on
+        unique messages.
+        """
         return super().changes()[: 2 if "repeated" in self.run_mix.takes else 1]
 
     @classmethod
@@ -234,7 +246,10 @@ class GCounter(Converging):
         return random.randint(self.lowest, 4)
 
     def changes(self) -> Sequence[Change]:
-        """Return the change to a large delta. There are few sizes, so the sums that may result stay few."""
+        """Return the ways in which an add may be made unusual: it may get a very large delta.
+
+        Only a few sizes are used, so that the checker has few possible sums to consider.
+        """
         sizes = (1000, 2**31, 2**44) if "int64" in self.run_mix.takes else (1000,)
 
         def large(op: gen.Invocation, random: Random, _recent: Sequence[gen.Invocation]) -> gen.Invocation:
