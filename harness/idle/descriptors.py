@@ -33,7 +33,11 @@ def kind_with_a_timeout(thread: Path, descriptor: int) -> str:
 
 
 def _has_socket_timeout(pid: int, descriptor: int) -> bool:
-    """Ask a copy of the socket. Where none can be had, the library's watch on `setsockopt` has to do."""
+    """Return whether a socket of another process has a timeout for sending or receiving.
+
+    This duplicates the descriptor to ask the kernel. If that isn't possible, it returns False, and only the
+    clock library's interception of `setsockopt` can notice the timeout.
+    """
     with ExitStack() as stack:
         try:
             process = os.pidfd_open(pid)

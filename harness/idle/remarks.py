@@ -20,7 +20,11 @@ OF_LATENESS = ("jobs-end", "workers-recover", "healthy-again", "recovery", "read
 
 
 def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[CheckResult]) -> Iterator[str]:
-    """Say how much time was skipped, or that skipping may tell something late from something lost."""
+    """Yield the sentences about skipped idle time for a run's verdict.
+
+    They say how much time was skipped, or why none could be. If a run without `--skip-idle` failed because
+    something didn't happen in time, they suggest that option.
+    """
     if skipped := sum(skip.skipped for skip in outcome.skips):
         total = outcome.ended / SECOND
         true = (outcome.ended - skipped) / SECOND

@@ -1,8 +1,9 @@
-"""Says when idle time may be skipped although a node is on its way up.
+"""Decides whether idle time may be skipped while a node is starting.
 
-An agent starts a node, and looks for its port, by the true clock. So skipping would make a long outage of an
-ordinary restart. But a node may also wait for a timer before it comes up, or exit again and again until the
-lock of its last process has expired. It is then out anyway.
+The agent that starts a node, and polls its port, goes by the real clock. So skipping time would turn an
+ordinary restart into a long outage. But a node may also wait for a timer before it comes up, or exit again
+and again until the lock of its last process has expired. Time may be skipped then, since the node is out
+anyway.
 """
 
 from __future__ import annotations
@@ -21,14 +22,17 @@ EXITS_OF_A_LOOP, SHORT_LIFE = 3, 10 * SECOND
 
 
 def late_from(node: NodeRecord) -> int | None:
-    """Return from when on the start of a node takes unusually long, or None if it is not starting."""
+    """Return the time from which a starting node counts as unusually slow, or None if it is not starting."""
     if not node.lives or node.lives[-1].up is not None or node.lives[-1].ended is not None:
         return None
     return node.lives[-1].started + round(TRUE_SHARE_OF_STARTUP * node.startup * SECOND)
 
 
 def needs_true_time(node: NodeRecord, now: int) -> bool:
-    """Return whether a node is in an ordinary start, or its restart policy is about to begin one."""
+    """Return whether idle time must not be skipped now, because the node is starting or about to restart.
+
+    That no longer holds once the start takes unusually long, or the node keeps exiting right after its start.
+    """
     if node.lives and node.lives[-1].restarts:
         last = node.lives[-EXITS_OF_A_LOOP:]
         failed = [incarnation for incarnation in last if incarnation.restarts and not incarnation.obeyed]

@@ -45,7 +45,10 @@ AUDIT_INTERVAL = 2 * SECOND
 
 
 class Skipper:
-    """The clocks of all nodes, and of the client process: its library may stamp or sign its requests."""
+    """Moves the clocks of all nodes forward while all their threads sleep.
+
+    The clock of the client process is moved too, since its library may date or sign its requests.
+    """
 
     def __init__(self, launches: Mapping[str, Launch]) -> None:
         self.skipped = 0
@@ -79,11 +82,14 @@ class Skipper:
         return {**clocks.environment(clock), **clock.watch()}
 
     def is_retransmitting(self) -> bool:
-        """Return whether a message is waiting for a timer of the kernel's, which skipping doesn't reach."""
+        """Return whether TCP is waiting to resend a message. That kernel timer can't be skipped."""
         return any(map(is_retransmitting, self.launchers.values()))
 
     def skip(self, until: int, true_time: int, has_news: Callable[[], object]) -> None:
-        """Skip until the steady clock shows `until`, for at most some true time, or until there is news."""
+        """Skip idle time until the nodes' steady clock shows `until`.
+
+        It stops earlier after `true_time` nanoseconds of real time, or as soon as `has_news` returns true.
+        """
         threads = self._begin()
         give_up = time.monotonic_ns() + true_time
         while not self.obstacle and (now := time.monotonic_ns()) < min(give_up, until - self.skipped):
@@ -96,7 +102,11 @@ class Skipper:
                 time.sleep(REST_SECONDS)  # some thread has work to do now
 
     def _take(self, step: int) -> int:
-        """Move the clocks by a step, or by as much of it as the times of files can follow. Return that."""
+        """Move all clocks forward by up to `step` nanoseconds, and return how far they moved.
+
+        The amount in each tick of the kernel's coarse clock is limited, so that the time stamps of files can
+        keep up.
+        """
         tick = time.clock_gettime_ns(CLOCK_REALTIME_COARSE)
         if tick != self._tick:
             self._tick = tick
@@ -150,7 +160,11 @@ class Skipper:
         return node is not None
 
     def _is_proved(self, threads: Threads, now: int) -> bool:
-        """Return whether each timeout was announced. Name the node if one keeps standing in the way."""
+        """Return whether the deadline of every sleeping thread is known, so that skipping can't pass one.
+
+        If that stays false for long, `obstacle` is set to name the node and the program, which ends all
+        skipping.
+        """
         found = threads.unproved_sleep(cache(lambda node: self._clocks[node].sleepers(now)))
         if found is None:
             self._unproved_since = None
@@ -171,7 +185,10 @@ class Skipper:
         self._audit_at = time.monotonic_ns() + AUDIT_INTERVAL
 
     def rest(self) -> None:
-        """Let waits go back to long slices, until the next `skip`."""
+        """Tell the nodes' clocks that skipping is over, until the next `skip`.
+
+        Their sleeping threads then wake up less often to look at the clock.
+        """
         for clock in self._clocks.values():
             clock.set_skipping(is_on=False)
         self._audit_at = 0

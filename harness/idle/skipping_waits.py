@@ -1,7 +1,8 @@
 """The waits of a run with `--skip-idle`, in which the nodes' clocks jump ahead while all of them sleep.
 
-Each wait gives `IdleTime` its turns, and tells it how far it may go: up to the `horizon` of the judge's facts
-at most. The warm-up skips nothing. Times are nanoseconds.
+Each wait calls `IdleTime` again and again to skip a little, and tells it the time up to which it may skip.
+That is at most the `horizon` of the run's `Facts`. Nothing is skipped during the warm-up. Times are
+nanoseconds.
 """
 
 from __future__ import annotations
@@ -28,7 +29,10 @@ if TYPE_CHECKING:
 
 
 class SkippingWaits(Waits):
-    """Those of one run. In a replay with `--true-time` they are as long, but nothing is skipped."""
+    """The waits of one run, such as for recovery, with idle time skipped during them.
+
+    In a replay with `--true-time` the waits are just as long, but nothing is skipped.
+    """
 
     def __init__(self, run: OngoingRun, cluster: ProcessCluster) -> None:
         super().__init__(run)
@@ -52,7 +56,11 @@ class SkippingWaits(Waits):
         self._idle.stop()
 
     def before_final(self, send: Send) -> None:
-        """Give the time that may be skipped to a system whose usual operations don't show if it is back."""
+        """Before the final operations, send the workload's readiness checks, if it has any.
+
+        They may go on for all the time that can still be skipped. This is for a system whose usual operations
+        don't show whether it has recovered.
+        """
         run = self._run
         seconds_left = (run.facts().horizon - run.now()) / SECOND
         options = run.workload.settle(run.spec.workload_options)
@@ -62,7 +70,11 @@ class SkippingWaits(Waits):
     def for_final(
         self, operations: Liftable, deadline: Callable[[], int], waiting_since: Callable[[], int] | None
     ) -> bool:
-        """Skip idle time only if the operations wait for the system. Others have time limits of their own."""
+        """Run the final operations, and return whether they completed.
+
+        Idle time is skipped only if they are waiting for the system, which `waiting_since` then tells. Other
+        final operations have time limits of their own.
+        """
         if waiting_since is None:
             return self._run_final(operations, deadline)
         began = self._run.now()

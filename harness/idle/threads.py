@@ -113,7 +113,10 @@ class Threads:
         return next((thread.node for thread in self._threads.values() if thread.state in BUSY), None)
 
     def unproved_sleep(self, sleepers_of: Callable[[str], Mapping[int, str]]) -> tuple[Thread, str] | None:
-        """Return any thread whose timeout the library does not know of, and a clause on that."""
+        """Return a thread that may be sleeping with a timeout unknown to the clock library, or None.
+
+        The thread comes with a clause that says why.
+        """
         for thread in self._of_programs:
             if why := thread.why_unproved(sleepers_of(thread.node)):
                 return thread, why
@@ -141,7 +144,10 @@ def _started_by(launcher: int) -> Iterator[Path]:
 
 
 def out_of_reach(launcher: int) -> str:
-    """Say which of the sleeping processes under a launcher waits where the library can't see it, if any."""
+    """Return a clause that names a process whose waits the clock library can't see, or "" if there is none.
+
+    Only the processes that `launcher` has started are looked at.
+    """
     processes: dict[Path, list[Path]] = {}
     for thread in _started_by(launcher):
         processes.setdefault(thread.parents[1], []).append(thread)

@@ -38,7 +38,10 @@ GIVE_UP_AFTER, MIN_SKIPPED = 60 * SECOND, 6 * SECOND
 
 
 class IdleTime:
-    """The skipping of one run. Without the option it does nothing. Times are those of the run."""
+    """Skips the idle time of one run, in stretches during which the clients are held back.
+
+    Without `--skip-idle` it does nothing. Times are counted on the run's clock.
+    """
 
     def __init__(self, phases: Phases, cluster: ProcessCluster) -> None:
         self._phases = phases
@@ -52,11 +55,14 @@ class IdleTime:
 
     @property
     def is_skipping(self) -> bool:
-        """Whether a leg is under way."""
+        """Whether a stretch of skipping is under way, as opposed to a moment in which the clients may ask."""
         return self._leg is not None
 
     def turn(self, since: int, until: int, *, under_fault: bool = False) -> None:
-        """Do a little of skipping a wait that began at `since`, up to `until` at most. Call it often."""
+        """Skip a little idle time during a wait that began at `since`, but not beyond `until`.
+
+        The caller calls this again and again while it waits.
+        """
         skipper = self._skipper
         interpreter = self._phases.interpreter
         now = self._cluster.now()
@@ -83,7 +89,7 @@ class IdleTime:
             self._skip(min(self._leg.end, until))
 
     def during_fault(self, plan_ends: int = NEVER) -> None:
-        """Do a little of skipping, if a long partition, pause or kill is on, or a node is late from one."""
+        """Skip a little idle time during a long partition, pause or kill, or a slow start after one."""
         if self._skipper is None:
             return
         status = self._phases.nemesis.status
@@ -100,7 +106,11 @@ class IdleTime:
             self.turn(late - TRUE_START, min(late + self._cluster.skippable, next_fault - TRUE_END))
 
     def stall(self, until: int) -> None:
-        """Do a little of skipping for a trial. If its operation is open, that is meant to wait."""
+        """Skip a little idle time, up to `until`, during a trial of a sweep.
+
+        Unlike `turn`, this also skips while an operation is open, since a trial makes its operation wait on
+        purpose.
+        """
         if self._skipper is not None:
             now = self._cluster.now()
             self._leg = self._leg or Skip(now, until, self._skipper.skipped)
@@ -108,12 +118,12 @@ class IdleTime:
             self._skip(until)
 
     def stop(self) -> None:
-        """End the skipping of a wait."""
+        """Stop skipping idle time, because the current wait is over."""
         self._end_leg()
         self._progress = None
 
     def _skip(self, until: int) -> None:
-        """Skip idle time up to `until`, for one turn of true time or until an event."""
+        """Skip idle time up to `until`, but return after `TURN` of real time or at a cluster event."""
         cluster = self._cluster
         skipper = self._skipper
         assert skipper is not None
@@ -158,7 +168,10 @@ class IdleTime:
 
 
 def lull_of(status: PlanStatus, kinds: Collection[str]) -> tuple[int, int] | None:
-    """Return since when only faults of some kinds have been on, and when the plan next changes that."""
+    """Return the start and the planned end of the current period in which the active faults stay the same.
+
+    Returns None if no fault is on, if one is not among `kinds`, or if one is beginning or ending.
+    """
     on = status.in_phase(Phase.ON)
     is_changing = status.is_acting or status.in_phase(Phase.ARMED, Phase.BEGINNING, Phase.ENDING, Phase.ENDED)
     if not on or is_changing or any(each.entry.fault not in kinds for each in on):
@@ -170,7 +183,10 @@ def lull_of(status: PlanStatus, kinds: Collection[str]) -> tuple[int, int] | Non
 
 
 def only_ending_until(status: PlanStatus) -> int | None:
-    """Return when the next fault is planned, if all that have begun are over or just being ended."""
+    """Return the time of the next planned fault, or None if some fault is still armed or active.
+
+    A fault that is just being ended doesn't count as active.
+    """
     if status.in_phase(Phase.ARMED, Phase.BEGINNING, Phase.ON, Phase.ENDED):
         return None
     return _next_fault(status)
