@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True)
 class Mutant:
-    """One change to one method. It is the `number`-th of those that the method has."""
+    """A mutant of a system: one small change to the code of one method.
+
+    `number` is the index of that change among all the changes that can be made to the method.
+    """
 
     function: FunctionType
     number: int
@@ -79,7 +82,10 @@ def mutants_in(functions: Collection[FunctionType]) -> list[Mutant]:
 
 
 def _methods(owner: type) -> Iterator[FunctionType]:
-    """Yield the functions in a class, unless it is part of Python, or of what every node is built on."""
+    """Yield the methods and property getters that a class defines, which can be mutated.
+
+    Nothing is yielded for a class of the standard library, or of the framework that every node is built on.
+    """
     package, *inner = owner.__module__.split(".")
     if package in sys.stdlib_module_names or (package == "splitbrain" and len(inner) <= 2):
         return

@@ -48,7 +48,10 @@ def _comparisons(node: ast.AST) -> Iterator[Change]:
 
 
 def _guards(node: ast.AST) -> Iterator[Change]:
-    """Disable a guard condition, one part at a time if it has several."""
+    """Yield the changes that disable a condition, as if the programmer had forgotten a check.
+
+    In a condition with `and` or `or`, one operand at a time is disabled.
+    """
     if isinstance(node, ast.BoolOp) and isinstance(node.op, ast.And):
         yield from (_assumed(each, holds=True) for each in node.values)
     elif isinstance(node, ast.If):
