@@ -219,7 +219,7 @@ def _count_distinct(served: Iterable[Sequence[int]], operations: int) -> int:
 def _long_silences(
     span: HealthySpan, answers: Sequence[int], history: History, bound: int
 ) -> Iterator[_Silence]:
-    """Yield each interval between two answers that is as long as the bound."""
+    """Yield each interval of at least `bound` within the healthy `span` in which nothing was served."""
     times = chain([span.start], map(history.end_time.__getitem__, answers), [span.end])
     return (_Silence(span, start, end) for start, end in pairwise(times) if end - start >= bound)
 

@@ -30,7 +30,10 @@ MAX_TRANSACTIONS, MAX_WRITE_PAIRS = 20_000, 1_000_000
 
 
 class Excluded(NamedTuple):
-    """Two writes to a register, and the cycle that arises if the first one is the older."""
+    """An order of two writes to a register that is ruled out, and the cycle that rules it out.
+
+    `pair` has the write that would be the older one first.
+    """
 
     pair: Pair
     cycle: Cycle

@@ -45,7 +45,7 @@ class Access(NamedTuple):
 
     @property
     def is_observer(self) -> bool:
-        """Whether it leaves the register as it was."""
+        """Whether this operation leaves the register unchanged, as a read does."""
         return self.writes in (NO_VALUE, self.compares)
 
 

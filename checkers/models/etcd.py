@@ -152,7 +152,7 @@ class Store:
         return sorted(each for each in self.cells if each >= key and (end == _EVERYTHING or each < end))
 
     def _replace(self, key: str) -> Cell:
-        """Remember what a key held before this request, and return what it holds."""
+        """Return the current cell of `key`, and save it in `replaced` so that the change can be undone."""
         held = self.cells.get(key)
         self.replaced.setdefault(key, held)
         return held or Cell()
@@ -334,7 +334,7 @@ def _are_numbers(reported: Request, names: Iterable[str]) -> bool:
 
 
 def _from_answer(answer: Request) -> Any:
-    """Return the state that a range over all keys describes, or None if it describes none."""
+    """Return the store's state from the answer to a read of all keys, or None if that is malformed."""
     revision = answer.get("revision")
     found = answer.get("kvs") or ()
     if not is_integer(revision) or _answer_complaint(answer) is not None:

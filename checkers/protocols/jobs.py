@@ -52,7 +52,10 @@ def _is_done_job(operation: ClientOperation) -> bool:
 
 
 def _difference(f: str, lines: Sequence[str], output: Any) -> tuple[str, str] | None:
-    """Return how an output differs from the right one: the kind, and a sentence that lacks its subject."""
+    """Return how a job's output differs from the correct one, or None if it is correct.
+
+    The result is the kind of violation, and a phrase such as "returned all of its lines, but not in order".
+    """
     if not isinstance(output, list):
         return "OUTPUT", f"returned {_show(output)}, which is not a list of records"
     wrong = _wrong_counts(output) if f == "word-count" else None

@@ -229,7 +229,10 @@ def _parse_line(line: bytes) -> Any:
 
 
 def _odd_note(node: str, number: int, line: bytes, origin: int) -> NodeNote:
-    """Read a line that msgspec has refused."""
+    """Parse a line of notes that the fast decoder has rejected.
+
+    If the line is no valid note, the result is a note of the kind `unreadable` that holds its text.
+    """
     content = _parse_line(line)
     if isinstance(content, dict):
         time = content.get("time")

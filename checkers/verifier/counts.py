@@ -35,7 +35,7 @@ if TYPE_CHECKING:
 
 
 def verify_lost_values(certificate: Mapping[str, Any], history: History, budget: Budget) -> Verification:
-    """Confirm that each named value was gone, and that too few removals can have taken them.
+    """Verify a proof that more values vanished from a container than timed-out removals can have taken.
 
     Raises:
         RejectedError: the certificate is malformed, or the timeouts may explain the losses.
@@ -89,7 +89,7 @@ def _shows_gone(
 
 
 def verify_bounds(certificate: Mapping[str, Any], history: History, budget: Budget) -> Verification:
-    """Add up the additions between two reads anew.
+    """Verify a proof that a counter changed more or less between two reads than its additions allow.
 
     Raises:
         RejectedError: the certificate is malformed, or the additions may explain the reads.

@@ -137,7 +137,10 @@ def verify_progress(certificate: Mapping[str, Any], history: History, budget: Bu
 
 
 def _lost(certificate: Mapping[str, Any], history: History) -> set[int]:
-    """Return the positions in `lost`. An operation that was answered or refused was not lost."""
+    """Return the positions of the operations that the certificate assumes were lost with their node.
+
+    Raises `RejectedError` unless all of them timed out, since one that got any answer was not lost.
+    """
     listed = certificate.get("lost", [])
     timeouts = {operation.invoke for operation in history if operation.status == "info"} if listed else ()
     if not isinstance(listed, list) or not all(type(place) is int and place in timeouts for place in listed):

@@ -48,7 +48,11 @@ class AnyModel(DataType):
 
 
 def _without_past(reduction: Reduction, whole: Witness) -> Witness | None:
-    """Return a witness that begins at the last moment when nothing ran and one state was possible."""
+    """Return a shorter witness that starts from the last moment at which the state was certain.
+
+    At that moment no call was running, and only one state was possible. Returns None if there is no such
+    moment, or if the rest is not shown to be a violation.
+    """
     budget = reduction.part(CANDIDATE_CONFIGURATIONS)
     outcome = configuration_graph.decide(whole.calls, whole.kinds, reduction.model, reduction.initial, budget)
     if not isinstance(outcome, Refutation) or outcome.cut is None or outcome.cut.known is None:

@@ -42,7 +42,7 @@ class Edge(NamedTuple):
     """The edges from which this one follows, if its text relies on them."""
 
     def with_premises(self) -> Iterator[Edge]:
-        """Yield the edges that lead to this one, and then this one."""
+        """Yield the edges from which this edge was derived, recursively, and then this edge itself."""
         for premise in self.premises:
             yield from premise.with_premises()
         yield self

@@ -93,7 +93,11 @@ class LikelyTransfers:
                 yield from sets.of_any_sum((1 << due) - 1, range(due, completed), size)
 
     def _options(self, node: AfterRead, returns: Sequence[int]) -> list[Option]:
-        """Return the completed transfers of a node, the most urgent first, and then its latest timeouts."""
+        """Return the transfers that may come before the next read, each with a cost for choosing it.
+
+        The completed transfers come first, in the order of their returns. The timed-out ones follow, the
+        latest first, and cost more.
+        """
         costs = chain([1] * len(returns), [RECENT_TIMEOUT_COST] * RECENT_TIMEOUTS, repeat(OLD_TIMEOUT_COST))
         return [
             Option(call, self._transfers[call], cost, bisect_left(returns, self._invokes[call]))
@@ -117,7 +121,7 @@ class LikelyTransfers:
         return None
 
     def _payments(self, paid: _Paid) -> Iterator[_Paid]:
-        """Yield what follows each transfer that can come next, the most urgent first."""
+        """Yield the state after each waiting transfer that real time allows next and that has the funds."""
         waiting, balances, order = paid
         for place, call in enumerate(waiting):
             source, target, amount = self._transfers[call]

@@ -36,7 +36,10 @@ _FREE = (None, "free")
 
 
 class _Hold(NamedTuple):
-    """The interval in which the lock is certainly held, and the two calls."""
+    """One client's hold of a lock: its `acquire` and `release` calls.
+
+    The lock is certainly held from the position `start` to the position `end`.
+    """
 
     start: int
     end: int

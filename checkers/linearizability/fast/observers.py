@@ -73,7 +73,10 @@ def _next_change(states: Sequence[int]) -> list[int]:
 
 
 def _merge(order: Sequence[int], placed: Sequence[tuple[int, int]]) -> list[int]:
-    """Write out the order with each observer in its gap; observers of one gap keep their invocation order."""
+    """Return `order` with read-only calls inserted.
+
+    `placed` pairs an index in `order` with the call to insert before that index, and is sorted by index.
+    """
     merged: list[int] = []
     start = 0
     for gap, observer in placed:

@@ -47,7 +47,7 @@ class _Node(NamedTuple):
 
 
 class _Element(NamedTuple):
-    """The top of the stack: its value, and the node after its push."""
+    """An element on top of the stack: its `value`, and the set of calls ordered up to its push."""
 
     value: int
     begin: _Node

@@ -325,7 +325,7 @@ class Answers:
 
 
 def _next(some: Sequence[_Observation], revision: int) -> _Observation | None:
-    """Return the observation at that revision, or else the next."""
+    """Return the first of the sorted observations `some` that is at `revision` or later, or None."""
     place = bisect_left(some, revision, key=lambda observation: observation.at)
     return some[place] if place < len(some) else None
 

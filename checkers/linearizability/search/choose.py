@@ -243,7 +243,10 @@ class Searches:
         return self._unless_undecided(outcome, algorithm, spent_up=spent_up)
 
     def _unless_undecided(self, outcome: Outcome, algorithm: str, *, spent_up: bool) -> Decided | None:
-        """Return the outcome if it is decided or the budget is spent; else record it and return None."""
+        """Return an algorithm's outcome if it is final: it decides the key, or the budget is used up.
+
+        Otherwise record the attempt in `tried`, and return None.
+        """
         if spent_up or not isinstance(outcome, Undecided):
             return Decided(outcome, algorithm)
         self.tried.append(Tried(algorithm, outcome))

@@ -157,7 +157,7 @@ class _Search:
             self._frontier.states.append(node.state)
 
     def _ways(self, node: _Node) -> list[_Way]:
-        """Return the outgoing edges, the most promising one last."""
+        """Return the moves that the search can make from `node`, the most promising last."""
         walk = self._walk
         wanted_bit = self.stages.wanted
         wanted_kind = walk.open.by_bit[wanted_bit].kind

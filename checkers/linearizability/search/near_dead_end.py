@@ -201,7 +201,10 @@ class _DeadEnd:
         return outcome
 
     def _as_refutation(self, shown: _Shown, outcome: Outcome, algorithm: str) -> Decided | None:
-        """Return the refutation of a window as one of the key; None for any other outcome."""
+        """Convert the refutation of a stretch of a key's history into one of the whole key.
+
+        Returns None unless `outcome` is a refutation that names the call at which the search got stuck.
+        """
         if not isinstance(outcome, Refutation) or outcome.cut is None:
             return None
         window, members, _ = shown

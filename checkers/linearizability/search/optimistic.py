@@ -138,7 +138,7 @@ class _Stage(NamedTuple):
 
 
 class _Stages(list[_Stage]):
-    """The stages that the search has reached."""
+    """For each return that the search has reached, the calls that are running just before it."""
 
     def __init__(self, problem: Problem) -> None:
         self._problem = problem

@@ -277,7 +277,10 @@ def state_machine_safety(facts: Facts) -> Iterator[Violation]:
 
 
 def _describe_difference(index: int, one: NodeNote, two: NodeNote) -> str:
-    """Describe two notes that state different prefixes up to an index."""
+    """Return a sentence saying that two notes disagree about the entries applied up to `index`.
+
+    Each note is of an applied entry or of a snapshot.
+    """
     if one.kind == two.kind == "applied":
         if one.node == two.node:
             return f"{one.node} applied two different entries at index {index}."

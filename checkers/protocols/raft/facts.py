@@ -155,7 +155,7 @@ class Commits:
 
 
 class Spans:
-    """The contents of one node's log, in the order of its notes."""
+    """What one node's notes say about the contents of its log, as a list in the order of the notes."""
 
     def __init__(self) -> None:
         self._pages: Pages[int, LogSpan] = Pages()

@@ -311,7 +311,7 @@ def _aborted(about: Sequence[TransactionRecord], lists: Lists) -> bool:
 
 
 def _dirty(about: Sequence[TransactionRecord], lists: Lists) -> bool:
-    """Look for a read in which an element that was aborted stands before one that was not."""
+    """Return whether a read shows an element of a failed transaction before one of a committed one."""
     failed = [each for each in about if each.failed]
     return any(
         lists.committed(other) and lists.overwritten(one, other)

@@ -55,7 +55,10 @@ def _two_holders(lock: str, notes: Sequence[NodeNote], margins: Mapping[str, int
 
 
 def _falls(notes: Sequence[NodeNote], margins: Mapping[str, int]) -> bool:
-    """Return whether a token was used after a greater one."""
+    """Return whether some note has a lower fencing token than one that certainly came before it.
+
+    `margins` bounds the clock error of each node.
+    """
     ends = []
     for note in notes:
         margin = margins.get(note.node, 0)

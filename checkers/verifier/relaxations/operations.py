@@ -100,9 +100,10 @@ class Remaining(NamedTuple):
 
 
 class Register(NamedTuple):
-    """The remaining steps on one register, and whether any of them appends.
+    """What a certificate's remaining operations do to one register.
 
-    `bases` are the strings that it may hold before something is appended, the shortest first.
+    `steps` are their steps on it, and `grows` says whether any of those is an append. `bases` are the strings
+    that the register may hold before something is appended, the shortest first.
     """
 
     steps: Sequence[tuple[Operation, Transition]]

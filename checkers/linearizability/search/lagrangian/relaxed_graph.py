@@ -258,7 +258,10 @@ class _Builder:
         return survivors
 
     def _moves(self, state: int, mask: int) -> Iterable[tuple[int, _Fan]]:
-        """Yield the open calls that may be linearized next, as bits, with their edges."""
+        """Yield the running calls that can be ordered next from `state`, as bit masks, with their edges.
+
+        If some read-only calls are legal, the only result takes all of them at once.
+        """
         step = self._step
         kind_of = self._kind_of
         absorbed = 0
