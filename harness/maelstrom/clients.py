@@ -129,7 +129,7 @@ def _elements(reply: Body, name: str) -> list[Json]:
 
 
 class EchoClient(MaelstromClient):
-    """`echo`."""
+    """The client of Maelstrom's echo workload, which sends `echo` requests."""
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
         """Send a text and return what came back."""
@@ -139,7 +139,7 @@ class EchoClient(MaelstromClient):
 
 
 class UniqueIdsClient(MaelstromClient):
-    """`generate`."""
+    """The client of Maelstrom's unique-ids workload, which sends `generate` requests."""
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
         """Ask for an ID."""
@@ -148,7 +148,7 @@ class UniqueIdsClient(MaelstromClient):
 
 
 class BroadcastClient(MaelstromClient):
-    """`broadcast` and `read`."""
+    """The client of Maelstrom's broadcast workload, which sends `broadcast` and `read` requests."""
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
         """Broadcast a message, or read all that a node has."""
@@ -160,7 +160,7 @@ class BroadcastClient(MaelstromClient):
 
 
 class SetClient(MaelstromClient):
-    """`add` and `read` of a set."""
+    """The client of Maelstrom's set workload, which sends `add` and `read` requests."""
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
         """Add an element, or read all."""
@@ -172,7 +172,7 @@ class SetClient(MaelstromClient):
 
 
 class CounterClient(MaelstromClient):
-    """`add` and `read` of a counter."""
+    """The client of Maelstrom's counter workloads, which sends `add` and `read` requests."""
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
         """Add a number, or read the sum."""
@@ -184,7 +184,10 @@ class CounterClient(MaelstromClient):
 
 
 class KeyValueClient(MaelstromClient):
-    """`read`, `write` and `cas`. A missing key reads as null, and a refused cas saw another value."""
+    """The client of Maelstrom's key-value workload, which sends `read`, `write` and `cas` requests.
+
+    A missing key reads as null. A refused cas counts as having seen another value than it expected.
+    """
 
     results: ClassVar[Mapping[str, tuple[int, ...]]] = {
         "read": (KEY_DOES_NOT_EXIST,),
@@ -204,13 +207,13 @@ class KeyValueClient(MaelstromClient):
 
 
 class TransactionClient(MaelstromClient):
-    """`txn` on lists."""
+    """The client of Maelstrom's list-append workload, which sends `txn` requests."""
 
     read_values: ClassVar[str] = "lists"
 
     @staticmethod
     def is_read_value(value: Json) -> bool:
-        """Return whether a read may return this."""
+        """Return whether `value` has a type that a read in a transaction may return: a list or null."""
         return value is None or type(value) is list
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
@@ -228,7 +231,7 @@ class TransactionClient(MaelstromClient):
 
 
 class RegisterTransactionClient(TransactionClient):
-    """`txn` on registers, which may begin as 0 instead of null.
+    """The client of Maelstrom's transactions on registers, which accepts 0 for a register never written.
 
     Maelstrom's documents ask for null, but its checker passes the 0 that Go's maps return. No client writes
     0, so no anomaly is hidden.
@@ -238,7 +241,10 @@ class RegisterTransactionClient(TransactionClient):
 
     @staticmethod
     def is_read_value(value: Json) -> bool:
-        """Return whether a read may return this. The checker reports a value that was never written."""
+        """Return whether `value` has a type that a read of a register may return: any but a list or object.
+
+        Whether the value was ever written is left to the checker.
+        """
         return type(value) not in (list, dict)
 
     def perform(self, f: str, key: Json, value: Json) -> Exchange:
