@@ -13,7 +13,7 @@ The module that checks a `kind` of certificate shows its fields:
     commit-order, anomaly, no-order, ...    isolation/
     workload-valid, workload-anomaly        workloads/
     invariant, invariants-held              raft_notes.py
-    promise-broken, promise-kept            promises/
+    promise-broken, promise-kept            properties/
     stall, progress                         liveness.py
 
 A certificate names an operation by the position of its invocation, for which the entries of the nemesis count

@@ -6,7 +6,7 @@ preserves linearizations (`linearizability/fast/grow_only_sets.py`). These calls
 - an add of an element that no remaining read contains, or that was there initially;
 - an add of an element for which an add that was invoked earlier remains.
 
-`verifier/relaxations/gathering.py` has the proofs and rechecks the rules. They suffice for every core that
+`verifier/relaxations/operations.py` has the proofs and rechecks the rules. They suffice for every core that
 the algorithm reports, so the witness is that core, up to the return of its last read, and needs no
 minimisation.
 
