@@ -74,9 +74,10 @@ class Lifecycle:
         self._is_over = False
         self._faults: list[Occurrence] = []
         self._spans: dict[object, Occurrence] = {}
-        """The plan's entries that only tell the judge that a message rule is on, or a server is removed.
+        """The plan's entries that only record that a message rule is active, or a server is removed.
 
-        Each is kept by its cause, the rule or the server's name, while it is on.
+        They are there for the checks. The key is the rule or the server's name, and is deleted when that
+        ends.
         """
         self._spans_between_nodes: list[Occurrence] = []
         """The plan's entries for all rules so far that hold, drop or copy messages between nodes."""
@@ -84,7 +85,10 @@ class Lifecycle:
         """The clients of each `keep_busy` that has not been ended."""
         self._odd_values: list[OddValue] = []
         self._sent_to_dead_nodes: dict[Operation, tuple[tuple[str, ...], int]] = {}
-        """For each operation sent only to nodes that were down: those nodes, and the faults begun so far."""
+        """The operations that were sent only to nodes that were down.
+
+        Each has those nodes, and the number of faults that had begun by then.
+        """
         self._steps = Steps()
         self._place = Place.of_caller()
         """The line of the test that made the cluster."""

@@ -56,7 +56,7 @@ class LiveSteps:
         self._forwarded: set[str] = set()
         self._lines_sent = 0
         self._look: int | None = None
-        """The number of the `Look` that awaits its answer."""
+        """The number of the test's `Look` request that has not been answered yet, if there is one."""
         self._wake_at = [0]
         self._is_done = False
         self._closes = True
