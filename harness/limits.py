@@ -38,17 +38,20 @@ class Limit(NamedTuple):
 
 
 NODES = Limit("nodes in a run", 1_000)
-"""All roles count together. So many work in simulation, and 50 on real processes. More real nodes are refused
-only if this machine lacks the open files for them, or beyond the 253 addresses of `--on netns`."""
+"""The nodes of all roles count together. 1,000 work in simulation, and 50 on real processes.
+
+More real nodes are refused only if this machine lacks the open files for them, or beyond the 253 addresses of
+`--on netns`.
+"""
 CLIENTS = Limit("clients in a run", 10_000)
 REAL_CLIENTS = Limit("clients in a run on real processes", 1_000)
-"""Each has its own connections, and with an adapter also a thread."""
+"""Real clients are limited because each has its own connections, and with an adapter also a thread."""
 DURATION = Limit("the duration of a run", 1_000_000, "s")
 """This holds for every option that takes seconds, and for the times in a plan."""
 OPERATIONS = Limit("operations in a run", 100_000_000)
 """This is the duration times `--rate`, where a rate counts as at most 100,000 a second."""
 FAULTS = Limit("faults in a plan", 25_000)
-"""A drawn plan has up to 40 a minute, so every system can be run for ten hours."""
+"""A random plan has up to 40 faults a minute, so every system can be run for ten hours."""
 TRIALS = Limit("trials in a plan", 10_000)
 TESTS = Limit("tests in a campaign", 10_000)
 """Each combination of the values in `[[tests]]` is a test."""

@@ -33,12 +33,18 @@ if TYPE_CHECKING:
 
 
 OF_FILES = ("check", "explain", "verify")
-"""Short-lived subcommands. By default, garbage collection would take a fifth of a small check."""
+"""The subcommands that usually end quickly, and run with less garbage collection.
+
+With Python's defaults, collecting would take a fifth of the time of a small check.
+"""
 OF_ONE_RUN = ("run", "replay", "report", "explain", "verify")
 """Subcommands that show their slow steps. `check` does so for a run. The others have a progress line."""
 BACKENDS_AS_FLAGS = ("--sim", "--local", "--netns")
 GC_THRESHOLD = 50_000
-"""Their collection threshold, instead of Python's 700. They also skip the collection at exit."""
+"""The garbage collector's threshold for the subcommands in `OF_FILES`, instead of Python's 700.
+
+Those subcommands also skip the collection at exit.
+"""
 
 
 def main(arguments: Sequence[str] | None = None) -> int:

@@ -79,7 +79,10 @@ SEAMS = {
     "Skipper": "idle.skipper:Skipper",
     "SkippingWaits": "idle.skipping_waits:SkippingWaits",
 }
-"""Where each name is, below the condition under which the core uses it."""
+"""For each name that this module imports lazily, the module and attribute that define it.
+
+The comment above each group of names says when the core uses them.
+"""
 
 if not TYPE_CHECKING:  # or a type checker would accept any misspelt name
 
