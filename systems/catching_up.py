@@ -4,7 +4,7 @@ from .contract import SECOND
 
 NOTE = "snapshot-arriving"
 CHUNK_SETTING = "snapshot_chunk"
-"""The setting with the size of a chunk, of which some cases of a search take the lowest variation."""
+"""The setting with the size of a snapshot's chunks. Some cases of a search use its lowest variation."""
 MAX_TRANSFERS = 16
 """How many snapshots are remembered. Several peers may be sending theirs at once."""
 

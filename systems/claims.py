@@ -17,7 +17,7 @@ if TYPE_CHECKING:
     from .system import System
 
 UNCLAIMED = {"catches_up": {}, "bounded_log": False}
-"""The claims, each with the value of a system that doesn't make it."""
+"""The claims that a subclass of a system may lose, each with the value that means "not claimed"."""
 
 
 def settle_inherited_claims(system: type[System]) -> None:

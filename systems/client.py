@@ -65,7 +65,7 @@ WAKE = "wake"
 _CANCEL_WAKE = CancelTimer(WAKE)
 
 _new = tuple.__new__
-"""Half the cost of calling the class of a named tuple."""
+"""Creates a named tuple at half the cost of calling its class."""
 
 
 class Requests:
@@ -123,7 +123,10 @@ class SessionClient(Client):
     """
 
     insists_on: Container[str] = ()
-    """The nodes that it leaves only if they redirect it. A run sets this to learn whether they serve."""
+    """The nodes that this client keeps retrying unless they redirect it.
+
+    A run sets this to learn whether those nodes serve.
+    """
 
     def __init__(
         self,

@@ -17,10 +17,16 @@ if TYPE_CHECKING:
 
 
 UPLOADED = "SPLITBRAIN_UPLOADED"
-"""An environment variable of a node on a remote host: its program's own folder and the copy, as JSON."""
+"""An environment variable that tells a node on a remote host where its program was uploaded to.
+
+It holds the program's original folder and the folder of the copy, as JSON.
+"""
 
 BUNDLE = "SPLITBRAIN_BUNDLE"
-"""Another: the folder that has the uploaded files, each below its path on the controller."""
+"""An environment variable with the folder of the files that were uploaded to a remote host.
+
+Within that folder, each file has the path that it has on the controller.
+"""
 
 OWN_SOCKETS = "own-sockets"
 """A node that opens TCP connections itself, which the network must then carry and faults must reach."""
@@ -58,7 +64,7 @@ class External(BaseNode):
     """The node's own folder when it runs as a process. None in simulation."""
 
     launching = False
-    """Whether it is starting a program, which may take longer than a step and has its own time limit."""
+    """Whether the node is starting a program, which may take longer than a step and has its own timeout."""
 
     @classmethod
     def prepare_nodes(cls) -> None:

@@ -66,7 +66,10 @@ def frozen(value: Json) -> Json:
 
 
 MAX_BATCH_BYTES = 1 << 20
-"""Far less than a peer accepts on one line, and little enough not to hold up the heartbeats behind it."""
+"""The most bytes of values, such as log entries, to put into one message.
+
+It is far less than a peer accepts on one line, and little enough not to delay the heartbeats behind it.
+"""
 
 
 def first_batch(values: Sequence[Json]) -> list[Json]:

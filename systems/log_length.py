@@ -22,10 +22,10 @@ if TYPE_CHECKING:
 
 NOTE = "log-length"
 SETTINGS = ("compact_after", "snapshot_after")
-"""The settings that hold the threshold, of `Node` and of Raft."""
+"""The settings that say after how many records a log is compacted: that of `Node`, and that of Raft."""
 LEAST_STEP = 50
 SMALL_STATE_BYTES = 16_384
-"""Writing this much costs little more than writing one record."""
+"""A state of up to this size is always worth a snapshot, which costs little more than one record."""
 MAX_BYTES_FOR_EACH_OF_THE_STATE = 3
 
 

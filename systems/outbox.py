@@ -41,7 +41,7 @@ class Outbox:
         self._freeze = freeze
         self._waiting: list[Waiting] = []
         self.free: deque[Waiting] = deque()
-        """Released effects, in order."""
+        """The effects, such as messages, that no longer wait for the disk, in the order of their release."""
         self.written = -1
         self.durable = -1
 

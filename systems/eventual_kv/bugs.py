@@ -5,10 +5,10 @@ from ..system import SeededBugs
 from .replica import Cell, Replica, Vector
 
 RETENTION_NS = SECOND // 2
-"""How long a replica of E1 tells of a write, and one of E3 remembers a delete, in nanoseconds."""
+"""How long the seeded bug E1 passes a write on to other replicas, and how long E3 keeps a tombstone."""
 
 MANY_KEYS = {"rate": 200, "workload_options": {"keys": 100}}
-"""So that some keys get no writes between a partition and their read."""
+"""Run options with enough keys that some get no write between a partition and their next read."""
 
 BUGS = SeededBugs({"replica": Replica})
 

@@ -11,7 +11,7 @@ from typing import TypeAlias
 from .. import Json, Node, Request
 
 Vector: TypeAlias = dict[str, Json]
-"""A stamp for each writer."""
+"""A version vector: for each replica, the timestamp of its newest write that has been seen."""
 
 Cell: TypeAlias = list[Json]
 """A value with its stamp and its writer, [stamp, writer, value]; the value of a deleted key is null."""

@@ -63,7 +63,7 @@ class Folder:
         self.path: Path | None = None
         self._watch = FolderWatch()
         self._logged: dict[str, bytes | None] = {}
-        """What the log says, by relative path. None is a folder."""
+        """The contents of each file as the node's log has them, by relative path. None is a folder."""
         self._torn: dict[str, bytes] = {}
         self._inodes: dict[str, int] = {}
         self._observed: set[int] = set()

@@ -50,14 +50,17 @@ class Library(Node, External):
     """
 
     connection_timeout: ClassVar[float | None] = None
-    """If set, `transmit` uses TCP-like connections, which break after so many seconds of silence."""
+    """If set, `transmit` uses TCP-like connections, which break after this many seconds of silence."""
 
     def __init__(self, me: Member, members: Sequence[Member]) -> None:
         self.__reading = self.__readings = 0
         self.__clock_step = round(self.clock_step * SECOND)
         self.__files = Folder()
         self.__unsynced: tuple[int, int | None] | None = None
-        """The newest record of unsynced files, and the newest record that effects wait for instead."""
+        """The number of the newest log record of unsynced file changes, and that of an earlier record.
+
+        Outgoing messages wait for the earlier record instead, since the library has not asked for a sync.
+        """
         self.__connections: Connections | None = None
         self.__broken: set[str] = set()
         if self.connection_timeout is not None:

@@ -41,10 +41,10 @@ class Patches:
         self._originals = [
             getattr(module, name) for module, names in self._in_modules.items() for name in names
         ]
-        """Keeps their IDs from being reused."""
+        """References to the original functions, so that Python can't reuse their `id` for other objects."""
         self._stdlib = stdlib
         self._replaced: _Attributes | None = None
-        """What has to be put back. It is saved before the first change, and kept until all is back."""
+        """The attributes to restore. They are saved before the first patch, and kept until all are back."""
         self._users = 0
         self._lock = threading.Lock()
         self._adopted: dict[str, ModuleType] = {}

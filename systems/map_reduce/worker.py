@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from .. import Json
 
 Task: TypeAlias = tuple[str, int]
-"""A job and a number in it."""
+"""Identifies a map or reduce task: the name of its job, and the task's number in that job."""
 
 
 class Reading(NamedTuple):

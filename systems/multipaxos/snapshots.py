@@ -32,7 +32,10 @@ from .acceptor import Acceptor
 from .learner import Learner
 
 MAX_UPLOAD_SILENCE = 10
-"""After so many times `patience` without a request, the next compaction drops a transfer's snapshot."""
+"""How long a snapshot's receiver may request no chunk, as a multiple of the setting `patience`.
+
+After that, the next compaction drops the snapshot that was being sent.
+"""
 
 
 @dataclass

@@ -13,7 +13,7 @@ from .acceptor import Acceptor
 from .proposer import Proposer
 
 LASTING = {"keys": 16, "proposals": 1000}
-"""Keeps clients proposing until a plan reaches its last step."""
+"""Workload options with enough proposals to keep the clients busy until a fault plan's last step."""
 
 BUGS = SeededBugs({"proposer": Proposer, "acceptor": Acceptor}, time_limit=9)
 

@@ -60,7 +60,10 @@ class Server(Node):
     # The primary.
 
     def may_answer(self) -> bool:
-        """Return whether this server may answer clients: it is the primary, and its backup has all data."""
+        """Return whether this server may answer clients: it is the primary of an active view.
+
+        A view becomes active once its backup has received the primary's state.
+        """
         return self.view.active and self.view.primary == self.name
 
     def serve_any(self, request: Request, operation: dict[str, Json]) -> None:

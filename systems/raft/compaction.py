@@ -32,9 +32,12 @@ if TYPE_CHECKING:
     from ..contract import Body
 
 TRAILING_SHARE = 0.1
-"""The share of `snapshot_after` that a leader keeps in memory of the entries which its snapshot covers."""
+"""How many compacted entries a leader still keeps in memory, as a fraction of `snapshot_after`."""
 MAX_TRAILING_ENTRIES = 100_000
-"""A follower that falls further behind while it catches up starts over with a newer snapshot."""
+"""The most compacted entries that a leader keeps for a follower that is catching up.
+
+A follower that falls further behind starts over with a newer snapshot.
+"""
 
 
 class Compaction(Quorums):

@@ -29,11 +29,14 @@ class FollowerState(Enum):
     """How a leader brings a follower up to date. A follower goes through these in turn."""
 
     REPLICATING = auto()
-    """It is sent entries from the log. It has no `transfer`."""
+    """The follower is sent entries from the log. No snapshot is being sent to it."""
     RECEIVING_SNAPSHOT = auto()
-    """It lacks compacted entries, and is sent its `transfer`. The leader keeps the entries after that."""
+    """The follower lacks compacted entries, and is sent a snapshot. The leader keeps the later entries."""
     CATCHING_UP = auto()
-    """It has the snapshot, but not yet all that is committed. The leader keeps the entries after `match`."""
+    """The follower has the snapshot, but not yet all that is committed.
+
+    The leader keeps the entries after the follower's `match`.
+    """
 
 
 @dataclass(slots=True)

@@ -12,7 +12,7 @@ import time
 from ..contract import Now
 
 TRUE_STEADY = 4242
-"""The clock id under which that library provides the host's real steady clock."""
+"""The clock ID under which the library that fakes clocks provides the host's real monotonic clock."""
 
 _SET = "SPLITBRAIN_CLOCK" in os.environ
 

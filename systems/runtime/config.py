@@ -42,7 +42,7 @@ class Config:
     ports: tuple[int, int] = (0, 0)
     omits_repeats: bool = False
     clients: int = 0
-    """How many the run has. They may all connect to this node at once."""
+    """The number of clients in the run. They may all connect to this node at once."""
 
     @property
     def me(self) -> Member:

@@ -59,7 +59,10 @@ class Driver:
     triggers: Triggers
     stop: Callable[[str, Effect], None]
     known_repeats: set[str] | None = None
-    """What earlier restarts have repeated, if that is left out (`repeated_notes.py`)."""
+    """Digests of the notes that earlier restarts have repeated, so that this start can omit them.
+
+    None means that all notes are kept (`repeated_notes.py`).
+    """
 
     def __post_init__(self) -> None:
         self._stepped = 0

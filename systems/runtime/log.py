@@ -54,7 +54,7 @@ DISK = "disk"
 """The subfolder of a node's folder that holds its persistent data. A separate disk may be mounted there."""
 
 DISK_REPLACED = "disk-replaced"
-"""A file beside that subfolder, with which whoever has emptied it tells the node."""
+"""The name of a marker file beside the `DISK` folder, which tells the node that its disk was wiped."""
 
 PENDING = "pending.map"
 LOG = "log"

@@ -34,7 +34,10 @@ if TYPE_CHECKING:
 LOCAL_NAMES = ("", "0.0.0.0", "127.0.0.1", "localhost")  # noqa: S104  it is replaced by one address
 
 LOAD_FAILURE = "load failure"
-"""In place of a request: the program can't be imported, which is no crash of it."""
+"""Sent by the child process in place of a request, to say that the program can't be imported.
+
+That is a mistake of configuration, and not a crash of the program.
+"""
 
 
 class ProgramEndedError(ExternalError):

@@ -27,7 +27,7 @@ FIRST_DESCRIPTOR = 1 << 24
 
 READ, WRITE = selectors.EVENT_READ, selectors.EVENT_WRITE
 POLLRDHUP, EPOLLONESHOT, EPOLLET = 1 << 13, 1 << 30, 1 << 31
-"""Linux's values, which Python names only there."""
+"""The values that these flags have on Linux. Python doesn't define them on other systems."""
 
 
 class Files:

@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Collection, Mapping
 
 ALWAYS_OWN = ("twisted",)
-"""Libraries whose event loop is a global, which is made when they are imported."""
+"""Libraries that each simulated process imports anew, since importing them makes a global event loop."""
 
 BOOTSTRAP: Any = importlib._bootstrap
 _find_and_load = BOOTSTRAP._find_and_load
@@ -61,7 +61,7 @@ class Modules:
         self._packages = {*packages, *ALWAYS_OWN}
         self._hooks = hooks
         self._names = {"__main__"}
-        """The names in `sys.modules` that mean something else, or nothing, in this process."""
+        """The names in `sys.modules` for which this simulated process has its own module, or none."""
         self._own: dict[str, ModuleType] = {"__main__": ModuleType("__main__")}
         self._hidden: dict[str, ModuleType] = {}
         self._shadow({*self._packages, *UNSUPPORTED_PACKAGES})

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 STOPPING_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGALRM)
-"""Ctrl-C, the end of a worker, and the watchdog."""
+"""The signals that stop a simulation: Ctrl-C, the termination of a worker, and the watchdog's alarm."""
 
 _processes: list[object] = []
 _undo = ExitStack()

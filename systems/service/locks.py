@@ -17,7 +17,10 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 DEADLOCK_SECONDS = 1.0
-"""How long a cycle must last. Python lets a third thread release a lock, which would end it."""
+"""How long threads must wait for each other in a cycle before that counts as a deadlock.
+
+It doesn't count at once, because Python lets a third thread release one of the locks.
+"""
 
 
 class Lock:

@@ -59,7 +59,7 @@ class Endpoint:
         """Counts the events that wake an edge-triggered poll."""
         self.peer: tuple[str, int] | None = None
         self.remote = ""
-        """The node at the other end, unless that is this one."""
+        """The node at the other end of the connection, or "" if both ends are on this node."""
         self.connection: tuple[str, int] | None = None
         self.twin: Endpoint | None = None
         """The other end, if it is on this node."""

@@ -24,9 +24,9 @@ if TYPE_CHECKING:
 
 SHORTEST_HOLD_NS, LONGEST_HOLD_NS = MILLISECOND, 50 * MILLISECOND
 SITE_REST_FACTOR = 3
-"""After a hold, its site holds no thread for this many times as long."""
+"""After a thread was delayed at some place in the code, none is delayed there for this many times as long."""
 HELD_SHARE = 0.4
-"""The holds of a process add up to at most this share of the time."""
+"""The largest fraction of the time that the injected delays of one process's threads may add up to."""
 
 
 class Preemption:

@@ -42,7 +42,10 @@ CLOSE_ATTEMPTS = 10
 """A coroutine that awaits in its `finally` blocks has to be closed once for each."""
 
 INHERITED_VARIABLES = (b"PATH", b"HOME", b"LANG")
-"""The rest of the real environment, such as a proxy, must not change a run."""
+"""The environment variables that a simulated program inherits.
+
+The others, such as the settings of a proxy, must not change a run.
+"""
 
 _numbers = count()
 
@@ -273,4 +276,7 @@ class Process:
 
 
 _collect_young = gc.collect
-"""The original. Nothing was collected during the run, so all its objects are in generation 0."""
+"""The unpatched `gc.collect`.
+
+Nothing is collected during a run, so all of the run's objects are still in generation 0.
+"""

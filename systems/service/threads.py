@@ -32,7 +32,10 @@ SLICE_NS = MILLISECOND
 """How far a process's clock may run ahead of its node's before the running thread has to sleep."""
 
 SPINNING_POLLS, POLLS_PER_NAP = 200, 4
-"""After so many empty polls without blocking, a thread naps after every few. Else a run would take hours."""
+"""A thread that has polled in vain `SPINNING_POLLS` times without blocking counts as busy-waiting.
+
+It then sleeps briefly after every `POLLS_PER_NAP` polls. Otherwise a run would take hours.
+"""
 
 NAP_NS_PER_POLL, LONGEST_NAP_NS = 4_000, 10 * MILLISECOND
 
@@ -57,11 +60,11 @@ class Thread(greenlet):
         self.ident = scheduler.next_number()
         self.until: Callable[[], object] | None = None
         self.deadline: int | None = 0
-        """It is ready to run once `until()` is true, or its deadline has come."""
+        """When this thread wakes up, unless `until()` is true earlier. None means no timeout."""
         self.blocker: Any = None
-        """The lock or thread that it waits for without a timeout."""
+        """The lock or other thread that this thread waits for without a timeout."""
         self.busy_slices = self.empty_polls = 0
-        """Since it last blocked: the slices that it used up, and its polls that found nothing."""
+        """The time slices that this thread has used up, and its empty polls, since it last blocked."""
         self.unwind_attempts = 0
         self.asyncio_state: tuple[Any, ...] = (None, None, None, (None, None))
         """Its running loop, its current task, its loop policy, and its hooks for asynchronous generators."""
@@ -179,7 +182,7 @@ class Scheduler:
     def count_poll(self, until: Callable[[], object] | None = None) -> None:
         """Count a poll of the current thread that found nothing, to detect busy waiting.
 
-        After many such polls, the thread is put to sleep for a short while, or `until()` is true.
+        After many such polls, the thread sleeps for a short while. It wakes early if `until()` is true.
         """
         thread = current()
         thread.empty_polls += 1

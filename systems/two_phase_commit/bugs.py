@@ -64,7 +64,7 @@ class AbortAfterYes(Participant):
 
 
 VOTES_BEFORE_ABORT = 3
-"""How often the participant of T3 votes before it gives up."""
+"""How often a participant with the seeded bug T3 votes yes before it aborts by itself."""
 
 
 # On real processes, something outside the test may have kept the system from answering.

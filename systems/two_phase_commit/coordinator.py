@@ -21,7 +21,7 @@ class Voting(NamedTuple):
 
     request: Request
     actions: list[Json]
-    """Each as [f, cell, argument]. A participant's vote puts the results in place of its arguments."""
+    """The transaction's steps as [f, cell, argument]. A yes vote replaces the arguments by the results."""
     yes_voters: list[str]
 
 

@@ -22,7 +22,7 @@ class Prepared(NamedTuple):
     """A participant's share of a transaction on which it has voted yes."""
 
     values: dict[str, Json]
-    """The cells that it holds, with the values that a commit gives them."""
+    """The cells that the transaction has locked, with the values that a commit gives them."""
     results: list[Json]
     """For each action, its position in the transaction and its result."""
 

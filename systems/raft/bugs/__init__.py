@@ -12,4 +12,4 @@ BUGS = tuple(
         key=lambda bug: int(bug.number.removeprefix("R")),
     )
 )
-"""All of them, in the order of their numbers."""
+"""All seeded bugs of Raft, in the order of their numbers."""
