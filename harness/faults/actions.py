@@ -171,7 +171,7 @@ class Ask:
 
 
 Candidates: TypeAlias = Callable[[str], Sequence[str]]
-"""Given a role, the nodes that can be asked, the one that plays it first."""
+"""A function that returns the nodes to ask, given a role such as the leader. Whoever has it comes first."""
 
 
 class Inquiry:

@@ -52,11 +52,11 @@ if TYPE_CHECKING:
     from .targets import Cluster
 
 TICK = 10_000
-"""Nanoseconds from a cause to its strike."""
+"""The delay in nanoseconds from an event, such as a served operation, to the fault that reacts to it."""
 CONFIRMATION_POLL = SECOND // 100
-"""How often a strike is looked at while its effect has yet to be observed."""
+"""How often to check whether the faults that were just injected have been seen to take effect."""
 FEWEST_VOTERS = 3
-"""A chase removes no member from a group of this size."""
+"""A fault that follows the serving node removes no member from a cluster of this size or less."""
 
 # These are shares of `for`, which is about the time that the system takes to replace a leader.
 HELD_BEFORE_CUT = (0.0025, 0.07)

@@ -31,14 +31,17 @@ if TYPE_CHECKING:
     from .plan import Target
 
 WEATHER = {fault.name: fault.implied_by for fault in (Lossy, Slow, SlowDisk)}
-"""The faults that a search keeps on for long on all nodes, each with the fault that implies it."""
+"""The faults that a search keeps active on all nodes for a long time: loss, delay and slow disks.
+
+Each maps to a harsher fault. A system that tolerates the harsher fault must survive this one too.
+"""
 
 USUAL_FAULTS = ("move-shards", "partition", "kill", "pause")
 """Each default run has these, as far as the system tolerates them and has enough nodes."""
 MAX_USUAL_FAULTS = 3
-"""Two occurrences of each of them fit into ten seconds."""
+"""How many of `USUAL_FAULTS` a default run has at most. Each then fits into ten seconds twice."""
 SECONDS_FOR_MORE = 20.0
-"""A run of this length has room for two more faults."""
+"""A default run of at least this many seconds also gets a power cut, and one more fault at random."""
 
 
 def implied_weather(system: type[System]) -> list[str]:
@@ -63,8 +66,8 @@ def implies_crash_stop(
 def draw_lost_node(system: type[System], members: Sequence[Member], random: Random, turn: int) -> Target:
     """Choose the node that a `crash-stop` fault kills for good, and return it as a plan's target.
 
-    It is a random node that the system can do without, or None if there is none. If the system can do without
-    any node, every other `turn` targets the leader instead.
+    It is a random node that the system can do without, or None if there is none. If the system has a leader,
+    and each single node can be spared, every other `turn` targets the leader instead.
     """
     spare = _spare_nodes(system, members)
     if system.leaders and turn % 2 == 0 and len(spare) == len(members):

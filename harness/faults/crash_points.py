@@ -62,15 +62,18 @@ if TYPE_CHECKING:
     from .base import Fault
 
 POLL_INTERVAL = SECOND // 50
-"""How often a series checks whether clients are served again."""
+"""How often a fault that crashes a server repeatedly checks whether clients are served again."""
 RECOVERY_PERIOD = 3
-"""One in this many strikes hits the recovery from the previous one."""
+"""One in this many crashes hits the server while it still recovers from the previous crash."""
 BLIND_SHARE, AFTER_SHARE = 0.1, 0.25
-"""The fractions of strikes that are blind, and that come after their call."""
+"""The fraction of crashes that wait for no disk call, and of those that come after their call, not before."""
 MIN_STRIKE_FRACTION = 0.04
-"""A strike lasts between this share of the entry's `for` and all of it."""
+"""Each single crash lasts between this fraction of the plan entry's duration (`for`) and all of it."""
 DOWN_SECONDS, FAILING_SECONDS = 0.1, 4.0
-"""The `for` of a generated series: how long a node stays down, or runs on after a disk error."""
+"""The longest duration (`for`) of each repetition of a generated fault at disk calls.
+
+The first is how long a crashed node stays down. The second is how long a node runs on after a disk error.
+"""
 MIN_RUN_ON_FRACTION, RUN_ON_PERIOD, QUICK_RESTART_SECONDS = 0.6, 4, 0.5
 """After the first disk error of every four, a node runs on for at least this share of `for`, since what it
 has ignored may do harm only once it has written more. After the others it is restarted soon, to try more

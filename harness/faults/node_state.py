@@ -39,14 +39,14 @@ class _Node:
     """One node's state. `clocks` and `disks` hold what each fault has set its clock and its disk to."""
 
     group: tuple[str, str]
-    """Its role and group, within which one node leads."""
+    """The node's role and group. Each such pair has at most one current leader."""
     incarnation: Incarnation = "up"
     held_by: set[str] = field(default_factory=set)
     stops: int = 0
-    """The number of triggers at which it is stopped."""
+    """The number of fault triggers at which the node is currently suspended."""
     changes: int = 0
     notes: dict[str, tuple[int, Mapping[str, Any]]] = field(default_factory=dict)
-    """Its newest note of each leader kind, with a sequence number over all nodes."""
+    """The node's newest note of each kind that announces a leader, with its number among all nodes' notes."""
     clocks: dict[str, SetClock] = field(default_factory=dict)
     disks: dict[str, SetDisk] = field(default_factory=dict)
 

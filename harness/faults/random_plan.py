@@ -55,32 +55,42 @@ QUIET_START_SECONDS = 1.0
 """Seconds before the first fault: long enough for a leader and some operations."""
 
 SHORT_WINDOW, SHORT_GAP = 1.0, 0.6
-"""The shortest window and gap that are drawn, in seconds."""
+"""The shortest duration of a fault in a random plan, and the shortest gap between two faults, in seconds."""
 
 PACED_WINDOW, PACED_GAP = 1.8, 0.3
-"""The mean short window of a paced plan, and the seconds of undisturbed work before each slot."""
+"""In a `paced` plan, the mean seconds of a short fault, and the seconds of undisturbed work before each."""
 
 LEAST_CUT_WINDOW = 10.0
-"""If no long window fits, one fault lasts for half of a paced plan, provided that is so many seconds.
+"""If no fault of a `paced` plan can outlast the system's `recovery`, one lasts for half of the plan.
 
-A claim of recovery is for the worst case, so a failover often comes much sooner. Briefer plans need all their
-time for short faults.
+That is done only if the half is at least this many seconds, since shorter plans need all their time for short
+faults. It is worth doing because `recovery` is for the worst case, and a failover often comes much sooner.
 """
 
 SLACK_WINDOW, SLACK_GAP = 0.5, 1.0
-"""Seconds by which a long window and gap exceed the recovery claim; a node takes a while to start."""
+"""The seconds by which a long fault, and a long gap between faults, exceed the system's `recovery`.
+
+The margin is needed because a node takes a while to start.
+"""
 
 STAGGER_SECONDS = 0.6
-"""How much later the second fault of a slot begins and ends: by then the first was seen to take effect."""
+"""How much later the second of two overlapping faults begins and ends.
+
+By then the first has been seen to take effect.
+"""
 
 WILD_PROBABILITY = 0.3
-"""The probability that an occurrence after the first may take more nodes than the system can spare."""
+"""The probability that a fault may hit more nodes than the system can spare, except at its first time."""
 
 MAX_LOSS_SETS = 1_000
 """The maximum number of sets of lost nodes, per set size, for which `serves` is called."""
 
 PERIOD_SECONDS, ROUNDS_IN_A_PERIOD = 300.0, 4
-"""A period lasts at least this long, and has time for so many rounds of long windows and gaps."""
+"""A long plan is arranged in periods, each of at least `PERIOD_SECONDS`.
+
+A period also has time for `ROUNDS_IN_A_PERIOD` occurrences of each fault that, like the gaps after them,
+outlast the system's `recovery`.
+"""
 
 
 class _Planned(NamedTuple):
@@ -113,7 +123,7 @@ class _RoleRotation(NamedTuple):
     rooms: Sequence[Room]
     kinds: Sequence[str]
     stride: int
-    """Each kind begins so many roles further on than the kind before it."""
+    """Each kind of fault starts this many places further on in the list of roles than the kind before it."""
     turns_per_role: int
 
     def room_for(self, planned: _Planned) -> Room:

@@ -43,9 +43,9 @@ class PlanStatus:
     settled: bool = True
     """Whether nothing is under way: no fault on, none about to end, no action open."""
     is_idle: bool = True
-    """Whether it is settled, and nothing is planned for a later time. A trigger may still be armed."""
+    """Whether `settled` holds, and nothing is planned for later. A fault may still wait for its trigger."""
     _upcoming: list[tuple[int, int, Occurrence | Series]] = field(default_factory=list)
-    """A heap by time, and then by the order of planning."""
+    """The faults whose time has not come, as a heap by that time and then by the order of planning."""
     _planned: int = 0
 
     def plan(self, planned: Occurrence | Series) -> None:

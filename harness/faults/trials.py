@@ -63,11 +63,14 @@ HOLDS = (HOLD_REQUEST, HOLD_REPLY, STALL)
 MAX_STALL_SECONDS = 86_400
 MAX_REPEATS = 1_000
 RIVAL_SECONDS = 5.0
-"""Extra seconds for an overdue rival, unless its messages show that it is blocked."""
+"""The extra seconds to wait for a trial's competing operation, the rival, once it is overdue.
+
+The wait ends early if the rival's messages show that it is blocked.
+"""
 OVERDUE_FACTOR = 2
 
 NodePair: TypeAlias = tuple[Count, Count]
-"""Two nodes by their places, from 0. A place beyond the last node begins again at the first."""
+"""Two nodes, by their indices from 0. An index beyond the last node wraps around."""
 FIRST_TWO_NODES: NodePair = (0, 1)
 
 Mark: TypeAlias = Literal[
@@ -79,7 +82,10 @@ Mark: TypeAlias = Literal[
     "request-is-new",
     "follows-operation",
 ]
-"""What tells a message of an operation from a poll with the same label (`sweep/trials/marks.py`)."""
+"""The ways to tell an operation's own message from a background poll that looks the same.
+
+See `sweep/trials/marks.py`.
+"""
 REQUEST_NAMES_KEY: Final = "request-names-key"
 REPLY_NAMES_KEY: Final = "reply-names-key"
 REPLY_HAS_DATA: Final = "reply-has-data"

@@ -32,12 +32,18 @@ if TYPE_CHECKING:
 Positive = Annotated[int, Meta(gt=0)]
 
 CLIENTS_SLOWER = 5
-"""Our clients are struck this much less often, since each operation of unknown outcome weakens the check."""
+"""The connections of splitbrain's clients are broken this many times less often than those between nodes.
+
+Each operation of unknown outcome weakens the check.
+"""
 
 RATES: tuple[dict[str, float], ...] = ({"every": 0.1}, {"every": 0.3}, {"every": 1.0}, {"strikes": 1})
 
 SILENT_SHARE = 0.25
-"""Most generated strikes reset: a silent one keeps its connection waiting, and so leaves time for fewer."""
+"""The share of generated faults that leave a broken connection hanging, instead of resetting it.
+
+It is small because a hanging connection keeps its user waiting, which leaves time for fewer breaks.
+"""
 
 
 @dataclass(frozen=True)

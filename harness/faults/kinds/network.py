@@ -41,7 +41,7 @@ MAX_DELAY_SECONDS = 0.5
 """The maximum packet delay in seconds. Nodes close a connection that is silent for one second."""
 
 COUNTERS = {"cut": "dropped", "loss": "lost", "duplicate": "duplicated", "reorder": "reordered"}
-"""The counter that rises when each part of a policy hits a message."""
+"""For each field of a link policy, such as `loss`, the name of the counter of the messages that it hit."""
 
 
 class LinkFault(Fault):
