@@ -16,7 +16,10 @@ if TYPE_CHECKING:
     from .adapter import ServerNode, Servers
 
 GRACE_SECONDS = 10.0
-"""How long at most a task is still tried after its window: other faults may have been in its way."""
+"""The most seconds for which a maintenance task that has not succeeded is retried after its planned end.
+
+Other faults may have been in its way.
+"""
 
 
 class Administrator:

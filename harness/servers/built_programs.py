@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from ..backends.events import ServerProgram
 
 NOT_BUILT_HERE = frozenset({"pyvenv.cfg", "conda-meta", "run.json", "node.log"})
-"""A folder with such an entry is an environment, or has a run's copies."""
+"""Names that mark a folder as an environment or a stored run, which is not searched for built programs."""
 
 
 class BuiltPrograms:

@@ -52,7 +52,7 @@ SIGNATURES = {
 """The parameters that the usual methods must take."""
 
 KEYED = ("register", "read-write", "kv", "list-append", "rw-register", "long-fork")
-"""The workloads whose operations have these parameters."""
+"""The workloads whose adapter methods must take the parameters in `SIGNATURES`."""
 
 DEFAULTS = (
     "faults",
@@ -101,7 +101,7 @@ FORMS: Mapping[str, tuple[str, Callable[[Any], bool]]] = {
 }
 """What each attribute of an adapter or of a `ServerRole` has to be."""
 OF_A_ROLE = ("image", "user", "tolerates", "startup")
-"""The attributes that both have."""
+"""The attributes that can be set both on an adapter and on a `ServerRole`."""
 ONLY_OF_A_ROLE = ("after", "restart", "once", "stop_signal", "stop_grace")
 
 

@@ -59,7 +59,7 @@ if TYPE_CHECKING:
 RETRY_SECONDS = 0.1
 """Seconds between attempts while the cluster forms."""
 PROMPT_REFUSALS = 5
-"""After so many refusals in a row, a follower's clients slow down."""
+"""After more than this many refusals in a row, a follower's clients slow down."""
 READY_ADVICE = (
     " By default, a node is ready when it answers a read. If your followers refuse reads, give the adapter a "
     "method `leads`, or a `ready` of its own."

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
 LOG = "clients.log"
 RETRY_NS = SECOND // 200
 HUNG_SECONDS = 10.0
-"""How long after its deadline the client process may take to say that a role did not form."""
+"""How long after the `startup` timeout the client process may take to report that a set-up has failed."""
 
 
 def without_proxies() -> dict[str, str]:
@@ -78,10 +78,10 @@ class AdapterClients(Clients):
         self._unopened: dict[str, tuple[str, socket.socket]] = {}
         """The sessions that the process has yet to get, each with its node and its end of the socket."""
         self._forming: dict[str, int] = {}
-        """The deadline of each role that is being formed."""
+        """The deadline of each role whose set-up is in progress."""
         self._formed: set[str] = set()
         self._is_ready: dict[str, bool] = {}
-        """For each role that was asked before it could be formed, whether the answer has come."""
+        """For each role that others wait for before the set-up, whether the wait for its nodes is over."""
         self._unformed: Mapping[str, Any] | None = None
         self._terms: dict[str, int | None] = {}
         self._changes: dict[int, ChangeMembers] = {}

@@ -53,7 +53,7 @@ class Endpoint:
     """The URL without its secrets."""
     scheme: str
     host: str = ""
-    """The first, if the URL has a list."""
+    """The URL's host, or the first one if the URL lists several."""
     port: int | None = None
     user: str = ""
     path: str = ""

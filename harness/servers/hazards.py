@@ -44,7 +44,10 @@ PUBLICATION, CHANGE_FEED, EVENT_TRIGGER = "publication", "change-feed", "event-t
 REPLICA, CONNECTIONS, QUOTA, MEMORY_LIMIT = "replica", "connections", "quota", "memory-limit"
 OBJECT_LOCK, UNDELETABLE, BUCKET_REPLICATION = "object-lock", "undeletable", "bucket-replication"
 MAYBE_REPLICA = "maybe-replica"
-"""Accepts a server whose role is unknown. Unlike `REPLICA`, it lets no write go to a known replica."""
+"""The name for `--accept` that allows a test of a server that may or may not be a replica.
+
+Unlike `REPLICA`, it lets no write go to a server that is known to be one.
+"""
 
 MIB = 1 << 20
 BASE_BYTES, BYTES_PER_OPERATION = 4 * MIB, 512
@@ -119,9 +122,9 @@ class Inspection:
 
     endpoint: Endpoint
     connections: int
-    """The most that we hold at a time."""
+    """The most connections that the test holds at a time."""
     operations: int = 0
-    """About how many we send."""
+    """About how many operations the test sends."""
     tests_durability: bool = False
     """Whether faults or replicas are tested, so that our data has to be logged like the owner's."""
     accepted: Collection[str] = ()

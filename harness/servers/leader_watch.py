@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 POLL_SECONDS, ELECTION_POLL_SECONDS = 0.2, 0.03
 """The pause between two calls of `leads` on a node: usually, and while an election may be going on."""
 REST_FACTOR = 10
-"""A slow `leads`, such as a command, keeps the usual pause: it rests this many times as long as it took."""
+"""During an election, the pause after a call of `leads` is at least this many times as long as the call.
+
+It never exceeds `POLL_SECONDS`. So a slow `leads`, such as one that runs a command, keeps the usual pause.
+"""
 FOLLOWER_REST_SECONDS = 0.2
 
 

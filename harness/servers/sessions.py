@@ -35,7 +35,7 @@ PROGRAMMING_ERRORS = (NameError, AttributeError, TypeError, ImportError, NotImpl
 """Exceptions that usually indicate a mistake in the adapter, not a server error."""
 
 ERRORS_OF_VALUES = (ValueError, KeyError, IndexError, ZeroDivisionError)
-"""Exceptions that indicate such a mistake if they arise in the adapter's own code, as from `int("bar")`."""
+"""Exceptions that indicate a bug in the adapter if they arise in its own code, as from `int("bar")`."""
 
 WRITES = frozenset({"write", "put", "append", "delete", "add", "enqueue", "release"})
 """Operations that often have no result. Client libraries return all sorts of things for them."""
@@ -54,7 +54,10 @@ REGISTERS = ("register", "read-write")
 """Workloads that write integers."""
 
 BACKOFF_SECONDS = 0.1
-"""Seconds that an error takes at least, or the clients of a dead node would use up the run's whole rate."""
+"""An operation that raises is delayed until it has taken this long, or half of its timeout if that is less.
+
+Otherwise the clients of a dead node would use up the run's whole rate.
+"""
 
 UNCONNECTED: Any = object()
 

@@ -8,7 +8,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 COLUMNS = "(name varchar(64), id int, value bigint, PRIMARY KEY (name, id), UNIQUE (name, value, id))"
-"""Of the table. The second index serves ranges of values."""
+"""The SQL definition of the table's columns and indexes. The second index serves ranges of values."""
 
 
 def run_steps(cursor: Any, table: str, key: str, steps: Sequence[list[Any]], upsert: str) -> list[list[Any]]:

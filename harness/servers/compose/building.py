@@ -30,11 +30,11 @@ if TYPE_CHECKING:
 LOG_LINES = 15
 """How much of buildah's output a failed build shows."""
 SERVICE = "service:"
-"""Begins an additional context that is the image of another service."""
+"""The prefix of an entry in `additional_contexts` that refers to the image of another service."""
 NEWER_SYNTAX = ("<<", "--link", "--mount")
 """What a Dockerfile may have that an older buildah doesn't know."""
 MODERN_BUILDAH = (1, 41)
-"""The first version that knows all of that."""
+"""The first version of buildah that knows all of `NEWER_SYNTAX`."""
 
 
 def build_images(services: Mapping[str, Mapping[str, Any]]) -> dict[str, Image]:

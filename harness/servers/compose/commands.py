@@ -56,7 +56,7 @@ if TYPE_CHECKING:
 TEMPLATES = PurePosixPath("/opt/antithesis/test/v1")
 KINDS = ("first", "parallel_driver", "serial_driver", "singleton_driver", "anytime", "eventually", "finally")
 STARTER_MARK = b"# splitbrain starter:"
-"""Begins the line of a starter of `init` that the user has to replace."""
+"""Marks a placeholder test command from `splitbrain init`. It begins the line to replace."""
 MAX_STARTER_BYTES = 4096
 MAX_PROGRAM_BYTES = 256 << 20
 
@@ -144,7 +144,7 @@ class CommandClients(Clients):
         self._tickets = itertools.count()
         self._running: dict[str, Callable[[list[Any]], None]] = {}
         self._cut_short = ""
-        """A driver that did not run to its end."""
+        """The name of a driver command that did not run to its end, or "" if there was none."""
 
     def open(self, cluster: ProcessCluster) -> None:
         self._cluster = cluster

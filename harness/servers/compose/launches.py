@@ -34,9 +34,12 @@ if TYPE_CHECKING:
 
 UNITS = {"ns": 1e-9, "us": 1e-6, "µs": 1e-6, "ms": 1e-3, "s": 1.0, "m": 60.0, "h": 3600.0}
 HEALTH_DEFAULTS = {"interval": 30.0, "timeout": 30.0, "start_period": 0.0, "start_interval": 5.0}
-"""Docker's, in seconds."""
+"""Docker's default timing of a health check, in seconds."""
 NO_NEW_PRIVILEGES = re.compile(r"no-new-privileges([:=]true)?")
-"""The rest of `security_opt` chooses profiles of seccomp, AppArmor or SELinux, of which a run uses none."""
+"""The only entry of `security_opt` that a run applies.
+
+The others choose profiles of seccomp, AppArmor or SELinux, of which a run uses none.
+"""
 
 
 @dataclass(frozen=True)

@@ -18,10 +18,17 @@ from ...workloads.base import Workload
 from .commands import kind_of
 
 AT_THE_END = ("finally", "eventually")
-"""In this order: a check that the system has recovered may write, and the final checks don't expect that."""
+"""The kinds of test command that run at the end, in this order.
+
+An `eventually` command checks that the system has recovered, and may write. The `finally` commands don't
+expect such writes.
+"""
 HEALTH_RETRY_SECONDS = 0.5
 LOAD_OVERTIME_SECONDS = 15.0
-"""The load is tried for longer than the judge's patience, so that its failures span all of that."""
+"""The seconds beyond the option `patience` for which a failing `--load` is retried at the end.
+
+Its failures then span the whole time that the system is given to recover.
+"""
 MAX_SENTENCE_OUTPUT = 200
 
 
@@ -223,7 +230,7 @@ class HealthyAgain(Property):
     summary = "every service passes its health check after the faults"
     method = "operations"
     LEAST_SECONDS = 20
-    """A run that was cut short before this proves nothing."""
+    """For how many seconds a node must fail its final health checks. A shorter time proves nothing."""
 
     def check(self, run: Run) -> Iterator[Broken]:
         """Yield the nodes that failed all their final checks."""

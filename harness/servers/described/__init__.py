@@ -27,7 +27,7 @@ WORKLOADS = {
     "set": ("add", "final-read"),
     "queue": ("enqueue", "dequeue"),
 }
-"""What a file can run, by the operations that it has."""
+"""The workloads that a server's TOML file can support, each with the operations that it must define."""
 ATTRIBUTES = (
     *("port", "name", "summary", "nodes", "settings", "defaults", "packages", "path", "user"),
     *("image", "upgrade_to", "clients_use", "compose", "one_leader_per_term", "ship"),

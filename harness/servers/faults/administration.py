@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ...faults.plan import PlannedFault
 
 TASK_SECONDS = 0.25
-"""How often maintenance is repeated during a series."""
+"""The seconds between two calls of a maintenance task while a server is being crashed repeatedly."""
 
 
 @dataclass(frozen=True)
@@ -36,7 +36,7 @@ class Maintenance(Fault):
     is_maintenance = True
     task: ClassVar[MaintenanceTask]
     role: ClassVar[str] = ""
-    """The role that it runs on, if there are several."""
+    """The role on whose nodes the task runs, if the system has several."""
     every: Annotated[float, Meta(gt=0)] | None = None
 
     def draw(self, random: Random, room: Room) -> Draw:

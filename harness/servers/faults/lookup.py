@@ -57,7 +57,8 @@ def own_faults(system: type[System]) -> dict[str, type[Fault]]:
 def faults_of_servers(system: type[System] | None) -> dict[str, type[Fault]]:
     """Return, by name, the faults that only unmodified servers have: `stop`, `upgrade` and an adapter's own.
 
-    If `system` is None, only the first two are returned.
+    If `system` is None, only the first two are returned. A running system has only its own faults, and a
+    system that is no adapter has none.
     """
     common: dict[str, type[Fault]] = {Stop.name: Stop, Upgrade.name: Upgrade}
     if system is None:

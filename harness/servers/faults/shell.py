@@ -37,7 +37,7 @@ class ShellFault(Fault):
     role: ClassVar[str]
     """The role of the running system's endpoints."""
     is_aimed: ClassVar[bool]
-    """Whether it hits one endpoint. If not, all count as hit."""
+    """Whether the fault hits a single endpoint. If not, all endpoints count as hit."""
 
     def draw(self, random: Random, room: Room) -> Draw:
         del random

@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from ..sessions import Session
 
 CONNECTIONS_PER_CLIENT = 2
-"""The one in use, and one whose operation has timed out."""
+"""About how many connections a client may hold: the one in use, and one whose operation has timed out."""
 
 
 class ConnectionLimit:
