@@ -21,11 +21,17 @@ from ..generators import Answer, Completion, Context, Generator, Pending
 from .base import Operations, Workload, at_least
 
 BURST = 16
-"""The drain's jobs that may be open. They come at once, so that one worker can't take them all."""
+"""The most unfinished jobs that the final phase submits.
+
+They are submitted at once, so that one worker can't take them all.
+"""
 BURST_INTERVAL_NS = SECOND
 POLL_NS = SECOND // 20
 MAX_AWAITED_ENDS = 3
-"""How often one job's end prolongs the drain. Endless redelivery must not prolong it for ever."""
+"""How often the completion of one job may extend the deadline of the final phase.
+
+A job that is redelivered endlessly must not extend it for ever.
+"""
 
 
 @dataclass
@@ -34,15 +40,18 @@ class _Ledger:
 
     accepted: set[str] = field(default_factory=set)
     probes: set[str] = field(default_factory=set)
-    """The accepted jobs of the drain."""
+    """The jobs that the final phase has submitted and waits for, as far as they were accepted."""
     fillers: set[str] = field(default_factory=set)
     ended: set[str] = field(default_factory=set)
     workers: set[str] = field(default_factory=set)
     recovered: set[str] = field(default_factory=set)
     horizon: int = 0
-    """The time from which `patience` counts, at the earliest."""
+    """The earliest time from which the final phase counts its timeout, the option `patience`."""
     old_ends: int = 0
-    """How often a job from before the drain has ended. A lost one may wait behind others that run again."""
+    """How often a job from before the final phase has ended, which extends that phase's deadline.
+
+    A job that seems lost may only be waiting behind others that run again.
+    """
     ends_in_drain: Counter[str] = field(default_factory=Counter)
 
     def awaited(self) -> int:

@@ -14,11 +14,11 @@ from .base import Operations
 from .mix import Mix, long_tail
 
 SHORTEST_LIFE = 12
-"""The fewest operations of a group with a drawn lifetime: enough for several clients to meet there."""
+"""The fewest operations that a key with a random lifetime gets: enough for several clients to meet there."""
 REVISIT = 0.03
-"""The share of operations that go to any group that there has been."""
+"""The share of operations that go to a random one of all keys so far, including the retired ones."""
 MAX_DRAWS = 200
-"""So often an operation is drawn in search of the kind that a run wants."""
+"""How often at most an operation is drawn anew, to get one of the kind that the run asks for."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,9 +37,9 @@ class Grouped(Operations):
     number: int = 0
     timeouts: int | None = None
     skipped: int = 0
-    """By how many operations the generations were shortened."""
+    """How many operations were skipped, because keys were replaced before the end of their lifetime."""
     timed_out: tuple[int, int] = (0, 0)
-    """A generation, and the timeouts during it."""
+    """The number of a generation of keys, and how many operations have timed out during it."""
 
     @property
     def generation(self) -> int:

@@ -45,7 +45,7 @@ class Kind(NamedTuple):
 READ = (lambda _known, _fresh: None, lambda _known, _argument, result: result)
 WRITE = (lambda _known, fresh: fresh, lambda _known, argument, _result: argument)
 CAS = (lambda known, fresh: [known, fresh], lambda _known, argument, _result: argument[1])
-"""`argument` and `learned` of the usual kinds."""
+"""The functions `argument` and `learned` of a `Kind`, for reads, writes and compare-and-sets."""
 
 
 class Vocabulary(NamedTuple):
@@ -58,7 +58,7 @@ class Vocabulary(NamedTuple):
     needs_value: frozenset[str] = frozenset()
     """Functions that make sense only on a key whose value is known; a read takes their place."""
     key: Callable[[int], Any] = "k{}".format
-    """How it spells its n-th key."""
+    """A function that returns the name of the key with a given number."""
 
 
 class LiveKey(NamedTuple):

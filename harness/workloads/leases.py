@@ -20,10 +20,10 @@ RENEWALS_PER_TTL = 4
 GRANTS_PER_TTL = 8
 READS_PER_TTL = 20
 RENEWALS_OF_A_LEASE = (8, 40, 0, 2, 8, 0, 80)
-"""The leases take turns: some are never renewed, and some are held through a long fault."""
+"""How often successive leases are renewed, in turn. Some never are, and some outlast a long fault."""
 REVOKED_ONE_IN = 3
 TTL_FACTORS = (1, 2, 1, 1, 3)
-"""In the second mix, the leases also take turns in how long they live."""
+"""The factors by which successive leases multiply the option `ttl`, in turn, under `mix=2` or later."""
 
 
 class LeaseWorkload(Workload):

@@ -27,11 +27,17 @@ if TYPE_CHECKING:
 USUAL_SHARE = 0.05
 """The share of writes that get a key of their own."""
 SHARE_AFTER_TIMEOUT = 0.5
-"""The share of reads and writes that become such a write, if their client's last operation timed out."""
+"""The chance that a client's first read or write after a timeout becomes a write to a key of its own."""
 SHARE_WHILE_ONE_HANGS, HANGS_AFTER_NS = 0.2, 200_000_000
-"""The same share, while such a write has been waiting for so long."""
+"""The chance that a read or write becomes a write to a key of its own, while an earlier such write hangs.
+
+A write hangs once it has been unanswered for `HANGS_AFTER_NS`.
+"""
 READ_BACK_SHARE = 0.5
-"""The share of reads that go to such a key while one is unread. The others may still find a stale value."""
+"""The share of reads that are redirected to a key with a single write, while one has not been read yet.
+
+The other reads stay on the usual keys, where they may still find a stale value.
+"""
 FIRST_KEY = FEW_VALUES_FROM + FEW_VALUES_KEYS
 
 

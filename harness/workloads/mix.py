@@ -23,12 +23,18 @@ if TYPE_CHECKING:
 
 NEWEST = 3
 SPARSE_RATE = 20.0
-"""A single run with at most so many operations a second is `sparse`."""
+"""A single run with at most this many operations a second is marked as `Mix.sparse`."""
 
 FIRST_SEGMENT = 64
-"""Operations in even shares, so that even a short run tries each kind. Later segments grow longer."""
+"""The number of operations at the start of a run in which the share of reads is not varied.
+
+So even a short run tries each kind of operation. Later segments of the run grow longer.
+"""
 READ_FACTORS = (1.0, 6.0, 0.25)
-"""By these the weight of reads is multiplied: an even mix, mostly reads, and mostly writes."""
+"""The factors by which a segment of a run multiplies the weight of reads.
+
+They give the usual mix, mostly reads, and mostly writes.
+"""
 QUIET_FACTOR, FIRST_QUIET_SEGMENT = 50.0, 3
 """A longer run also has segments with hardly any write, in which caches fill and keys grow old."""
 

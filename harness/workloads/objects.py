@@ -17,7 +17,7 @@ from .unusual import sent_again, with_unusual
 from .unusual_keyed import written
 
 MEDIUM_BYTES = 300_000
-"""More than stores keep inline with the metadata."""
+"""The size of a medium object: larger than what stores keep inline with an object's metadata."""
 OPERATIONS_PER_KEY = 150
 
 # What is known of a key is its last value, also after a delete, so that a cas may name a deleted object.

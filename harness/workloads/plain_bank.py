@@ -156,7 +156,7 @@ class _Transfers(Operations):
     opening: int | None
     seed: int
     totals: dict[str, int]
-    """The workload's, to which each bank is added when it is open."""
+    """The opening total of each bank. The workload shares this dictionary, and a bank is added once open."""
     live: tuple[_Bank, ...] = ()
     """The banks in use, the oldest first."""
     new: _NewBank | None = None

@@ -12,14 +12,23 @@ from .base import Workload, at_least
 from .grouped import grouped_mix
 
 BANDS, BAND = 3, 10**7
-"""A value is a multiple of `BAND`, which predicates select by, plus a number of its own in its group."""
+"""Values fall into `BANDS` ranges of the width `BAND`, by which predicates select rows.
+
+A value is the start of its range, plus a number that is unique in its group of rows.
+"""
 MAX_STEPS = 3
 REMEMBERED = 32
-"""Groups whose returning row is known to be there. In any other it is upserted."""
+"""For about how many groups of rows it is remembered that the extra row of `_Returning` exists.
+
+In any other group that row is upserted.
+"""
 WRITE_FIRST_SHARE = 0.15
-"""In the second mix, the share of transactions that begin with a write and then read."""
+"""Under `mix=2` or later, the share of transactions that begin with a write and then read."""
 RETURNING_SHARE = 0.3
-"""The share of transactions that insert or delete the returning row, if no other is doing that."""
+"""The share of transactions that also insert or delete their group's extra row (`_Returning`).
+
+None does while another transaction on that row may still commit.
+"""
 
 
 class Predicates(Workload):
@@ -73,9 +82,9 @@ class _Returning(Wrapper):
     seed: int
     number: int = 0
     present: tuple[Any, ...] = ()
-    """The last groups that have the row."""
+    """The most recent groups of rows in which the extra row is known to exist."""
     busy: tuple[Any, ...] = ()
-    """The groups in which a transaction that names it may still commit."""
+    """The groups of rows in which a transaction on the extra row may still commit."""
 
     def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
         key = invocation.key

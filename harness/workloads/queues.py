@@ -19,7 +19,7 @@ from .unusual import other_values, sent_again, with_unusual
 
 KEY = "queue"
 STUCK_AFTER = 3 * SECOND
-"""For how long a drain accepts only messages that it has had already, on top of its patience."""
+"""A queue counts as stuck if it delivers only repeated messages for this long beyond the drain's patience."""
 
 
 class QueueWorkload(Workload):

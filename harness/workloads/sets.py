@@ -15,7 +15,7 @@ KEY = "set"
 FINAL_READ_TIMEOUT_SECONDS = 10.0
 """Seconds after which a client no longer repeats a final read that failed."""
 REFUSED_SECONDS = 3.0
-"""The same for the last writes and reads, where some clients would wait in vain."""
+"""The shorter time limit in seconds for the final writes and reads, if some nodes will refuse them anyway."""
 READ_SECONDS = 0.1
 """The average time between two reads. Each returns the whole set, so a higher rate brings no more of them."""
 

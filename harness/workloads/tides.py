@@ -12,11 +12,11 @@ if TYPE_CHECKING:
     from ..generators import Answer, Completion, Context, Generator
 
 FILLS = (10, 40, 160, 640, 2560)
-"""For how many operations the queue fills, in turn."""
+"""For how many operations the queue is being filled, in each successive cycle of filling and emptying."""
 STRONGER_SHARE = 0.85
-"""The share of enqueues while it fills, and of dequeues while it empties."""
+"""The share of enqueues while the queue is being filled, and of dequeues while it is being emptied."""
 EMPTY_ANSWERS = 4
-"""So many dequeues find nothing before it fills again."""
+"""After this many dequeues have found the queue empty, it is filled again."""
 
 
 @dataclass(frozen=True, slots=True)

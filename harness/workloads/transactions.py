@@ -19,12 +19,18 @@ from .unusual import Change, with_unusual
 from .values import unusual_value
 
 TIMEOUTS_PER_BANK = 20
-"""About twelve of these are transfers, whose subsets the check has to tell apart."""
+"""The banks are replaced once they have had this many timeouts on average.
+
+About twelve of those are transfers, and the check has to consider each subset of them.
+"""
 USUAL_STEPS, LONG_SHARE = 4, 0.025
 """The most steps of a usual transaction, and the share of those that have more."""
 LONGEST, LIFETIME = 120, 256
 CELLS = 12
-"""About as many as in Elle, and enough for one name to begin with another."""
+"""The lists or registers in each group, under `mix=2` or later.
+
+It is about as many as Elle uses, and enough for one name to be a prefix of another.
+"""
 BLIND_SHARE = 0.3
 """The share of the transactions of `rw-register` that may write a register without having read it."""
 OTHER_SEGMENT = 32

@@ -48,10 +48,10 @@ Change: TypeAlias = Callable[[Invocation, Random, Sequence[Invocation]], Invocat
 """Returns an operation in place of another. It also gets the recent operations, the newest first."""
 
 SHARES = (0.08, 0.12, 0.2)
-"""The share of operations that are offered to a change. A seed has one of these."""
+"""The possible shares of operations that may be altered. The seed chooses one of them for a run."""
 RECENT = 24
 BURST_ONE_IN = 10
-"""So many of those operations begin a burst instead."""
+"""One in this many of the operations to alter begins a burst: several in a row get the same alteration."""
 BURST_LENGTHS = (3, 24)
 
 
@@ -69,7 +69,7 @@ class _Unusual(Wrapper):
     stream: int
     recent: tuple[Invocation, ...] = ()
     burst: tuple[Change, ...] = ()
-    """The changes of the next operations."""
+    """The functions that will alter the next operations, one for each, while a burst lasts."""
 
     def invoked(self, invocation: Invocation, inner: Generator) -> Answer:
         rules = self.rules

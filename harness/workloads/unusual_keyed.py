@@ -26,9 +26,12 @@ if TYPE_CHECKING:
 
 WRITES = ("write", "put")
 COLD_KEYS = 100
-"""How far a cold key may lie beyond the live ones."""
+"""By how much the number of a rarely used key may exceed that of a key in regular use."""
 FEW_VALUES_FROM, FEW_VALUES_KEYS = 10**9, 10**6
-"""The numbers of the keys whose values repeat. The live keys never get that far."""
+"""The first number, and the count, of the keys to which the same few values are written repeatedly.
+
+The keys in regular use never get numbers that high.
+"""
 
 
 def with_unusual_keyed(

@@ -30,7 +30,7 @@ UNICODE = ("é", "e\u0301", "ßİ", "日本語", "\U0001f600")
 """Two to four bytes for each character, and texts that a normalisation or a change of case would alter."""
 PUNCTUATION = (" ", "\r\n", "\t", '"', "'", "\\", ",;:|", "%20+&=?#/", "{}[]$*")
 LENGTHS = (300, 1_100, 4_200, 8_300, 17_000, 66_000)
-"""Each is just above a usual size of a field, a page or a buffer."""
+"""The lengths of long string values. Each is just above a usual size of a field, a page or a buffer."""
 KEY_PREFIXES = ("K", "k ", "k/", "k%_*:", "ké日", "k" * 200)
 
 
