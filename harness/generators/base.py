@@ -247,7 +247,10 @@ class InOrder(Wrapper):
 
 
 _MAX_EMPTY_GENERATORS = 1000
-"""A function that returns so many empty generators in a row would probably never return anything else."""
+"""If a function returns this many empty generators in a row, that is an error.
+
+It would probably never return anything else.
+"""
 
 
 @dataclass(frozen=True, slots=True)

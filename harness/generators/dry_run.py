@@ -14,7 +14,10 @@ from ..support.random_streams import advance, draw
 from .base import Completion, Context, Event, GeneratorError, Invocation, Liftable, lift
 
 Responder: TypeAlias = Callable[[Invocation, int], Completion]
-"""Completes an invocation, helped by a 64-bit random number; `time` says when."""
+"""A function that returns the completion of an invocation, given also a random 64-bit number.
+
+The completion's `time` says when the operation ends.
+"""
 
 LATENCY_NS = 10
 """Nanoseconds that the responders below take."""

@@ -30,7 +30,7 @@ NANOSECONDS = 1_000_000_000
 
 _MAX_FILTERED_IN_A_ROW = 10_000
 PAIR_PERIOD = 6
-"""One operation in so many is sent together with the one before it, so that some overlap at any rate."""
+"""One in this many operations is sent together with the one before it, so that some overlap at any rate."""
 
 
 @dataclass(frozen=True, slots=True)
