@@ -40,9 +40,9 @@ WHERE: Mapping[str, tuple[str, ...]] = {
 NAMESPACES = "namespaces"
 """A backend that gives the nodes a private network. It needs root, of a user namespace at least."""
 SEPARATE_HOSTS = "separate-hosts"
-"""Each node has a network stack that a firewall can cut off from the others."""
+"""A backend on which each node has its own network stack, which a firewall can cut off from the others."""
 REMOTE = "remote"
-"""Its hosts are named by the user, and nothing is known of them before a run."""
+"""A backend whose hosts are named by the user, so that nothing is known of them before a run."""
 
 TRAITS: Mapping[str, tuple[str, ...]] = {
     LOCAL: (),
@@ -54,23 +54,29 @@ TRAITS: Mapping[str, tuple[str, ...]] = {
 STEPS = "steps"
 """A system whose nodes can be built and stepped in this process, and so be simulated."""
 OWN_FILES = "own-files"
-"""Its nodes write ordinary files, so power cuts need the faulty disk, and its calls are crash points."""
+"""A system whose nodes write ordinary files.
+
+Its power cuts need splitbrain's FUSE disk, and its calls on that disk are crash points.
+"""
 OWN_CLIENT = "own-client"
-"""An adapter talks to it, through a library whose errors we can't tell apart."""
+"""A system that an adapter talks to, through a client library whose errors splitbrain can't tell apart."""
 BUILDS = "builds"
-"""It can be run from another program or image, and be upgraded."""
+"""A system that can be run from another program or image, and can be upgraded."""
 FOREIGN = "foreign"
-"""Its nodes are not written for our runtime, so a real run of it is searched and shrunk on real processes."""
+"""A system whose nodes are not written for splitbrain's node runtime.
+
+A real run of it is therefore searched and shrunk on real processes.
+"""
 RUNNING_SYSTEM = "attached"
-"""It runs already, and is known only by its endpoints (`running/`)."""
+"""A system that is running already, and is known only by its endpoints (`running/`)."""
 
 
 ONE_WORKLOAD = "one-workload"
-"""It lists many workloads but was written for one, and for a certain size and rate."""
+"""A system that lists many workloads, but was written for one, and for a certain size and rate."""
 SUPERVISED = "supervised"
-"""Its settings `args`, `latency` and the like are meant for whatever runs its program."""
+"""A system whose settings, such as `args` and `latency`, are meant for the code that runs its program."""
 UNDESCRIBED = "undescribed"
-"""It states no fault model, and its nodes rely on being named n0, n1 and so on."""
+"""A system that doesn't say which faults it tolerates, and whose nodes must be named n0, n1 and so on."""
 
 MAELSTROM = "maelstrom"
 """A workload of Maelstrom, which brings its own client."""

@@ -39,7 +39,10 @@ if TYPE_CHECKING:
 
 
 LONG_NUMBER = re.compile(rb"\d{19}")
-"""orjson rounds integers beyond 64 bits to floats, which would make different IDs equal."""
+"""Finds a number so long that its line has to be parsed with `json` instead of orjson.
+
+orjson rounds integers beyond 64 bits to floats, which would make different IDs equal.
+"""
 
 
 class NodeClients(Clients):

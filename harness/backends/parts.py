@@ -35,7 +35,7 @@ class Placement(ABC):
         self.homes = homes
         self.agents: dict[str, JsonPipe] = {}
         self.addresses: dict[str, tuple[str, int, int]] = {}
-        """Each node's address, client port and peer port, if a network that may be blocked is between."""
+        """Each node's address, client port and peer port, if a firewall may lie between the nodes."""
 
     def nodes_of(self, host: str) -> list[str]:
         """Return the nodes that a host runs."""

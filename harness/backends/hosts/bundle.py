@@ -45,14 +45,17 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Iterator, Sequence
 
 ON_HOST = "\0bundle\0"
-"""Stands before a path in a launch, until the folder of its host's bundle is known."""
+"""A placeholder before a path in a node's launch settings, for the host's folder of uploaded files.
+
+It is replaced once that folder is known.
+"""
 
 MAX_BUNDLE_BYTES = 4_000_000_000
 MAX_BUNDLE_FILES = 50_000
-"""More is likely a home or a whole build tree, and not one server."""
+"""The most files to upload. More than that is likely a home folder or a whole build tree, not one server."""
 
 NO_PART_OF_A_PROGRAM = ("pyvenv.cfg", "conda-meta", "CACHEDIR.TAG")
-"""A folder with such an entry is an environment or a cache."""
+"""Names that mark a folder as an environment or a cache, and so not as part of a program to upload."""
 OF_TOOLS = re.compile(
     r"\.(git.*|hg.*|svn|jj|idea|vscode|DS_Store|editorconfig|clang.*|keep|ninja_.*|splitbrain.*|.*(ignore|cache|\.swp))"
 )
@@ -62,7 +65,7 @@ DISTRIBUTION = re.compile(r"/(usr(?!/local|/src)|s?bin|lib\w*)(/|$)")
 """The paths that belong to a machine's package manager."""
 INSTALLATION = re.compile(r"/(usr|s?bin|lib\w*|etc|opt|nix|snap|var(?!/tmp)|run|proc|sys|dev)(/|$)")
 COMMON_FOLDER = re.compile(r"/|/(var/)?tmp|/opt|(/usr(/local)?)?(/s?bin)?|/root|/home/[^/]*")
-"""Such a folder holds much else besides one program."""
+"""Matches folders such as /tmp or /usr/bin, which hold much else besides the program under test."""
 INTERPRETER = re.compile(
     r"(python|pypy|ruby|perl|php|lua|luajit)[\d.]*|java|node|nodejs|deno|bun|dotnet|mono|(ba|da|z)?sh|busybox"
     r"|beam\.smp|epmd|erl\w*|inet_gethost|ld\.so"
@@ -101,7 +104,7 @@ class Bundle:
     links: dict[Path, str] = field(default_factory=dict)
     """The target of each link on the way to a file."""
     environments: set[Path] = field(default_factory=set)
-    """The named paths in environments of the project, which are not uploaded."""
+    """The paths that the run names within the project's Python environments. They are not uploaded."""
     of_hosts: set[str] = field(default_factory=set)
     """The named paths in the project that the hosts are meant to have themselves."""
     _hidden: set[Path] = field(default_factory=set)

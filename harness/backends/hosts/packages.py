@@ -31,13 +31,20 @@ NAMES_FOR_DNF = {
     "postgresql": "postgresql-server",
     "redis-server": "redis",
 }
-"""Adapters name Debian's packages. Any other is taken to have the same name. None was tried with dnf."""
+"""The names for dnf of the Debian packages that adapters name.
+
+A package that is not listed is assumed to have the same name. None was tried with dnf.
+"""
 NOTES_FOR_DNF = {
     "etcd": "RHEL 9 and its relatives have etcd only in a further repository.",
     "iptables": "On RHEL 10, iptables also needs kernel-modules-extra.",
     "redis": "RHEL 10 has Valkey in place of redis, and Amazon Linux calls the program redis6-server.",
 }
-"""These are left to the host's owner: we add no repository, change no kernel, and test no other program."""
+"""Advice on packages that dnf may not provide as they are.
+
+That is left to the host's owner: splitbrain adds no repository, changes no kernel, and tests no other
+program.
+"""
 
 
 class Requirement(NamedTuple):
@@ -57,7 +64,7 @@ class Requirement(NamedTuple):
 FIREWALL = Requirement(("nft", "iptables"), "nftables", LINK_CAPABILITIES)
 PACKET_QUEUE = Requirement(("iptables",), "iptables", NEED_THE_QUEUE)
 COMPILER = Requirement(("cc", "gcc", "clang"), "gcc libc6-dev", ("clocks",))
-"""Only where the controller can't build the clock library for the host."""
+"""A C compiler, which a host needs only if the controller can't build the library that fakes its clocks."""
 
 
 def may_install() -> bool:

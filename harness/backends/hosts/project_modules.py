@@ -42,7 +42,7 @@ class _Import(NamedTuple):
 
     name: str
     script: Path | None
-    """The file that does so, or None for a command."""
+    """The file that imports the module, or None if a command runs it."""
 
 
 def project_modules(bundle: Bundle, commands: Iterable[str] = ()) -> dict[str, Path]:

@@ -42,9 +42,12 @@ if TYPE_CHECKING:
     Dialogue = Generator[dict[str, Any], Mapping[str, Any], None]
 
 PIECE_BYTES = 1 << 18
-"""A renewal of the lease waits behind a piece, so that has to be quick even on a slow link."""
+"""The size of the pieces in which files are uploaded.
+
+A renewal of the agent's lease has to wait behind a piece, so a piece must be quick even on a slow link.
+"""
 MAX_COPIED_BYTES = 500_000_000
-"""How much of what the user has copied to a host by hand is compared, and taken into its bundle."""
+"""The most bytes of files that the user has copied to a host by hand that are compared and reused."""
 ADVICE = {
     "packages": "Correct that, or install the packages yourself.",
     "upload": "Correct that and try again, or choose another folder with folder=PATH.",

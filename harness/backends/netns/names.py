@@ -19,7 +19,10 @@ if TYPE_CHECKING:
 ADDRESS = ("127.0.0.11", 53)
 TTL_SECONDS = 600
 MAX_ANSWERS = 12
-"""So many fit into a plain UDP answer whatever the name is, and no client has to ask again by TCP."""
+"""The most addresses in one DNS answer.
+
+This many fit into a plain UDP answer whatever the name is, so no client has to ask again by TCP.
+"""
 MAX_QUERY_BYTES = 4096
 
 

@@ -72,7 +72,7 @@ _LOST = _Fate(delay=None)
 class _Held(NamedTuple):
     receive: Receive
     due: int
-    """When it would have arrived."""
+    """When the message would have arrived, had it not been held back."""
     is_copy: bool
 
 
@@ -86,15 +86,15 @@ class ChosenMessages:
         self.applied: set[Rule] = set()
         """The rules that have met a message."""
         self.held: dict[Message, _Held] = {}
-        """In the order in which they would have arrived."""
+        """The messages that are held back, in the order in which they would have arrived."""
         self._queue = queue
         self._network = network
         self._nodes = nodes
         self._latency = environment.network.latency
         self._fates: dict[int, _Fate] = {}
-        """By the number of a message, its fate, if a rule has changed that."""
+        """By message number, the delay or loss of each message that a rule has affected."""
         self._arrived: set[int] = set()
-        """The numbers of the messages that have come. A second arrival of one is an echo."""
+        """The numbers of the messages that have arrived. A second arrival is a duplicate made by a fault."""
         self._echoes: dict[int, list[int]] = {}
         """By the number of a held message, when the duplicates that a fault made of it would have arrived."""
         network.to_node = partial(self._arrive, network.to_node)

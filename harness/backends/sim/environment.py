@@ -78,9 +78,9 @@ class Network(Struct, frozen=True, forbid_unknown_fields=True):
     duplicate: Share = 0.0
     reorder: Share = 0.0
     adversary: Adversary | UnsetType = UNSET
-    """Left out of files if unset."""
+    """Rules that drop, delay or hold back chosen types of messages. Left out of files if unset."""
     slow_links: tuple[SlowLink, ...] | UnsetType = UNSET
-    """Left out of files if unset."""
+    """The links on which each message takes longer than on the others. Left out of files if unset."""
 
     @property
     def longest_latency(self) -> int:

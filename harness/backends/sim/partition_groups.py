@@ -18,10 +18,13 @@ if TYPE_CHECKING:
     from .environment import Interference
 
 AVOID_MINORITY_PROBABILITY = 0.7
-"""The probability that a new group avoids the nodes of recent minorities."""
+"""The probability that a node's newly chosen reachable peers avoid the nodes of recent minorities."""
 
 REACH_ALL_PROBABILITY = 0.4
-"""The probability that a later phase that succeeds reaches all nodes."""
+"""The probability that a node reaches all peers, and not just a majority, in a later phase of the protocol.
+
+It applies only if that phase was not chosen to reach a minority.
+"""
 
 
 class PartitionGroup(NamedTuple):

@@ -33,7 +33,7 @@ STORM_MESSAGES, STORM_WINDOW_SECONDS, MESSAGES_PER_ANSWER = 5_000, 10, 30
 """A node's message limit per window, the window's length, and the extra allowance per reply to a client."""
 
 FREE_STEPS, STEPS_PER_NODE_SECOND = 20_000, 5_000
-"""The steps that a run may take: the first number, and the second for each node and simulated second."""
+"""The limit on a run's steps: `FREE_STEPS`, plus the second number for each node and simulated second."""
 
 
 class ProgramNetwork(Network):

@@ -31,7 +31,10 @@ if TYPE_CHECKING:
 
 FIRST_RETRY_NS = 200 * MILLISECOND
 LONGEST_RETRY_NS = 1_600 * MILLISECOND
-"""Linux backs off to two minutes. A program would then be blamed for being silent long after a fault."""
+"""The longest pause between two retransmissions.
+
+Linux backs off to two minutes, but a program would then be blamed for being silent long after a fault.
+"""
 
 GIVE_UP_NS = 127 * SECOND
 """How long Linux tries to connect."""
@@ -48,7 +51,7 @@ class _End:
     closed: bool = False
     """Whether its process has closed it."""
     request_bytes: int | None = None
-    """On the end that accepted: the data that it received since it last sent any."""
+    """On the server's end of a connection, the bytes that it has received since it last sent any."""
     sent: int = 0
     delivered: int = 0
     missing: dict[int, Any] = field(default_factory=dict)
@@ -71,7 +74,7 @@ class Tcp:
         self._network = network
         self._hosts = hosts
         self._ends: dict[str, dict[str, _End]] = defaultdict(dict)
-        """By node and connection."""
+        """The ends of the open connections, by node and then by the name of the connection."""
         self._powered_off: dict[str, int] = {}
         """The incarnation of each node that its last power cut ended."""
 

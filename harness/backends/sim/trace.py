@@ -38,14 +38,14 @@ DIGEST_BYTES = 16
 BATCH = 256
 """Lines that go into the digest at a time."""
 MAX_LINES = 200_000
-"""Only so many are kept as text, to compare two runs. The digest covers all."""
+"""The most lines of a trace that are kept as text, to compare two runs. The digest covers all lines."""
 
 PROBE = "probe"
 """The type of the messages by which hosts find out whether a link works; no node sends them."""
 
 
 _new = tuple.__new__
-"""Half the cost of calling `TraceEntry`."""
+"""Creates a `TraceEntry` at half the cost of calling the class."""
 
 
 class TraceEntry(NamedTuple):

@@ -72,7 +72,7 @@ class _StepWatcher:
         self._common: list[FrameType] = []
         self._lines: dict[FrameType, set[int]] = {}
         self.stopped = ""
-        """Why it stopped a step, if it did. The node may have caught that with a bare `except`."""
+        """Why the watchdog interrupted a step, if it did. The node may have hidden that by `except:`."""
 
     def __call__(self, stack: list[FrameType]) -> None:
         at, machine = _machine(stack)
