@@ -63,7 +63,7 @@ class HistoryBuilder:
         self._draft = draft or Draft()
         self._without_value: list[int] = []
         self._drains: dict[int, int] = {}
-        """By process, the open drain inside of which it logs its dequeues."""
+        """By process, the index of an unfinished `drain` whose dequeues are being logged one by one."""
         self._whole_requests: dict[int, Any] = {}
         self._whole_answers: dict[int, Any] = {}
         self._implied_invocations = 0

@@ -9,7 +9,7 @@ if TYPE_CHECKING:
 
 SECOND = 10**9
 DATES_FROM = 10**18
-"""Nanoseconds since 1970 in the year 2001."""
+"""A time stamp above this is taken for a date. As nanoseconds since 1970, it is in the year 2001."""
 MIN_NANOSECONDS = 10**6
 
 

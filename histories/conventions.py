@@ -53,7 +53,7 @@ OF_LOCKS = frozenset({"acquire", "release"})
 OF_ONE_VALUE = frozenset({"write", "put"})
 BLIND_WRITES = frozenset({"write", "put", "set", "append"})
 MIN_DELIBERATE_RESULTS = 3
-"""With at least this many results, none of them the written value, the difference is deliberate."""
+"""If writes have at least this many results, and none is the written value, the log is taken to mean that."""
 OLD = ("old", "expected", "expect", "compare", "prev")
 NEW = ("new", "swap", "next", "desired", "update")
 WORDS = frozenset({"", "ok", "stored", "success", "succeeded", "done", "true", "created", "updated"})

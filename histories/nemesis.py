@@ -36,13 +36,13 @@ ENDED_BY = {
     "heal": ("partition", "isolate", "split"),
     "reset": ("bump", "strobe", "skew"),
 }
-"""By the verb of a step, the verbs of the faults that it ends."""
+"""For each verb of a Jepsen nemesis operation, such as "resume", the verbs of the faults that it ends."""
 LASTING = frozenset({"start", "kill", "pause", "partition", "isolate", "split", "bump", "strobe", "skew"})
 """The verbs of faults that don't end by themselves."""
 OF_PROCESSES = frozenset({"node", "nodes", "process", "processes", "db", "server", "all"})
 """Nouns that say no more than that a verb is about the nodes, as in `kill-node`."""
 HARMS = (LASTING - {"start"}) | {"packet", "clock", "netem", "slow", "flaky", "fault", "nemesis"}
-"""Words by which the X of `stop-X` is a fault, and not a part of the system."""
+"""The words which show that the X in `start-X` or `stop-X` is a fault, and not a part of the system."""
 USUAL_NODE = re.compile(r"n\d+")
 
 

@@ -49,7 +49,7 @@ FORMATS: tuple[Format, ...] = ("auto", "jsonl", "json", "edn", "jepsen-log", "cs
 SCANNER_MIN_BYTES = 1 << 15
 """File size in bytes from which the scanner is faster than the general readers."""
 OURS = Names()
-"""No renamings."""
+"""The default `Names`, in which the user has mapped or renamed nothing."""
 
 
 def read_history(

@@ -36,9 +36,9 @@ class _Event(NamedTuple):
     time: int
     ends: bool
     position: int
-    """Its original position in the history."""
+    """The event's position in the history before it was reordered."""
     operation: int
-    """Its index, or `_NEMESIS`."""
+    """The index of the event's operation, or `_NEMESIS`."""
 
 
 class Handoff(NamedTuple):

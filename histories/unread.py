@@ -15,7 +15,7 @@ NATIVE_FIELDS = frozenset(
     {"process", "type", "f", "key", "value", "time", "index", "node", "applied", "happened"}
     | {"final", "final?", "seek-to-beginning?"}
 )
-"""The fields of an `ok`. It has no `error`."""
+"""The fields that an `ok` entry may have in the native format. `error` is not among them."""
 
 
 class Field(NamedTuple):

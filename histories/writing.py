@@ -17,7 +17,7 @@ from .history import LAST, History, Operation
 
 _KEYWORD = re.compile(r"[A-Za-z][\w.*+!?-]*")
 _REPEATED = ("write", "put", "append")
-"""The completions of these repeat what was written, as other checkers expect."""
+"""The operations whose completions repeat the written value in the output, as other checkers expect."""
 
 
 def to_jsonl(history: History) -> Iterator[str]:

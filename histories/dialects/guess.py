@@ -27,14 +27,20 @@ ROLES_OF_OPTIONS = {
     **{name: name for name in ("start", "end", "time", "duration", "key", "expected", "result", "error")},
     **{name: name for name in ("version", "if-absent", "outcome", "from", "to", "amount")},
 }
-"""The role for each name of `--map` that is one. The steps of the guess look up the other names."""
+"""For each name in `--map` that directly stands for a role of a field, that role.
+
+The other names are looked up by the steps of the guessing.
+"""
 OF_WRITES = {"previous": ("write", "delete", "cas", "add"), "total": ("add",)}
-"""The roles that `--map` gives a field in some kinds of function only. Reads may have their result in it."""
+"""The roles in `--map` that apply only to some kinds of write, each with those kinds.
+
+Reads may have their result in the same field.
+"""
 OF_ANSWERS = ("result", "error", "outcome", "unknown", "applied", "found", *OF_WRITES)
 OPTIONAL = ("error", "unknown")
-"""A log of a good run has neither field."""
+"""The roles in `--map` whose field may be missing from a log, since a run without failures has neither."""
 NEEDED = frozenset({"client", "start", "event", "function", "key", "argument", "result", "value"})
-"""If a log lacks the field that a reading names for one of these, the name is misspelt."""
+"""The roles whose fields must exist. If a reading file names one that the log lacks, that is an error."""
 
 
 class GuessedCall(NamedTuple):
@@ -70,11 +76,11 @@ class Guess:
         self.table = table
         self.names = names
         self.known_functions = known_functions
-        """Those of the built-in models; none if the model is the user's own."""
+        """The operation names of the built-in models. It is empty if the model is the user's own."""
         self.reading = deepcopy(names.reading) if names.reading else Reading()
         self.stated_reading = self._fit_to_log()
         self.calls: dict[str, list[GuessedCall]] = {}
-        """By function."""
+        """The log's operations, by their name, such as "put"."""
         self.problems: list[tuple[int, str]] = []
         """What keeps the log from being read, each with the record that shows it."""
         self.questions: list[Question] = []
@@ -83,14 +89,14 @@ class Guess:
         self.is_native = False
         """Whether the log has the names and words of splitbrain and Jepsen, so that they were not guessed."""
         self.notes: set[str] = set()
-        """The further fields of a native log, to which no guess gives a role."""
+        """The extra fields of a log in the native format, which are ignored and get no guessed role."""
         self._settled: dict[tuple[str, str], list[str]] = {}
         self.previous_by_function = list(self._by_function(names.fields.get("previous", "")))
         """The function and the field of each `--map previous=FUNCTION:FIELD`."""
         self.mapped = {
             mapped_role: self._resolved(mapped_role, theirs) for mapped_role, theirs in names.fields.items()
         }
-        """By name of `--map`, the fields. None are listed if the user says that the log has no such field."""
+        """For each name in `--map`, the log's fields. The list is empty if the user says there is none."""
         self.mapped_in_writes = {role: self.mapped.pop(role) for role in OF_WRITES if role in self.mapped}
         # Those with a role come last, so that one field can be both the value and the result.
         for mapped_role, paths in sorted(self.mapped.items(), key=lambda item: item[0] in ROLES_OF_OPTIONS):

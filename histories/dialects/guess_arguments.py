@@ -22,7 +22,11 @@ if TYPE_CHECKING:
     from .guess import Guess, GuessedCall
 
 MIN_MATCHES = 3
-"""So many different values must be both written and read before fields without a telling name are taken."""
+"""How many different values must be both written and read in a field for it to count as the written value.
+
+This applies if writes and reads share the field, and its name is not like that of a key. Otherwise one value
+is enough.
+"""
 
 
 def has_role(guess: Guess, role: str, function: str) -> bool:

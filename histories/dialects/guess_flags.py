@@ -19,10 +19,10 @@ if TYPE_CHECKING:
 
 NO, YES = ("false", "0"), ("true", "1")
 DENIALS = {"applied": "mismatch", "found": "absent", "unknown": "info"}
-"""By the name of a flag in `--map`, the outcome that it tells from success."""
+"""For each boolean field that `--map` can name, the outcome that it distinguishes from success."""
 MAX_UNCLEAR = 6
 MIN_UNUSED = 3
-"""If at least so many writes all leave a flag false, then writes don't use it."""
+"""If a log has at least this many writes, and a boolean field is false in all, then writes don't use it."""
 
 
 def read_flag(guess: Guess, path: str, kind: str) -> None:
@@ -199,7 +199,7 @@ def _unexplained(guess: Guess, path: str, no: Sequence[str], others: Sequence[st
 def read_count(guess: Guess, path: str) -> None:
     """Interpret a field that counts the affected rows: 0 means that a cas failed, or a read found nothing.
 
-    For a plain write it is not interpreted, since a write changes no row if its value is there already.
+    For a plain write it is not interpreted, since a write may change no row if its value is there already.
     """
     if not set(guess.table.words(path)) <= {"", *NO, *YES} or not guess.known_functions:
         return

@@ -29,9 +29,12 @@ FUNCTION_FLAGS = {
     **dict.fromkeys(("iswrite", "isput"), "true"),
     **dict.fromkeys(("isread", "isget"), "false"),
 }
-"""Flags that tell writes from reads, each with the word of a write."""
+"""Names of boolean fields that tell writes from reads, each with the value that a write has in it."""
 MIN_EVENTS = 8
-"""In fewer records, two words may alternate by chance."""
+"""The fewest records from which alternating values are taken for invocations and completions.
+
+In fewer records, two values may alternate by chance.
+"""
 
 
 def guess_frame(guess: Guess) -> None:

@@ -21,11 +21,14 @@ if TYPE_CHECKING:
     from .guess import Guess, GuessedCall
 
 MIN_AGREEMENT = 0.9
-"""A field without a telling name is offered first as a key if this share of the reads agrees with that."""
+"""The share of reads that must be consistent with a field being a key, for that to count as likely.
+
+It applies to fields whose names don't suggest a key. Likely meanings are suggested to the user first.
+"""
 SUFFIXES = frozenset({"id", "name", "no", "num", "number", "idx", "index"})
-"""With such a last part, a name like `table_id` means the same as without."""
+"""Parts of a field's name that are ignored, so that `table_id` means the same as `table`."""
 VERSIONS = frozenset({"version", "revision", "rev", "etag", "generation", "epoch", "lsn"})
-"""With such a part, a name like `row_version` is that of no key."""
+"""Parts of a field's name that show it to be a version and not a key, as in `row_version`."""
 
 
 def guess_key(guess: Guess) -> None:

@@ -33,9 +33,9 @@ NO_OUTCOME = ("error", "info")
 ANSWERS = ("result", "previous", "total")
 """The roles of fields that may hold a word such as "timeout" in place of a value."""
 MAX_STATUSES = 12
-"""A field with more different words is no status, unless most of them are known."""
+"""A field with more different values than this is no status, unless most of them are familiar."""
 MAX_QUESTIONS = 6
-"""If a field has more unfamiliar words, they are asked about together."""
+"""If a field has more unfamiliar values than this, the user is asked about them together."""
 
 
 def guess_outcomes(guess: Guess) -> None:

@@ -22,7 +22,7 @@ OFTEN_EMPTY = (
     *(vocabulary.EXPECTED, vocabulary.NEW, PREDICTED, vocabulary.VERSION, vocabulary.REVISION),
     *(vocabulary.MESSAGE, vocabulary.REMARK, vocabulary.STATUS, *vocabulary.FLAGS.values()),
 )
-"""The names of fields that a log may never have a use for."""
+"""The names of fields that may well be empty throughout a log, and so don't suggest a lost result."""
 
 
 def written_values(guess: Guess) -> set[Any]:

@@ -24,10 +24,13 @@ if TYPE_CHECKING:
 Span = tuple[float, float]
 NUMBER = (int, float)
 MIN_RECORDS = 8
-"""In fewer records, any two columns of numbers may look like a start and an end."""
+"""The fewest records from which a start and an end are guessed by their values.
+
+In fewer records, any two columns of numbers may look like a start and an end.
+"""
 MAX_CANDIDATES = 12
 SAMPLE = 200
-"""The records that show whether a field holds times."""
+"""How many of a field's first values are examined to decide whether it holds times."""
 UNIT_NAMES = {
     "ns": "ns nano nanos nanoseconds nsec",
     "us": "us micro micros microseconds usec",

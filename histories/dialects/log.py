@@ -75,7 +75,7 @@ class Log:
         self.functions = list(guess.calls)
         self.is_native = guess.is_native
         self.records_by_process: dict[int, list[list[int]]] = {}
-        """That of `Translation`, once the history is made."""
+        """By process, the numbers of each operation's records. It is set when the history is made."""
         if names or names.ignored:
             account_for_stated(guess)
 

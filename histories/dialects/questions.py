@@ -44,9 +44,15 @@ if TYPE_CHECKING:
     """Calls by their `kind_of_call` and their word in one field, such as `("write", "amber")`."""
 
 MAX_WORDS, MAX_OFFERED_WORDS = 6, 3
-"""A field with more words, or more doubtful ones, is offered as an outcome as a whole, not word by word."""
+"""The most different values, and the most doubtful ones, for which each gets its own suggestion.
+
+A field with more can only be suggested as the outcome as a whole.
+"""
 MIN_STEPS_OF_A_SERIES = 6
-"""A shorter series of numbers may rise by chance, so it has to rise as often as one of this length."""
+"""A series of numbers with fewer steps than this may rise by chance.
+
+To count as rising, it needs as many upward steps as a series of this length would.
+"""
 MOSTLY = 0.8
 """The share of the steps in which a number must rise to look like a fencing token."""
 CLIENT_IN_MAP = "process"
@@ -58,7 +64,7 @@ PREDICATES = {
     "fail": "was refused",
     "info": "may or may not have happened",
 }
-"""By meaning, what an offer says of an operation."""
+"""For each outcome, the words with which a suggestion to the user says that an operation had it."""
 
 
 def offers(

@@ -50,7 +50,7 @@ PARTS = {
     "exchange": ("argument", "previous"),
     "function-event": ("function", "event"),
 }
-"""The roles that consist of two others."""
+"""The roles of a field that combine two others. A "value", say, is both the argument and the result."""
 MEANINGS = {
     "invoke": "it began",
     "ok": "it happened",
@@ -71,9 +71,9 @@ class Reading:
     """
 
     roles: dict[str, dict[str, str]] = field(default_factory=dict)
-    """By field and function, one of `ROLES`."""
+    """The role of each field, one of `ROLES`, by the field and then by the name of the operation."""
     functions: dict[str, str] = field(default_factory=dict)
-    """By the log's word, the function. Other words name themselves."""
+    """The operation name for each name that the log uses. A name that is not listed stays as it is."""
     outcomes: dict[str, dict[str, dict[str, str]]] = field(default_factory=dict)
     """By field, word and function, one of `MEANINGS`. The word of an empty or missing field is ""."""
     units: dict[str, str] = field(default_factory=dict)
@@ -154,9 +154,12 @@ class Alternative(NamedTuple):
     words: str
     choice: Choice
     only_excuses: bool = False
-    """Whether the data fit it too loosely to put a valid history in doubt."""
+    """Whether this is tried only to explain a violation, since it fits too loosely to put a pass in doubt."""
     is_unlikely: bool = False
-    """Whether reads and writes disagree under it. It is offered last, since the store may be broken."""
+    """Whether reads and writes disagree under this interpretation.
+
+    It is then suggested last. It is still suggested, since the store may be broken.
+    """
 
 
 class Question(NamedTuple):
@@ -164,13 +167,19 @@ class Question(NamedTuple):
 
     path: str
     assumed: Choice
-    """States what the reading assumes."""
+    """The options that would state what has been assumed for now."""
     alternatives: tuple[Alternative, ...]
     is_required: bool = False
-    """Whether no verdict is given without an answer. Otherwise none is given that an alternative reverses."""
+    """Whether the user has to answer before any verdict is given.
+
+    Otherwise a verdict is withheld only if one of the `alternatives` would reverse it.
+    """
     subject: str = ""
     """What was not understood, if that is not the field as a whole."""
     advice: str = ""
     """Without alternatives, a sentence that begins with "If" and takes the place of "convert the log"."""
     is_remote: bool = False
-    """Whether it is put only if its own answer reverses the verdict, and not along with other questions."""
+    """Whether the question is asked only if one of its own answers reverses the verdict.
+
+    It is then not asked merely because other questions are.
+    """

@@ -26,7 +26,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 MAX_DEPTH, MAX_MEMBERS, MAX_ARGUMENTS = 4, 40, 5
-"""A deeper or larger object, or a longer list, is a value and is not opened."""
+"""Limits on the nested objects and lists of a record whose members become fields of their own.
+
+A deeper or larger object, or a longer list, is treated as a single value.
+"""
 FEW_WORDS = 40
 """A field with more different words names no function, event or status."""
 URL_NAMES = frozenset({"url", "URL", "Url", "uri", "URI", "Uri"})

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 VERBS = {"result": "returned", "value": "wrote", "expected": "expected"}
 OPEN_ROLES = (None, "argument", "result")
-"""A rival with any other role has turned out to be a key, an outcome or the like."""
+"""The roles in which a field may still compete with the one that was chosen for a role.
+
+A field with any other role has turned out to be a key, an outcome or the like.
+"""
 
 
 def ask_about_rivals(guess: Guess) -> None:

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from .guess import Guess
 
 MIN_SIMILARITY = 0.75
-"""That of two names of four letters that differ in one."""
+"""How similar two names must be for one to count as a misspelling: as four letters of which one differs."""
 
 
 def account_for_stated(guess: Guess) -> None:

@@ -37,11 +37,11 @@ if TYPE_CHECKING:
     from .records import LogRecord, Table
 
 StatedMeaning: TypeAlias = tuple[str, str, str]
-"""A meaning, with the field and the word that have it."""
+"""An outcome, such as "ok", with the field and the value in a record that state it."""
 PRECEDENCE = ("invoke", SKIP, "info", "fail", "absent", "mismatch", "error", "ok")
-"""Of the meanings that the fields of one record have, the first holds."""
+"""The outcomes by priority. If the fields of one record state several, the first in this list holds."""
 ZERO_WORDS = ("", "false", "0")
-"""Go leaves flags at these after an error, so they yield to it."""
+"""The values that Go leaves in a boolean field after an error. The error takes priority over them."""
 
 
 class Outcomes:
@@ -83,7 +83,7 @@ class _Layout(NamedTuple):
     """The fields of one function."""
 
     fields: Mapping[str, list[str]]
-    """By role."""
+    """The fields that have each role, such as "result", in this kind of operation."""
     unread: list[Field]
     shared: frozenset[str]
     """The fields that other functions use. Go writes their zero values for this one too."""
@@ -543,7 +543,10 @@ _WHOLES = (
         ),
     ),
 )
-"""The names of a request and of an answer, and the fields that it has if it holds just a value."""
+"""For requests and then for answers: the usual names of the whole object, and those of its ordinary fields.
+
+An object with only such fields holds just a value.
+"""
 
 
 def whole_objects(table: Table) -> list[str | None]:

@@ -39,7 +39,7 @@ _PLACES = {
     "total": _Place("the completions of additions", is_answer=True, kinds=OF_WRITES["total"]),
     "previous": _Place("the completions of writes", is_answer=True, kinds=OF_WRITES["previous"]),
 }
-"""By name of `--map`. The other roles are read in every record."""
+"""For each name in `--map`, the records in which its field is read. Other roles are read in all."""
 TYPE_HOLDS = "an entry's type overrules its error unless --map outcome names that field"
 
 

@@ -98,7 +98,10 @@ LIKE_KEY = _hint(
 )
 KEY_SPACE = _hint("", "table bucket namespace ns tenant db database collection column cf keyspace family")
 DATABASE = _hint("", "db database base")
-"""A database may hold keys of its own, or be one of several servers that should agree."""
+"""Field names for a database.
+
+A database may have keys of its own, or be one of several servers that should agree.
+"""
 VALUE = _hint(
     "value input arg args argument val data v request body payload",
     "value val arg payload element elem amount delta written write content",
@@ -125,7 +128,7 @@ ERROR = _hint("error err exception reason", "error err errmsg exception exc fail
 MESSAGE = _hint("", "message msg detail details reason why description note text")
 REMARK = _hint("", "notes comment comments remark remarks extra tags labels meta metadata ttl")
 OF_RETRIES = _hint("", "last prev previous retry retried first")
-"""The error of an earlier attempt is not the outcome."""
+"""Parts of names such as `last_error`, whose field tells of an earlier attempt and not of the outcome."""
 FLAGS = {
     "not found": _hint("notfound missing absent miss isnull isnil empty"),
     "unknown": _hint("timedout", "unknown timeout timed indeterminate ambiguous maybe uncertain pending"),
@@ -145,9 +148,12 @@ BOOKKEEPING = _hint(
     " target coordinator client thread worker trace span term retry retries retried attempt attempts latency"
     " duration elapsed took",
 )
-"""Fields that say who answered and how fast. A fault of one node is a violation, and no other reading."""
+"""The names of fields that say who answered and how fast.
+
+If only one node gives wrong answers, that is a violation, and no reason to interpret the log differently.
+"""
 NODE_OR_KEY = _hint("peer member target host address region zone")
-"""Harmless names that are also given to what a store keeps, such as the peers of a registry."""
+"""Field names that usually mean a server, but may be a key, as in a registry that stores peers."""
 NODE_ROLE = _hint("", "leader follower primary secondary master replica standby")
 ADDRESS = re.compile(r"(?i)(n|s|node|server|srv|host|replica|peer)[-_ ]?\d+|.*:\d{2,5}/?|\d+(\.\d+){3}")
 """What the names of nodes look like."""
@@ -270,7 +276,10 @@ _WORDS = {
     "error": "error err exception",
 }
 WORDS = {word: meaning for meaning, words in _WORDS.items() for word in words.split()}
-"""What a status says. An error alone doesn't mean that nothing happened."""
+"""The outcome for each familiar value of a status field.
+
+An error alone doesn't mean that nothing happened.
+"""
 NO_ERROR = _set("<nil> nil null none ok success noerror false 0")
 TIMEOUT = re.compile(r"(?i)time.?out|timed.?out|deadline|^elapsed\b")
 LOST_ANSWER = re.compile(

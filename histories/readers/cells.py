@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 NULLS = frozenset({"", "NULL", "None", "nil", "<nil>", "NaN", "nan", "N/A", "#N/A", "\\N"})
 FLAGS = {"true": True, "True": True, "TRUE": True, "false": False, "False": False, "FALSE": False}
-"""As JSON, Python and spreadsheets write them."""
+"""The spellings of booleans in a table's cells, as JSON, Python and spreadsheets write them."""
 NUMBER = re.compile(
     r"(?P<whole>-?(?:[1-9][0-9]{0,2}(?P<group>[,.'\u2019 \xa0\u202f])[0-9]{3}(?:(?P=group)[0-9]{3})*"
     r"|0|[1-9][0-9]*))"

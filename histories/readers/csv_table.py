@@ -40,7 +40,7 @@ if TYPE_CHECKING:
 
 
 NAMES = re.compile(r'(?:"?[A-Za-z_][\w ./-]*"?[,;\t])+"?[A-Za-z_][\w ./-]*"?')
-"""At least two names, and nothing else."""
+"""Matches a line that looks like a header: at least two column names, and nothing else."""
 SEPARATORS = ",;\t|"
 HEADER_SEARCH_LINES = 20
 """Number of lines that are searched for the header."""

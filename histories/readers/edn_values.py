@@ -25,7 +25,7 @@ HEXADECIMAL = re.compile(r"[+-]?0[xX][0-9a-fA-F]{1,1000}N?")
 NOT_UTF8 = re.compile("[\udc80-\udcff]")
 """The surrogates that replace undecodable bytes."""
 LIKE_JSON = re.compile(r"[-0-9\[{]|(?:true|false|null)$")
-"""Strings that a key of another type may be spelled like."""
+"""Matches strings that could be confused with the JSON text of a map key of another type, such as "1"."""
 _FIELDS = frozenset({"process", "type", "f", "value", "time", "index", "error", "key"})
 SYMBOLIC = frozenset({"##Inf", "##-Inf", "##NaN"})
 TUPLES = frozenset({"#jepsen.independent.Tuple", "#jepsen.independent/tuple", "#jepsen.independent/Tuple"})

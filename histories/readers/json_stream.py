@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .source import Entry, Source
 
 SAMPLED_OBJECTS = 100
-"""So many objects of a list of another form are kept, to tell whether it matters."""
+"""About how many objects are kept of a list in another form than the history's, to tell if it matters."""
 LIST_OF_OBJECTS = re.compile(r'"(?:[^"\\]|\\.)*"|\[\s*\{', re.DOTALL)
 
 

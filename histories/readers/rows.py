@@ -14,7 +14,7 @@ class Row(NamedTuple):
     """An event, or a whole operation."""
 
     number: int
-    """That of its record."""
+    """The number of the log's record from which this row was made."""
     line: int
     fields: dict[str, Any]
     """Any of process, key, value, expected and result."""

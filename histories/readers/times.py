@@ -21,14 +21,14 @@ if TYPE_CHECKING:
 
 
 UNITS = {"ns": 1, "us": 10**3, "ms": 10**6, "s": 10**9}
-"""In nanoseconds."""
+"""The nanoseconds in each unit of time."""
 SINCE_1970 = (10**9, 4 * 10**9)
 """The seconds of the years 2001 to 2096."""
 MAX_TIMESTAMP = 1e100
-"""Far beyond any clock, and small enough to compute with."""
+"""The limit on a time stamp: far beyond any clock, and small enough to compute with."""
 FLOAT_DIGITS = 17
 MAX_DECIMALS = 9
-"""With so many, seconds become nanoseconds."""
+"""The most decimal places of a time stamp that are kept. Nine turn seconds into nanoseconds."""
 
 
 def read_stamp(value: Any, moments: Moments) -> float | None:
