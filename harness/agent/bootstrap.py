@@ -50,13 +50,16 @@ ARCHIVE_TTL_SECONDS = 7 * 86_400
 """Seconds after which an archive, an uploaded file or a Python that no run has used is deleted."""
 
 RUN, ARCHIVE = "splitbrain-run-", "splitbrain-agent-"
-"""How our names begin. The user may name a folder that holds other things, and those are never touched."""
+"""The prefixes of the names of a run's folder and of the agent's archive.
+
+The user may choose a folder that holds other things too, and those are never touched.
+"""
 
 DEFAULT_FOLDER = "/var/tmp/splitbrain-of-"  # noqa: S108  `make_private` checks it
-"""With the login's name, the folder of a remote host for which the user names none."""
+"""The folder on a remote host if the user names none. The name of the SSH user is appended to it."""
 
 CACHE, PYTHON = "splitbrain-uploads", "splitbrain-python-"
-"""The folder of the uploaded files, and how that of a Python that was brought along begins."""
+"""The name of the folder of uploaded files, and the prefix of the folder of an uploaded Python."""
 
 LOCK = "splitbrain-lock"
 """A file in our folder that is locked while runs begin or are cleaned up."""

@@ -34,9 +34,9 @@ class _Family:
     node: NodeProcess
     incarnation: Incarnation
     branches: dict[int, int] = field(default_factory=dict)
-    """For each descendant, the incarnation's own child that it comes from."""
+    """For each descendant of the node's process, the direct child of that process from which it descends."""
     crashes: list[tuple[Exit, bool]] = field(default_factory=list)
-    """Those not reported yet, and whether the node was up by then."""
+    """The crashes of descendants that were not reported yet, each with whether the node was up by then."""
     reported: set[tuple[bool, bool]] = field(default_factory=set)
     is_hidden: bool = False
 

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 IDLE_TIME = "idle-time"
-"""Among the needs of a run that may skip idle time."""
+"""The capability that a run asks of a host if it may skip idle time."""
 NEED_DISKS = frozenset({"disks", "full-disk"})
 """The capabilities for which the faulty disks are mounted."""
 
@@ -90,7 +90,7 @@ class NodeDevices:
         self.clock = clock
         self.disk = disk
         self.disk_model: Mapping[str, Any] = {}
-        """What makes its power cuts milder (`servers/disk_model.py`)."""
+        """The options that make this node's power cuts lose less (`servers/disk_model.py`)."""
         self.had_bad_disk = False
         """Whether the disk was full or failing at any time of the current incarnation."""
         self._full = self._failing = False

@@ -44,11 +44,11 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
 MAX_SILENCE_SECONDS = 60
-"""Seconds without an order after which it exits."""
+"""The seconds without a command from the controller after which this process exits."""
 CONNECT_SECONDS = 2.0
 NEEDS_PRIVILEGES = "That needs root, or a login that may run any command with sudo."
 DATAGRAMS = 3
-"""Sent to each host, so that one that is lost is not taken for a firewall."""
+"""How many test datagrams go to each host, so that the loss of one is not taken for a firewall."""
 
 
 def main() -> None:

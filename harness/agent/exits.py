@@ -14,10 +14,13 @@ if TYPE_CHECKING:
 
 EXCERPT_LINES, STACK_LINES = 20, 40
 SAME_REPORT_LINES = 30
-"""Causes with at most so many lines of text between them are one report, such as a panic and its stack."""
+"""Error lines of a log belong to one report, such as a panic, if at most this many lines lie between them.
+
+The frames of a stack trace are not counted.
+"""
 PYTHON_TRACEBACK = "Traceback (most recent call last):"
 LINES_AFTER_TRACEBACK = 5
-"""A traceback that more lines follow was only logged, and the program went on."""
+"""If more lines than this follow a traceback, it was only logged, and the program went on."""
 BACKTRACE = "Backtrace from the core dump"
 """Begins what `servers/backtrace.py` adds to a log."""
 
@@ -38,7 +41,7 @@ _OF_A_STACK = re.compile(
     r"|(stack )?(back)?trace:?$|note: run with)|\W*$",
     re.IGNORECASE,
 )
-"""Frames, their headings, and lines without a word."""
+"""Matches the lines of a stack trace: its frames, its heading, and lines without any word."""
 _FATAL = re.compile(r"\b(CRITICAL|FATAL)\b")
 _TIME = re.compile(r"\S.{0,20}\d\d:\d\d:\d\d")
 _GROUP_FRAME = re.compile(r"^ +(\+-.*-$\n?|\| )", re.MULTILINE)

@@ -42,7 +42,7 @@ class Launch(TypedDict, total=False):
     restart: Literal["no", "on-failure", "always"]
     """Whether it is started again when it exits by itself. Otherwise that is a crash."""
     may_fork: bool
-    """Whether a node of steps may be a fork of its supervisor (`forking.py`)."""
+    """Whether a node of the protocol "steps" may be started by forking its supervisor (`forking.py`)."""
     start: list[str]
     restart_command: list[str]
     """The command of every start after the first that came up."""
@@ -77,7 +77,7 @@ class Launch(TypedDict, total=False):
     faults: dict[str, dict[str, list[str]]]
     """The commands of the user's own faults: by fault, one to "begin" and maybe one to "end" it."""
     upgraded: Launch
-    """The same for the build that the fault `upgrade` moves it to."""
+    """The launch settings for the newer build, to which the fault `upgrade` moves the node."""
 
 
 class LaunchError(OSError):
@@ -109,7 +109,7 @@ class Site:
     bundle: str = ""
     """The folder with the uploaded files, if there are any (`supplies/bundle.py`)."""
     clock_files: Mapping[str, str] = field(default_factory=dict)
-    """The parts of the clock library among those."""
+    """The paths of the uploaded parts of the library that fakes clocks, by name."""
     projects: Sequence[str] = ()
     """On a remote host, the folders in which the controller has the user's code."""
     mounted: Sequence[str] = ()

@@ -54,10 +54,10 @@ OUTSIDE = "outside"
 """A link in the folder of a run, to the folder of its server."""
 
 BUNDLE = "bundle"
-"""Another, to the folder of its uploaded files."""
+"""A link in the folder of a run, to the folder of the run's uploaded files."""
 
 UNDO = "undo-fault-"
-"""Begins the name of a file with the launcher's order that ends a fault of the user's, while that lasts."""
+"""The prefix of a file that exists while a user's own fault is active, with the command that ends it."""
 
 KILL_TIMEOUT_SECONDS = 5.0
 """Seconds that killed processes may take to be gone."""

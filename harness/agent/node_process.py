@@ -39,7 +39,7 @@ RESET = (signal.SIGHUP, signal.SIGINT, signal.SIGTERM, signal.SIGPIPE, signal.SI
 """Signals that are reset to their default action in a node, however the supervisor handles them."""
 
 HERE = "on this machine"
-"""For the node of a remote host, the controller puts that host's name in its place."""
+"""The words for the node's host in error messages. For a remote host, the controller puts in its name."""
 EXTERNAL_SIGNAL_CAUSES = {
     signal.SIGKILL: f"memory may have run out {HERE}; free some, or run fewer nodes",
     signal.SIGBUS: f"the disk may be full {HERE}; free some space",
@@ -73,7 +73,7 @@ class Incarnation:
     crashes: dict[int, int] = field(default_factory=dict)
     """The wait status of each of its processes that had crashed before a kill could arrive."""
     cut: Mapping[str, Any] | None = None
-    """Seed and tear of the power cut that ends it."""
+    """The parameters, such as `seed` and `tear`, of the power cut that ends this process, if one does."""
 
 
 class NodeProcess:

@@ -127,7 +127,7 @@ def _subscribe() -> socket.socket:
 
 
 def _prove(events: socket.socket) -> None:
-    """Test that the kernel really reports forks on this socket, by forking once. Raises OSError if not.
+    """Fork once, and raise OSError unless the kernel reports that on this socket, with the right process IDs.
 
     The test is needed because the kernel doesn't answer a subscription that it refuses.
     """

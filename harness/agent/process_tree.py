@@ -36,7 +36,7 @@ WAIT_STATUS = 47
 """The place of `exit_code`, counted likewise."""
 
 CRASH_SIGNALS = (signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT)
-"""A JVM handles the first four itself, and aborts if it can't go on."""
+"""The signals that show a crash. A JVM handles the first four itself, and aborts if it can't go on."""
 
 PR_SET_PDEATHSIG, PR_SET_CHILD_SUBREAPER = 1, 36
 

@@ -11,9 +11,12 @@ from contextlib import suppress
 
 VARIABLE = "SPLITBRAIN_SETUP_FACTOR"
 MAX_FACTOR = 100
-"""With this one, a host that has lost its controller keeps a run's faults for a quarter of an hour."""
+"""The largest factor by which the user may stretch the time limits.
+
+With it, a host that has lost its controller keeps a run's faults for a quarter of an hour.
+"""
 LEASES_TO_DEPLOY = 4
-"""For so many leases an agent may be silent while it compiles the clock library and mounts disks."""
+"""For how many lease periods an agent may be silent while it compiles the clock library and mounts disks."""
 
 
 def setup_factor() -> float:

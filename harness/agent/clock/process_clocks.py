@@ -52,7 +52,10 @@ CHANGES, OBSTACLE, USED, SLEEPERS = 1, 2, 3, 4
 SLOT_WORDS = 5
 EVIDENCE_WORDS = SLEEPERS + SLOT_WORDS * 2048 + 512
 MAX_MARKS = 1 << 22
-"""There is one for each tick of the kernel's clock in which time is skipped. The file is sparse."""
+"""The most records of skipped time, by which the time stamps of files are corrected.
+
+There is one for each tick of the kernel's clock in which time is skipped. Their file is sparse.
+"""
 CLOCK_REALTIME_COARSE = 5
 """The clock by which the kernel stamps files."""
 SKIPPABLE, BEING_SKIPPED = 1, 2
@@ -68,7 +71,10 @@ DOUBTS = (
     "keeps waiting, but was never seen to read its clock",
 )
 ABANDONED_AFTER = SECOND // 4
-"""If all threads sleep, a thread that has not renewed its slot for this long is dead or stopped."""
+"""A thread's announcement of a timed wait is ignored if it was not renewed for this long.
+
+If all threads sleep, such a thread must be dead or stopped.
+"""
 
 TEST_OFFSET_SECONDS = 1e9
 """An offset, in seconds, that no clock has by accident."""

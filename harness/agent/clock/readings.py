@@ -14,7 +14,7 @@ if TYPE_CHECKING:
     from ..node_process import NodeProcess
 
 READING_INTERVAL_SECONDS = 0.02
-"""Seconds between the two readings."""
+"""The seconds between the two readings of a node's clock that show its rate, and between polls for one."""
 READ_TIMEOUT_SECONDS = 3.0
 """Seconds within which a running server has to read a clock that was set."""
 TOLERANCE = 0.002

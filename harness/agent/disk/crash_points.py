@@ -36,22 +36,28 @@ FAILING_CALLS = ("write", "fsync", "fsyncdir", "rename")
 
 MAX_POINTS = 2000
 MAX_WAIT_SECONDS = 3.0
-"""How long a drawn point is waited for, before any call will do."""
+"""The longest that a fault waits for the disk call that was chosen for it. After that, any call will do."""
 IDLE_SECONDS = 0.3
-"""How long any call is then waited for, before the fault strikes without one."""
+"""How long a fault waits for any disk call after the chosen one has not come. Then it begins without one."""
 SETTLING_SECONDS = 10.0
-"""Many servers open their port before they recover. Recovery is taken to last until a strike is aimed at the
-server again, which means that it serves, but no longer than this after its port has opened."""
+"""The longest that a restarted server counts as still recovering after it has opened its port.
+
+Many servers open their port before they recover. Recovery ends earlier if the next fault is aimed at the
+server, since that shows that it serves.
+"""
 PAGE_BYTES = os.sysconf("SC_PAGE_SIZE")
 RARE_SHARE = 0.1
-"""A point is rare if it occurs less than this share as often as the commonest one."""
+"""A kind of disk call counts as rare if it occurs less than this fraction as often as the commonest one."""
 UNTRIED_SHARE = 0.9
-"""While there are rare points that were never tried, this share of the strikes waits for one of them."""
+"""While there are rare disk calls at which no fault was tried, this share of the faults waits for one."""
 TRUNCATION_TRIES = 3
 RANDOM_NAMES = 4
 """This many different names of one length in one folder are assumed to be random."""
 SHORTEST_STEM = 3
-"""Unless such names have this many characters in common, the first of them may be fixed ones."""
+"""How many characters random file names must share for the earliest of them to get the same pattern.
+
+With fewer in common, those earliest names may be fixed ones.
+"""
 
 _WORD = re.compile(r"[^\W_]+")
 _HEXADECIMAL = re.compile(r"[0-9a-f]+")
@@ -97,9 +103,9 @@ class Patterns:
     def __init__(self) -> None:
         self._names: dict[tuple[str, int], set[str]] = defaultdict(set)
         self._hashes: dict[tuple[str, int], set[str]] = defaultdict(set)
-        """The first names of hexadecimal digits, by the pattern of their folder and their length."""
+        """The first few hexadecimal file names that were seen, by their folder's pattern and their length."""
         self._random: dict[tuple[str, str], str] = {}
-        """By folder and name: the pattern of each name that came before its kind was known to be random."""
+        """By folder and name, the pattern of each file that was seen before such names proved random."""
         self.of = lru_cache(maxsize=4096)(self._of)
         """Returns the pattern of a path."""
 
@@ -169,7 +175,7 @@ class DiskTrigger:
     """Whether the node was down at some time since it was armed."""
     wanted: Point | None = None
     insists: bool = False
-    """Whether `wanted` is a rare call that was never tried, and no other point may take its turn."""
+    """Whether `wanted` is a rare call at which no fault was tried, so that no other call may replace it."""
     earliest: float = 0.0
     latest: float = 0.0
     watches_until: float = 0.0
@@ -197,11 +203,14 @@ class CrashPoints:
         self._patterns = Patterns()
         self._last_call: dict[str, str] = {}
         self._cut_writes: dict[str, tuple[int, str]] = {}
-        """By file, if its last call may be half a write: where the rest would begin, and what it follows."""
+        """The files whose last write may be the first part of one that the kernel split at a page's end.
+
+        Each has the offset at which the rest would begin, and the call that came before that write.
+        """
         self._unsynced_change: dict[str, str] = {}
         self._seen_serving: Counter[Point] = Counter()
         self._seen_open: Counter[Point] = Counter()
-        """What was seen while its port was open, also if that may still have been recovery."""
+        """How often each call was seen while the server was up, even if it may still have been recovering."""
         self._seen_recovering: Counter[Point] = Counter()
         self._seen_watched: Counter[Point] = Counter()
         self._watch_ends = 0.0

@@ -44,7 +44,7 @@ if TYPE_CHECKING:
     from .fuse import FuseRequest
 
 REPORT_SECONDS = 0.5
-"""How often the points seen are reported."""
+"""How often the disk reports which calls the server has made."""
 SYNCFS_SECONDS = 1.0
 """For this long after a syncfs, writebacks of memory-mapped pages are attributed to it."""
 STALL_SECONDS = 0.05
@@ -61,7 +61,7 @@ OUR_ERRORS = frozenset(
         errno.ESTALE,
     }
 )
-"""These come from this process or from the real disk, whatever the server has asked for."""
+"""The errors that come from this process or from the real disk, and not from what the server asked for."""
 
 
 class FaultyDisk:

@@ -21,7 +21,10 @@ from .fuse import ROOT_NODE
 from .volatile_file import VolatileFile
 
 MAX_RECENT = 1_024
-"""So many files with a name are open at most. They also get no more than a quarter of the process's limit."""
+"""The most descriptors that are kept open for files that have a name.
+
+They also take no more than a quarter of the process's limit on open files.
+"""
 
 
 class Inode:

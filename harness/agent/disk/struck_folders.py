@@ -17,7 +17,10 @@ STRUCK = "struck"
 """The folder of the archives, in a node's folder of the run. Each is named after the pid that was killed."""
 MAX_ARCHIVE_BYTES, MAX_TOTAL_BYTES = 64 << 20, 512 << 20
 TIMEOUT_SECONDS = 1.0
-"""The node stays down meanwhile. After one folder that is too large or too slow, no more are saved."""
+"""The time limit for archiving a node's data folder, during which the node stays down.
+
+After one folder that is too large or too slow, no more are saved.
+"""
 
 
 class StruckFolders:

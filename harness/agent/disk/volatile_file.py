@@ -31,7 +31,10 @@ PAGE_BYTES = 4096
 WRITEBACK_SECONDS = 30.0
 """Linux's default `dirty_expire_centisecs`."""
 MAX_UNSYNCED_BYTES = 64 << 20
-"""A file with more is written back unasked, as a kernel would. This bounds the memory of the log."""
+"""A file with more unsynced bytes than this is synced unasked, as a kernel would write it back.
+
+This bounds the memory for undoing its changes.
+"""
 
 LOSE_ALL_WEIGHT = 3
 ANY_PREFIX_WEIGHT = 2

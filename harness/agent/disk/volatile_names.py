@@ -29,7 +29,10 @@ if TYPE_CHECKING:
 COMMIT_SECONDS = 5.0
 """ext4's default commit interval."""
 MAX_CHANGES = 512
-"""Older changes are committed, since each holds files open."""
+"""The most creations, renames and deletions that a power cut can undo.
+
+Older ones count as durable, since each that is remembered holds files open.
+"""
 
 RENAME_EXCHANGE = 2
 AT_FDCWD, AT_SYMLINK_FOLLOW = -100, 0x400

@@ -49,7 +49,7 @@ class Rule(NamedTuple):
     """By default, drops count as "dropped", or as "lost" if by chance. "" counts nothing."""
     leaving: bool = False
     protocol: Literal["tcp", "udp"] = "tcp"
-    """That of `port`."""
+    """The protocol to which `port` refers."""
     header_words: int | None = None
     """Match only TCP segments without data whose header has this length."""
 

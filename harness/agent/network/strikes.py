@@ -21,10 +21,13 @@ if TYPE_CHECKING:
     from collections.abc import Callable
 
 MOST_SKIPPED = 7
-"""How many messages may pass after a pause. It is about the length of a transaction."""
+"""The most messages that are let through after a pause, before the next one is dropped.
+
+It is about the length of a transaction.
+"""
 
 MOST_RECORDED = 2_000
-"""The latest strikes of a fault on one link that its evidence lists."""
+"""How many of the latest broken connections a fault's report lists for each link."""
 
 
 @dataclass(frozen=True)

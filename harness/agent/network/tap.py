@@ -37,7 +37,7 @@ class _Direction:
     asked: list[Segment] = field(default_factory=list)
     """The segments that the controller decides on."""
     waiting: deque[tuple[Segment, bytes]] = field(default_factory=deque)
-    """Those that came since, each with the part of its data that was not sent before."""
+    """The segments that arrived after those in `asked`, each with the part of its data that is new."""
     has_ended: bool = False
 
     def next_write(self) -> tuple[list[Segment], bytes]:

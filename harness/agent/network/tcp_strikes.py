@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from .packet_queue import Packet
 
 LISTEN = "0A"
-"""That state in /proc/net/tcp."""
+"""The code of the state LISTEN in /proc/net/tcp."""
 
 
 class TcpStrikes:

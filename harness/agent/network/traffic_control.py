@@ -24,16 +24,22 @@ if TYPE_CHECKING:
 
 
 ROOT = "5b:"
-"""A handle for our discipline."""
+"""The default `tc` handle of splitbrain's root queueing discipline."""
 
 HANDLES = range(0x1000, 0x8000)
-"""Each run draws its own, so that it never deletes another run's discipline. The kernel's begin at 0x8000."""
+"""The `tc` handles from which each run draws its own, so that it never deletes another run's discipline.
+
+The kernel's handles begin at 0x8000.
+"""
 
 PROBE_ADDRESS = "192.0.2.1"
-"""Reserved for documentation, so a test with it slows nothing down."""
+"""The address with which `tc` is tried out.
+
+It is reserved for documentation, so no real traffic is slowed.
+"""
 
 DEFAULT = "0:"
-"""The handle of one that the kernel chose itself."""
+"""The `tc` handle of a queueing discipline that the kernel chose itself."""
 
 UNLIMITED_BYTES_PER_SECOND = 4_000_000_000
 """Bytes a second of a link that has no rate: an `htb` class must have one."""

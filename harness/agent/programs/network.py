@@ -65,7 +65,7 @@ class Network(Links):
         self._relay: Relay | None = None
         self._elsewhere: set[str] = set()
         self._services_at = ""
-        """The node whose host has the services, unless this one has."""
+        """A node on the host that runs Maelstrom's built-in services, or "" if this host runs them."""
         self.messages: Counter[str] = Counter()
         """For each node, the messages that it sent to nodes and services, and that services sent to it."""
         self._clock = clock

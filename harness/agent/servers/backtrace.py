@@ -24,7 +24,10 @@ if TYPE_CHECKING:
 
 MAX_CORE_BYTES = 512 << 20
 TIMEOUT_SECONDS = 5.0
-"""The agent does nothing else meanwhile, and must not miss its lease."""
+"""The time limit for reading a core dump.
+
+The agent does nothing else meanwhile, and must not miss its lease.
+"""
 MAX_FRAMES = 30
 ELF_CORE = re.compile(rb"\x7fELF.{12}(\x04\x00|\x00\x04)", re.DOTALL)
 

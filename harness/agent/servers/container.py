@@ -38,12 +38,12 @@ CAPABILITIES = (
     *("AUDIT_WRITE", "CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "NET_BIND_SERVICE", "NET_RAW"),
     *("SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT"),
 )
-"""Docker's, without MKNOD: no cgroup limits the devices here."""
+"""A container's default Linux capabilities: Docker's, without MKNOD, since no cgroup limits devices here."""
 MASKED = ("/proc/acpi", "/proc/kcore", "/proc/keys", "/proc/scsi", "/proc/timer_list", "/sys/firmware")
 READ_ONLY = ("/proc/bus", "/proc/fs", "/proc/irq", "/proc/sys", "/proc/sysrq-trigger")
 MS_RDONLY, MS_NODEV, MS_REMOUNT, MS_BIND, MS_REC, MS_PRIVATE = 1, 4, 32, 1 << 12, 1 << 14, 1 << 18
 SHARED_PLACE_SECONDS = 10.0
-"""How long the node that holds a shared volume may take to make its place."""
+"""How long a container waits for the folder of the node that holds a shared volume to be created."""
 NAME = "node"
 
 

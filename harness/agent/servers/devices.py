@@ -26,7 +26,10 @@ class ServerDevices(NodeDevices):
     ) -> None:
         super().__init__(folder, clock, disk, {})
         self.clock_environment = environment if clock is None else {**environment, **clock.watch()}
-        """For the server alone: a clock reading by its launcher would be no evidence."""
+        """The environment with the variable by which reads of the fake clock are recorded.
+
+        Only the server gets it, since a read by its launcher would not show that the server sees the fault.
+        """
         self.blank = True
         """Whether the node has yet to be set up."""
         self._damage = Damage(self.real_folder)

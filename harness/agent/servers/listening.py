@@ -34,7 +34,7 @@ REQUEST = struct.Struct("=BB2xI48x")
 SOCKET = struct.Struct("=4x2s2x16s44xI")
 """The local port and address, both in network order, and the inode."""
 IPV6_ONLY = struct.pack("=HHB", 5, 11, 1)
-"""An attribute that may follow that: its length, the type INET_DIAG_SKV6ONLY, and the value."""
+"""The netlink attribute that marks an IPv6-only socket: its length, the type INET_DIAG_SKV6ONLY, and 1."""
 
 
 class Listener(NamedTuple):
@@ -44,7 +44,7 @@ class Listener(NamedTuple):
     port: int
     inode: int
     takes_ipv4: bool
-    """False also if that is unknown: the tables don't say it of a socket on `::`."""
+    """Whether the socket accepts IPv4. It is False too if that is unknown, as in /proc for one on `::`."""
 
 
 def listeners_on(port: int) -> list[Listener]:

@@ -52,7 +52,7 @@ STRUCK_FOLDERS_SENT = 2
 MAX_KEPT_BYTES = 32 << 20
 """How much of the files of a server that did not come up is kept. The smallest come first."""
 MAX_OWN_LOG_BYTES = 256 << 20
-"""The same for the logs in the home of any other server."""
+"""How many bytes are kept of the log files in the home folder of a server that did come up."""
 
 
 def deploy(site: Site) -> tuple[ServerLinks, dict[str, NodeProcess]]:

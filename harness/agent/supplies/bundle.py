@@ -31,7 +31,10 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
 MAX_CACHE_BYTES = 2_000_000_000
-"""Beyond this, the files that were used longest ago are deleted. A bisection uploads many builds."""
+"""The size limit of a host's cache of uploads, beyond which the least recently used files are deleted.
+
+A bisection uploads many builds.
+"""
 CHUNK_BYTES = 1 << 20
 SPARE_FOLDERS = ("/var/tmp", "/tmp", "~", "/run", "/dev/shm")  # noqa: S108  each gets a new private folder
 """Where a bundle goes if our own folder forbids programs, or a server's user can't enter it."""
