@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 MILLISECOND = 1_000_000
 DOWN = 60 * MILLISECOND
-"""How long a node stays down: it is back before the others have held an election."""
+"""How long a crashed node stays down. It is back before the others have held an election."""
 
 SCENARIO_SECONDS = 2.0
 SCENARIO_RATE = 15.0

@@ -66,7 +66,7 @@ if TYPE_CHECKING:
 RUNS_FOR_A_FAULT = 24
 """How many runs test whether a bug needs a fault."""
 MAX_CASES = 8
-"""Those runs are varied from at most this many of the bug's failed runs."""
+"""At most this many of a bug's failed runs are varied to test whether the bug needs a fault."""
 SUBSTITUTES = ("kill", "pause", "partition")
 """The faults that are each tried alone, in new cases, to see whether they show the bug too."""
 LAST_TO_COVER_WHOLE_RUNS = (0, 10, 0)

@@ -47,7 +47,7 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 SAMPLE = 16
-"""Rule coverage is measured in one of this many runs, since measuring doubles a run's time."""
+"""Coverage of the nodes' methods is measured in one of this many runs, since that doubles a run's time."""
 
 PROGRAM_REPEATS = 5
 """How many runs of lockstep programs the determinism check repeats."""

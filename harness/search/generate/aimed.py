@@ -85,7 +85,10 @@ A case uses one set.
 """
 
 SAVED = 0.4
-"""The share of cases that cut protocol phases short in which some messages arrive late, not never."""
+"""The probability that a partition delays some types of message instead of dropping them.
+
+It applies only to the cases whose partitions cut protocol phases short.
+"""
 
 MUTED = 0.5
 """The share of cases with delayed old replies that also lose the current replies."""

@@ -61,7 +61,7 @@ A share `CRASHING_KINDS` of the kinds of effect is chosen. On each node, each of
 such a kind leads to a crash with the probability `CRASHING_EFFECTS`.
 """
 STEADY_SECONDS, STEADY_LOAD = 3.0, 3
-"""For the case with one distant node: its seconds, and its operations as a multiple of a usual case's."""
+"""How many seconds the case with one distant node lasts, and how many times the usual operations it has."""
 ADMINISTRATOR_ROUNDS = 3
 SUCCESSION_SECONDS = (0.4, 0.9)
 """The range of seconds after which most systems have replaced a leader that was cut off."""

@@ -302,4 +302,7 @@ def _power_cut(own: Draws, _cluster: Cluster) -> dict[str, Any]:
 
 
 PARTICULAR = {"partition": _partition, "power-cut": _power_cut}
-"""Parameter generators for faults with more variants than real runs have time to try."""
+"""By fault, a function that draws its parameters in place of the fault's own `draw`.
+
+These faults have more variants than real runs have time to try.
+"""

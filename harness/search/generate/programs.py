@@ -43,7 +43,7 @@ LONGEST_START_SECONDS = 20.0
 LONGEST_SETTLE_SECONDS = 25.0
 
 PILOT_STEPS = 500
-"""No further pilot run of a program begins once they have taken this many steps in all.
+"""No further pilot run of a program begins once its pilot runs have taken this many steps in all.
 
 Steps, unlike seconds, are the same on every machine.
 """

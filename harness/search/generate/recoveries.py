@@ -65,9 +65,9 @@ It is not so high that it would explain an outage.
 """
 ABSENT_SECONDS = (0.8, 2.0)
 ANSWERS_BEFORE_CRASH, CATCHING_UP_SECONDS = (2, 8), 1.0
-"""A node that has returned is crashed again after a number of messages in the first range.
+"""The range of how many messages a node that is catching up may send before it is killed again.
 
-Sending them takes less than `CATCHING_UP_SECONDS`.
+The case allows `CATCHING_UP_SECONDS` for sending them.
 """
 REPLACEMENT_SECONDS = 1.2
 """Seconds that suffice for an election and a change of members."""

@@ -39,7 +39,7 @@ Such a run doesn't wait for the system to recover, but the system mostly does wi
 """
 HEAVY_RATE_FACTOR, HEAVY_CLIENTS_FACTOR = 10, 3
 SKIPPED_OUTAGE = "skipped outage"
-"""The `length` of an episode that is one long outage, whose idle time is skipped by moving the clocks."""
+"""The `length` of a group of faults that is one long outage, whose idle time is skipped."""
 DENSE = "dense"
 """The `length` of a group of faults that don't wait for a recovery, and so may hide each other."""
 

@@ -21,7 +21,10 @@ if TYPE_CHECKING:
 
 CHASE = "chase"
 WAITS = 3
-"""A partition follows the serving node for this many recovery times. It mostly moves far sooner than one."""
+"""A partition keeps moving to the node that serves for this many of the system's recovery times.
+
+It mostly stays at one node for far less than one recovery time.
+"""
 MAX_WAIT_SECONDS = 10.0
 
 

@@ -22,7 +22,10 @@ if TYPE_CHECKING:
     from .space import RealSpace
 
 PERIOD = 3
-"""One case in this many, the second, ends with a node that stays dead. The others can read all nodes."""
+"""One case in this many, starting with the second, ends with a node that stays dead.
+
+In the other cases, all nodes can still be read at the end.
+"""
 SECONDS = 1.0
 
 

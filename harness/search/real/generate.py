@@ -66,12 +66,18 @@ CASE_LENGTH = 4.0
 """The target length of a case, in recovery times. Its many faults share the cost of starting a cluster."""
 MOST_EPISODES = 10
 CHASE_PERIOD = 3
-"""One case in this many, the second, ends with a partition that follows the serving node."""
+"""One case in this many, starting with the second, ends with a partition that follows the serving node."""
 OPENING_SECONDS = 10.0
 FIRST_RESTARTS, RESTART_SHARE = 2, 0.4
-"""The first case begins with so many restarts of all nodes, and this share of the cases ends with one."""
+"""The first case begins with `FIRST_RESTARTS` restarts of all nodes.
+
+A share `RESTART_SHARE` of the cases ends with one such restart.
+"""
 AIMED_SHARE, AIMED_SECONDS = 0.6, 4.0
-"""This share of the cases begins with `AIMED_SECONDS` of faults at crash points not yet hit, if any."""
+"""A share `AIMED_SHARE` of the cases begins with faults at crash points that were not hit yet, if any.
+
+Those faults go on for `AIMED_SECONDS`.
+"""
 VARIED_SHARES, SETTINGS_CANDIDATES = (0.3, 0.9), 4
 LIGHT_SHARE, LIGHT_RATE = 0.7, 100.0
 """A share `LIGHT_SHARE` of the cases sends at most `LIGHT_RATE` operations a second.
@@ -81,7 +87,10 @@ Load is most of what a run costs, so the machine then has room for more clusters
 CANDIDATES = 20
 """How many random groups of faults are drawn, of which the least tried is added to a case."""
 LONG_BONUS = 0.5
-"""The preference for an untried long fault. It has the effects of a short one and more, so it goes first."""
+"""The bonus that makes the generator try a long fault before a short one.
+
+A long fault has the effects of a short one, and more.
+"""
 ALONE_SECONDS = 0.6
 """The seconds for which a fault is on before an overlapping one may begin."""
 
@@ -253,8 +262,11 @@ class CaseGenerator:
         """Return a new case that keeps one group of overlapping faults from `parent`, and changes one thing.
 
         The change is to the load and settings, to the faults that accompany the main fault, or to the main
-        fault's length, or it adds a second group. If no group of `parent` can be used, a wholly new case is
-        returned.
+        fault's length, or it adds a second group. A group that is shorter than the system's recovery time
+        gets a second group in any case.
+
+        A wholly new case is returned if no group of `parent` can be used, or if `parent` has a heavy load and
+        `may_be_heavy` is false.
         """
         random = self._random
         case = replace(parent, seed=next(self.seeds), episodes=())

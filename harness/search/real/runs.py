@@ -76,7 +76,7 @@ class Capacity:
         self._idle = _idle_seconds()
         self._most = pace.per_core * cores()
         self._setbacks = self._calm_runs = 0
-        """How often the clusters were reduced, and how many runs in a row since had no busy machine."""
+        """How often the number of clusters was reduced, and how many runs in a row had no busy machine."""
         self._demands: deque[float] = deque(maxlen=DEMANDS_KEPT)
         """The number of busy cores per running cluster, at each of the last measurements."""
         self._load_factor = math.inf

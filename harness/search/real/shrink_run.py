@@ -53,7 +53,7 @@ if TYPE_CHECKING:
     from ...spec.run_spec import RunSpec
 
 MAX_REAL_SHRINKS = 3
-"""A command shrinks at most so many real findings that the user has not named."""
+"""The most findings of real runs that one command shrinks, unless the user has named them."""
 MAX_POINTS_TRIED = 6
 EXT4_RUNS = 3
 FILES_SHARE = 0.5

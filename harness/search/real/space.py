@@ -57,9 +57,9 @@ class RealSpace:
     A search can pass without them.
     """
     final: Mapping[str, Fault] = field(default_factory=dict)
-    """The fault `crash-stop`, if the system's claim to it only follows from `kill` (`dead_nodes.py`).
+    """The fault `crash-stop`, if the system must survive it only because it tolerates `kill`.
 
-    A search can pass without having tested it.
+    See `dead_nodes.py`. A search can pass without having tested this fault.
     """
     has_named_faults: bool = False
     """Whether the user chose the faults, so that none may be left out."""

@@ -35,9 +35,9 @@ MAX_RECOVERY_SECONDS = 5.0
 A slower one would not serve between the faults, so nothing would be tested.
 """
 PACE_SECONDS = (1.5, 2.5)
-"""The range of about how long a fault lasts, and then stays off, if it is the only kind in a storm.
+"""The range of seconds for which a fault is on, and then off, when faults overlap freely (a storm).
 
-Elections mostly take less.
+The times are approximate, and hold if the storm has only one kind of fault. Elections mostly take less.
 """
 MAX_KINDS = 3
 WIDE_SHARE = 0.25

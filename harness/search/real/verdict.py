@@ -34,7 +34,10 @@ if TYPE_CHECKING:
     from .space import RealSpace
 
 USEFUL_RUNS = 30
-"""With about so many runs, a search of a server has had each kind of case several times."""
+"""The number of runs that is recommended for a search of a server.
+
+By then the search has had each kind of case several times.
+"""
 
 
 def verdict_of(
