@@ -190,10 +190,10 @@ class Meter:
     def __init__(self, classes: Mapping[str, type[BaseNode]], workload: str) -> None:
         self._workload = workload
         self._rules: dict[str, None] = {}
-        """The names under which rules are shown, as an ordered set."""
+        """The labels, such as "module.method", of the nodes' methods that are counted, as an ordered set."""
         self._active_faults: set[_ActiveFault] = set()
         self._calls_by_faults: dict[tuple[str, ...], Counter[str]] = {}
-        """How often each rule was called, by the names of the faults that were on."""
+        """How often each of the nodes' methods was called, by the names of the faults that were on."""
         self._current_calls = self._counter_for_active_faults()
         """The counter in `_calls_by_faults` for the faults that are on now."""
         self._periods = [_Period(start=0, faults=())]

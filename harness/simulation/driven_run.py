@@ -55,7 +55,10 @@ TICK = 1_000
 SAMPLES = 64
 """The most operations that `sample_operations` returns."""
 MAX_SAMPLE_CHARACTERS = 200
-"""People read these operations and paste them into tests, so a workload's huge values are left out."""
+"""`sample_operations` leaves out operations whose value is longer than this when printed.
+
+People read the samples and paste them into tests.
+"""
 
 
 def empty_case(case: RunSpec, resolved: Resolved, clients_per_node: int, *, recovers: bool = True) -> RunSpec:

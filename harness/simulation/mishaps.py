@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 LATE_NS = 50_000_000
 LATE_FACTOR = 5
-"""A message is late if it takes longer than `LATE_NS`, and longer than so many times the median."""
+"""A message is late if it takes longer than both `LATE_NS` and `LATE_FACTOR` times the median delay."""
 MOMENT_NS = 100_000_000
 """Of the late messages that a node gets within this time, only the one with the longest delay is kept."""
 

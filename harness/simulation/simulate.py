@@ -93,7 +93,7 @@ class SimulatedOutcome:
     exits: Sequence[NodeExited]
     remarks: Sequence[str]
     reach: Sequence[Reach]
-    """Each change of which nodes were silent and which links impaired."""
+    """Each change in which nodes were silent and which links were impaired."""
     ended: int
     nodes: Sequence[NodeRecord]
     ending: Ending
@@ -113,7 +113,7 @@ class SimulatedOutcome:
     logs: Mapping[str, Sequence[str]] = field(default_factory=dict)
     """What each Python program printed and logged."""
     strikes: Sequence[PlannedFault] = ()
-    """What the plan's chases (faults that follow the serving node) did, as faults at fixed times."""
+    """What the partitions and other faults that follow the serving node did, as faults at fixed times."""
     is_repeatable: bool = True
     """Whether simulating the case gives this very run again."""
     words: Sequence[InvariantRecord] = ()
