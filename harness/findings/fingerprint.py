@@ -91,7 +91,10 @@ class Fingerprint:
     The user may have declared one of them known.
     """
     symptom: str = field(default="", compare=False)
-    """Wrong order or unwritten value: tells two bugs with this ID apart once one is known (`scope.py`)."""
+    """`WRONG_ORDER` or `UNWRITTEN_VALUE` for a violation of linearizability, and otherwise empty.
+
+    It tells two bugs with the same ID apart, once one of them is marked as known (`scope.py`).
+    """
     faults: tuple[str, ...] | None = field(default=None, compare=False)
     """The faults that can have caused the failure. None stands for all faults of its run."""
     title_rank: int = field(default=0, compare=False)

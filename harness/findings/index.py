@@ -39,7 +39,10 @@ INDEX = "index.sqlite"
 VERDICTS = ("invalid", "unknown", "damaged", "running", "missed", "valid")
 """The verdicts of runs, the worst first. `missed` is a valid run that missed a performance bound."""
 MTIME_SETTLE_NS = 2_000_000_000
-"""Nanoseconds. A folder modified this recently may change again within one tick of its clock."""
+"""A folder that was modified less than this many nanoseconds ago is listed again at the next refresh.
+
+File times are coarse, so the folder could change again without getting a new time.
+"""
 
 SORT = ("system", "bugs", "verdict", "fault", "moment")
 """The columns by which the table `totals` counts runs. Its rows with the fault "" count all runs."""

@@ -49,7 +49,10 @@ class Night(Struct, frozen=True, kw_only=True):
     """How many of the campaign's own runs showed the finding, out of `of`. Replays are not counted."""
     of: int = 0
     plan: str = ""
-    """Identifies the real run that was replayed. `shown` replays showed the finding, and `passed` passed."""
+    """Identifies the real run that was replayed.
+
+    `shown` of its replays showed the finding, and `passed` of them passed.
+    """
     shown: int = 0
     passed: int = 0
 

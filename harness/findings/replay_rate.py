@@ -25,7 +25,7 @@ if TYPE_CHECKING:
     from .nights import Night
 
 CHANCE_OF_ERROR = 0.01
-"""The chance that a bug which is never mended is ever called gone."""
+"""An upper bound on the chance that a bug which is never fixed is ever reported as gone."""
 
 
 class ReplayRate(NamedTuple):

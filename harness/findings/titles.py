@@ -42,7 +42,11 @@ NO_ORDER = "answers that contradict each other"
 VAGUE = {NO_ORDER: 0, MISSED_WRITE: 1}
 """The ranks of the two vaguest titles. A finding shows the title with the highest rank among its runs."""
 PRECISE, SEEN_BY_CLIENTS, SHRUNK = 2, 4, 8
-"""The rank of a title that is not vague, and the bonuses for saying what clients saw and naming faults."""
+"""The rank of a title that is not vague, and two bonuses that are added to a rank.
+
+`SEEN_BY_CLIENTS` is for a title that says what clients saw, and `SHRUNK` for one that names the faults which
+the bug needs.
+"""
 CLIENTS_SAW, UNNOTICED = "; clients saw: ", "; no effect on clients was found"
 WORD = "WORD"
 INTERNAL = ("AGR", "BALLOT", "ES", "LC", "LM", "SMS", "VALIDITY", WORD)
