@@ -28,7 +28,10 @@ if TYPE_CHECKING:
 
 
 GRACE_SECONDS = 0.3
-"""Processor time for a witness after the time has run out. Calls alone are no bound: a step may be slow."""
+"""The processor time allowed for finding a witness after the check's time has run out.
+
+A limit on the number of calls would not be enough, since one step of a model may be slow.
+"""
 _CLOCK_EVERY = 256
 _MEMORY_CHECK_SECONDS = 0.01
 """Seconds between two memory checks, each of which costs some microseconds."""
@@ -63,7 +66,7 @@ class Progress:
         self.watch: Watch | None = None
         """The near-linear algorithm that last checked the budget."""
         self.passed = 0
-        """The most returns of the key that any search has passed."""
+        """The most completed calls of the current key that any search has put in order."""
         self.lacked_memory = False
         """Whether any part of the check has reached the limit on memory."""
         self._returns: Sequence[int] = ()
@@ -112,9 +115,12 @@ class Budget:
         self.max_memory_mb = max_memory_mb
         self.progress = Progress()
         self.witnesses: int | None = None
-        """0 or 1: the first key that is not linearizable ends the check, without or with its witness."""
+        """If not None, the check ends at the first key that is not linearizable.
+
+        With 1 that key gets a witness, and with 0 it gets none.
+        """
         self.spent = 0
-        """Configurations visited so far."""
+        """The number of search states visited so far."""
         self._configurations = configurations
         self._most = sys.maxsize if configurations is None else configurations
         self._memory_due = -math.inf

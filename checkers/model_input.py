@@ -27,7 +27,10 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import History
 
 PROBED_CALLS = 100
-"""The calls of one function have one shape, and this many hold every common function."""
+"""How many operations are tried on a user's model to find out in which form it expects the history.
+
+All calls of one function have the same form, and this many include every common function.
+"""
 
 
 def reading_for(model: Model, history: History) -> History:

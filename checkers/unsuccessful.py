@@ -19,10 +19,12 @@ if TYPE_CHECKING:
     from splitbrain.histories import History
 
 MIN_LAST_OPERATIONS = 3
-"""Fewer operations without success at the end of a history deserve no remark."""
+"""A verdict remarks on unsuccessful operations that end a history only if there are at least this many."""
 MIN_LAST_SHARE = 0.1
-"""Nor do they if they are a smaller share both of its operations and of its time. Time counts as well,
-because clients that wait for timeouts send few operations."""
+"""Those last unsuccessful operations must also make up this share of all operations, or of the time.
+
+Time counts as well, because clients that wait for timeouts send few operations.
+"""
 
 
 def never_succeeded(history: History) -> str:

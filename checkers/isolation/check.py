@@ -48,7 +48,10 @@ DIRTY_READ_LEVELS = levels.implied("strong-read-uncommitted")
 QUICK_CORRECTIONS = 3
 """How often a guessed version order is corrected before the refutations that need no search are tried."""
 MAX_REORDERED_FOR_REMARK = 20_000
-"""Transactions, summed over the corrections, that may go into saying which weaker level holds: a second."""
+"""The limit on the work of finding out whether a weaker isolation level holds: about a second.
+
+The work is the number of transactions times the number of corrections to the guessed order of writes.
+"""
 KNOWN = " It does satisfy "
 EXCLUDED = {
     "read-atomic": "aborted, intermediate, circular or fractured reads",

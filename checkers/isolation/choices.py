@@ -17,9 +17,9 @@ Pair = tuple[int, int]
 """Two writes, of which the first is the older."""
 Reason = TypeVar("Reason")
 MAX_PRUNED_COMBINATIONS = 30
-"""A core of more clauses is not minimized."""
+"""A contradiction among more constraints than this is reported as it is, without being minimized."""
 MAX_GUESSES = 200
-"""How many orders of pairs are tried without a solver."""
+"""How many guesses at the order of two writes are made if the SAT solver is not installed."""
 
 
 class SolverMissingError(Exception):
@@ -53,7 +53,7 @@ class Choices(Generic[Reason]):
         self._concise = concise
         self._excluded: list[tuple[frozenset[Pair], Reason]] = []
         self._certain: dict[Pair, frozenset[int]] = {}
-        """The pairs that propagation has forced, each with the clauses that force it."""
+        """The orderings of two writes that are known to hold, each with the constraints that imply it."""
 
     def copy(self) -> Choices[Reason]:
         copied = Choices[Reason](concise=self._concise)

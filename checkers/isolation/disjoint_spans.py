@@ -34,7 +34,11 @@ STEPS_PER_NODE, BASE_STEPS = 60, 200_000
 """How many visits to nodes a search may make. Correct histories have needed a tenth of that."""
 
 PRUNING_ROUNDS, NEARBY_NODES, NEARBY_SPANS = 6, 1024, 8
-"""Pruning follows paths across this many places of the order, and compares a span with this many after it."""
+"""The limits on deriving edges before the search, where two spans can be in only one order.
+
+That is done for at most `PRUNING_ROUNDS` rounds. Paths are followed across `NEARBY_NODES` places of the
+topological order, and each span is compared with the `NEARBY_SPANS` spans after it.
+"""
 
 
 class OrderedSpan(NamedTuple):
@@ -84,7 +88,6 @@ def order_nodes(
     """Sort the nodes of a graph topologically, so that as far as possible no two spans of a group overlap.
 
     Returns each node's index in the order, or a `Contradiction` if it was shown that there is no such order.
-    Nodes with a low `priority` tend to come first.
 
     Nodes with a low `priority` tend to come first.
 

@@ -82,7 +82,7 @@ class _Graph:
         self._key = plain(history.key)
         kind = plain(history.kind)
         self.writes: dict[int, dict[int, int]] = {}
-        """By register and committed transaction: its last write."""
+        """By register and then by committed transaction, that transaction's last write to the register."""
         self._reads: dict[tuple[int, int], list[int]] = {}
         for action, source in enumerate(plain(inference.reads.source)):
             if kind[action] == WRITE and committed[self._owner[action]]:

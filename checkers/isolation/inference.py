@@ -39,11 +39,11 @@ class Flaw(NamedTuple):
     text: str
     """A clause that describes the actions involved."""
     transactions: tuple[int, ...]
-    """The transactions that show it."""
+    """The transactions that show the anomaly."""
     times: int = 1
-    """How often it occurs."""
+    """How often the anomaly occurs."""
     actions: tuple[int, ...] = ()
-    """Of lists, the two actions that show it."""
+    """For an anomaly of lists, the two actions that show it."""
 
 
 class Inference(Protocol):
@@ -141,8 +141,6 @@ class Inference(Protocol):
         """Return the dependencies under another order of the writes, avoiding `cycles` and earlier ones.
 
         If `level` respects real time, so must the order.
-
-        At a strong level the order must respect real time.
 
         Raises:
             NoOrderError: there is no such order. Its reasons are violations.

@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from ..budget import Budget
 
 NO_VALUE = -1
-"""In an `Access`: it does not compare, or does not write."""
+"""The `compares` of an `Access` that reads nothing, or the `writes` of one that writes nothing."""
 
 
 class Access(NamedTuple):
@@ -36,7 +36,7 @@ class Access(NamedTuple):
     register: int
     compares: int
     equal: bool
-    """Whether the register held the value `compares`, or any other."""
+    """True if the operation found the value `compares`, and False if it found any other value."""
     writes: int
 
     def is_legal(self, held: int) -> bool:
@@ -51,10 +51,10 @@ class Access(NamedTuple):
 
 class _State(NamedTuple):
     done: tuple[int, ...]
-    """By session: how many of its completed operations are placed."""
+    """For each client, how many of its completed operations are already in the order."""
     held: tuple[int, ...]
     used: frozenset[int]
-    """The operations that timed out and are placed."""
+    """The positions of the timed-out operations that are already in the order."""
 
 
 def find_interleaving(accesses: Sequence[Access], budget: Budget, window: float = inf) -> list[int] | None:
@@ -95,7 +95,7 @@ class _Search:
         numbers = {process: number for number, process in enumerate(sessions)}
         self._registers = 1 + max((each.register for each in accesses), default=0)
         self._optional: list[tuple[Access, int, int]] = []
-        """Each write that timed out, its session, and how many operations of that precede it."""
+        """Each timed-out write, with its session and the number of that session's operations before it."""
         for each in accesses:
             if each.returned != inf:
                 sessions[each.process].append(each)

@@ -69,7 +69,7 @@ NEAREST = {
     "session-serializable": "strong-session-serializable",
     **dict.fromkeys(_OF_SESSIONS, f"{SESSIONS} for registers, and {CAUSAL} for transactions"),
 }
-"""The refused names, and the level to use instead."""
+"""The names of isolation levels that are not supported, each with the supported level to suggest instead."""
 DECIDED = tuple(dict.fromkeys((LINEARIZABLE, *OF_REGISTERS, *LEVELS, *BETWEEN)))
 
 

@@ -32,7 +32,7 @@ WINDOW_POSITIONS = (0, 8, 32, 128)
 FIRST_TURN_STATES = 2_000
 LINEARIZABLE_STATES_PER_OPERATION = 1_000
 SHRINKING_STATES = 50_000
-"""The work for shrinking a refutation. One attempt gets a tenth of it."""
+"""How many search states may be visited to shrink a violation. One attempt gets a tenth of them."""
 
 
 def check_sequential(

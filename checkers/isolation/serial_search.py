@@ -30,9 +30,12 @@ if TYPE_CHECKING:
     from .rw_register import RwRegisters
 
 Timing: TypeAlias = Literal["everything", "writes", "nothing"]
-"""What takes place between a transaction's invocation and its return. With "writes", reads may be stale."""
+"""Which parts of a transaction must take effect between its invocation and its return.
+
+With "writes", reads may be stale.
+"""
 AT_ONCE = -1
-"""The priority of a node that writes nothing. It hinders nobody if it comes as early as it can."""
+"""The priority of a graph node that writes nothing. It comes as early as it can, which blocks nothing."""
 
 
 def search(

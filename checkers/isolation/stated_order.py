@@ -41,7 +41,7 @@ class Stated(NamedTuple):
     later: int
     older: int
     newer: int
-    """`INITIAL` is a contradiction: no value is older than the initial one."""
+    """The writer of the newer value. `INITIAL` here is a contradiction, since no value precedes it."""
     link: str
     """The words that join the two actions in an explanation."""
 

@@ -344,7 +344,7 @@ class _Witnesses(NamedTuple):
     witnesses: list[Witness]
     is_any_confirmed: bool
     disproved: KeyOutcome | None
-    """A key whose refutation is wrong. The keys after it have no witnesses yet."""
+    """A key whose violation a second algorithm has disproved. The keys after it have no witnesses yet."""
 
 
 def _find_witnesses(

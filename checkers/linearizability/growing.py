@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 RUNNING, OK, CRASHED, FAILED = range(4)
 SPARE_CRASHED_CALLS = 64
-"""A walk first gets this many of each group of equivalent crashed calls, and all if that fails."""
+"""The search first uses up to this many of each group of identical timed-out calls, and all if that fails."""
 
 
 @dataclass(slots=True)
@@ -221,7 +221,7 @@ class _Segment:
         self._model = model
         self._before = alive
         self.spared = False
-        """Whether there are more lost operations than were offered."""
+        """Whether this step left out timed-out operations that might have helped."""
         self._table = KindTable(model, alive[0].state)
         self._kinds: dict[Hashable, int] = {}
         self.operations: list[Running] = []

@@ -128,7 +128,7 @@ class Merging(Protocol):
 class Lens(Merging, Protocol):
     """A `Merging` of indistinguishable states that can also tell which calls have an effect that nobody sees.
 
-    Such calls can be dropped from the history before it is searched.
+    Such calls can be dropped when the witness of a violation is shrunk.
     """
 
     def hides(self, calls: Sequence[Call], origins: Iterable[Any]) -> Sequence[bool]:
@@ -260,9 +260,9 @@ class Model:
     def access(self, call: Call) -> Access | None:
         """Describe which value a call reads from or writes to one register. Return None if it does more.
 
-        A key whose calls all have such a description, and whose written values are unique, is checked in O(n
-        log n). If this returns None for any call on a key, the much slower general search is used for that
-        key.
+        A key whose calls all have such a description, and whose written values are unique, is checked in
+        O(n log n). If this returns None for any call on a key, the much slower general search is used for
+        that key.
         """
         del call
         return None

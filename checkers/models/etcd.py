@@ -52,9 +52,9 @@ _NEEDED: Final = {"put": {"key", "value"}, "delete": {"key"}, "range": {"key"}}
 _ALLOWED: Final = {"put": {"lease"}, "delete": {"range_end"}, "range": {"range_end", "limit", "revision"}}
 _TRANSACTION: Final = ("compare", "success", "failure")
 _EVERYTHING: Final = "\0"
-"""As `range_end`: there is no end."""
+"""The `range_end` that selects all keys from the first one on."""
 ASSUMED: Final = "assumed"
-"""The third element of a state that is the assumed, not a stated, initial state."""
+"""The third element of a state. It marks a store that is only assumed to be empty at the start."""
 
 
 class Cell(NamedTuple):

@@ -31,7 +31,10 @@ FILLER, VERY_LAST = "filler-", "very-last"
 
 MOST_WITNESSES = 10
 MIN_JOBS_OF_OTHERS = 32
-"""A worker is idle only if the others ended this many jobs in the drain. Else it may have had no turn."""
+"""A worker counts as idle only if the other workers finished at least this many jobs after the faults.
+
+With fewer, it may just not have had its turn.
+"""
 
 
 class _Jobs:
@@ -49,7 +52,7 @@ class _Jobs:
         return [note for note in self.notes.get(job, ()) if note.kind == kind]
 
     def unfinished(self) -> list[str]:
-        """Return the accepted jobs that had not ended when the run stopped waiting for them."""
+        """Return the accepted jobs that the run waited for after the faults, and that did not end."""
         unawaited = (LAST, FILLER, VERY_LAST) if VERY_LAST in self.submitted else (LAST, FILLER, DRAIN)
         accepted = (job for job, call in self.submitted.items() if call.status == "ok")
         return [job for job in accepted if not job.startswith(unawaited) and not self.of(job, END)]
@@ -88,7 +91,10 @@ class JobsEnd(_JobProperty):
     summary: ClassVar[str] = "each accepted job ends at least once"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield a violation for each accepted job that had not ended when the run stopped waiting for it."""
+        """Yield a violation for each accepted job that had not ended when the run stopped waiting for it.
+
+        At most `MOST_WITNESSES` jobs are reported.
+        """
         jobs = _Jobs(run)
         missing = jobs.unfinished()
         if missing:
@@ -133,7 +139,10 @@ class JobsWereSubmitted(_JobProperty):
     summary: ClassVar[str] = "no job runs that was never submitted, or that was refused"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield a violation for each job that ran although nobody submitted it, or its submission failed."""
+        """Yield a violation for each job that ran although nobody submitted it, or its submission failed.
+
+        At most `MOST_WITNESSES` jobs are reported.
+        """
         jobs = _Jobs(run)
         phantoms = [
             job for job in jobs.notes if job not in jobs.submitted or jobs.submitted[job].status == "fail"
@@ -236,7 +245,10 @@ class WorkersRecover(_JobProperty):
     summary: ClassVar[str] = "every worker takes jobs again after the faults"
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield a violation for each worker that finished no job after the faults, while others did."""
+        """Yield a violation for each worker that finished no job after the faults.
+
+        Nothing is yielded if the other workers finished some jobs, but fewer than `MIN_JOBS_OF_OTHERS`.
+        """
         jobs = _Jobs(run)
         if idle := self._idle(jobs):
             check_no_bad_event(run, "job-")

@@ -82,7 +82,10 @@ class Key:
         self.by_value: dict[Any, list[Write]] = defaultdict(list)
         self.by_session: dict[Session, list[Write]] = defaultdict(list)
         self.newer: dict[int, dict[int, tuple[Write, ClientOperation]]] = defaultdict(dict)
-        """For each write those that are newer, by their lines, and the operation that shows it."""
+        """For each write, the writes that are known to be newer, each with the operation that shows this.
+
+        Writes are given by the positions of their invocations.
+        """
 
     def add(self, write: Write) -> None:
         """Add a write, which is newer than those in its past."""

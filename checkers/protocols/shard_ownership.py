@@ -35,7 +35,10 @@ class ShardOwnership(Property):
     }
 
     def check(self, run: Run) -> Iterator[Broken]:
-        """Yield a violation for each shard that two groups owned at once, or operation that two executed."""
+        """Yield a violation for each shard that two groups served in the same period of its ownership.
+
+        Then yield one for each client with an operation that two groups executed.
+        """
         served = [(note, shard, turn) for note in run.known("owns") for shard, turn in _shards(note)]
         for shard, turn, one, two in _claimed_twice(served):
             groups = f"{_group(one)} and {_group(two)}"

@@ -36,7 +36,7 @@ WAYS = ("stale", "lost", "repeated", "other-key", "swapped")
 MAX_RECOMPUTED_CALLS = 300
 """The most calls after a bug whose answers are recomputed."""
 MAX_REPLAYED_CALLS = 2_000
-"""The number of leading calls that are used of a key whose state is not a single value."""
+"""If a key is more than a plain register, only this many calls from the start of its order are used."""
 MAX_DISTANCE_CALLS = 8
 """How many neighbours' answers are tried, and the longest delay of a repeated effect, in calls."""
 MAX_STALE_CHANGES = 16
@@ -68,7 +68,7 @@ class Replay:
         flat = all(map(kinds.flat.__getitem__, calls.kinds))
         self.whole = flat or len(order) <= MAX_REPLAYED_CALLS
         self.everything = order
-        """The whole order."""
+        """The key's whole linearization, of which `order` may be only the beginning."""
         self.order = list(order if self.whole else order[:MAX_REPLAYED_CALLS])
         """The calls in order, or as many as are used."""
         self.places = {call: place for place, call in enumerate(self.order)}

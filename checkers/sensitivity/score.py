@@ -71,11 +71,11 @@ class Tally:
     """The results of one kind of simulated bug."""
 
     tried: int = 0
-    """How many changed an answer."""
+    """How many of the simulated bugs changed an answer."""
     caught: int = 0
     undecided: int = 0
     no_effect: int = 0
-    """How many more changed none."""
+    """How many further simulated bugs changed no answer."""
 
 
 @dataclass(frozen=True)

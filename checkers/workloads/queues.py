@@ -18,7 +18,10 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 MIN_REPEATS_OF_A_BLOCKER = 20
-"""Faults may leave a few copies of an element. One that comes so often without a fault is never removed."""
+"""An element that is dequeued this often after the faults is taken to be stuck in the queue for good.
+
+Faults alone may leave a few copies of an element.
+"""
 
 
 def check_total_queue(subject: Subject, unanswered: int = 0, since: int = -1) -> Report:

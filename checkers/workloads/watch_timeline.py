@@ -48,7 +48,7 @@ class Timeline:
         self._streams = streams
         attempts: dict[Hashable, list[Operation]] = defaultdict(list)
         self._unused: dict[Hashable, list[Operation]] = defaultdict(list)
-        """By change: the timed-out writes that no event needs, the earliest last."""
+        """For each change of a key, its timed-out writes that no event has needed, the earliest last."""
         for write in reversed([operation for operation in subject.operations if operation.f in WRITES]):
             attempts[written(write).change].append(write)
             self._unused[written(write).change] += [write] * (write.status == "info")

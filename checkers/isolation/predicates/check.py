@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 
 METHOD = "execution"
 MAX_VIOLATIONS, MAX_UNDECIDED = 5, 5
-"""After this many invalid groups the check ends. After this many hard ones, only quick searches go on."""
+"""The check ends after `MAX_VIOLATIONS` invalid keys.
+
+After `MAX_UNDECIDED` keys that could not be decided, the remaining keys get only quick searches.
+"""
 
 
 def check_predicates(

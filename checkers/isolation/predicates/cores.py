@@ -25,15 +25,24 @@ if TYPE_CHECKING:
     from .statements import Group, Transaction
 
 QUICK_STEPS, QUICK_STEPS_PER_TRANSACTION = 2_000, 200
-"""The steps of the first searches of a group, which decide nearly all valid ones."""
+"""The limit on steps for the first, quick searches: a base amount, and an amount for each transaction.
+
+Those searches decide nearly all valid histories.
+"""
 MAX_STEPS = 500_000
-"""The steps of its last search: a few seconds. A core gets a tenth."""
+"""The limit on steps for the last search of all transactions: a few seconds.
+
+A search of a few suspect transactions gets a tenth of it.
+"""
 MAX_TRANSACTIONS = 20_000
 """The memory of a search grows with the square of its transactions: this many take 100 MB."""
 CORE_SIZES = (3, 5, 8, 12)
-"""How many transactions around a dead end are tried as a core, with the writers of what they read."""
+"""How many transactions near a dead end of the search are checked by themselves, in successive attempts.
+
+The writers of the values that they read are added to them.
+"""
 MAX_NAMED_WHOLE = 6
-"""Up to this many transactions, the anomaly is named before the core is made smaller."""
+"""A violation with at most this many transactions gets its anomaly's name before it is shrunk."""
 
 _Searched: TypeAlias = "list[Commit] | Literal['none', 'gave up']"
 

@@ -82,7 +82,7 @@ ANOMALIES = {
     ),
     "real-time-order": Anomaly("order against real time", "every order contradicts real time", ()),
 }
-"""By Adya's name where there is one, from the worst to the mildest."""
+"""The anomalies, from the worst to the mildest. Each is listed under Adya's name for it, if there is one."""
 
 _LAST_WRITER_WINS = Rules(Sees.SNAPSHOT, current_writes=True)
 LADDER = (

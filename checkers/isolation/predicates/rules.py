@@ -29,9 +29,9 @@ class Sees(Enum):
 
     LATEST = auto()
     SNAPSHOT = auto()
-    """Those of one snapshot for the whole transaction."""
+    """All statements of a transaction see the same snapshot."""
     SNAPSHOTS = auto()
-    """Those of a snapshot of its own, which is no older than that of the statement before."""
+    """Each statement sees a snapshot of its own, which is no older than that of the statement before."""
     ANY = auto()
 
 
@@ -40,7 +40,7 @@ class Conflicts(Enum):
 
     ALL = auto()
     READ = auto()
-    """Those that it has read without a lock."""
+    """Only the rows that the transaction has read without a lock must be unchanged."""
     NONE = auto()
 
 
@@ -189,9 +189,9 @@ class _Progress(NamedTuple):
     snapshot: int
     writes: tuple[Version, ...] = ()
     read: frozenset[str] = frozenset()
-    """The rows of `Conflicts.READ`."""
+    """The rows that the transaction has read without a lock. They are tracked only under `Conflicts.READ`."""
     ghosts: tuple[Version, ...] = ()
-    """The rows in the snapshot whose keys it has inserted again."""
+    """The old versions, still in the snapshot, of deleted rows that the transaction has inserted again."""
 
 
 class Database:
@@ -208,7 +208,10 @@ class Database:
         self._budget = budget
         inside = {each.operation.index for each in members}
         self._foreign: dict[str, list[tuple[Value, int, bool]]] = {}
-        """By row, the values that need no commit, each with its writer and whether it is dirty."""
+        """By row, the values that can be seen without any of the `members` having committed them.
+
+        Each comes with its writer, and with whether seeing it is a dirty read.
+        """
         if len(members) < len(group.transactions) or rules.dirty >= Dirty.ABORTED:
             for row, writes in group.writes.items():
                 for value, by, undone, _ in writes:

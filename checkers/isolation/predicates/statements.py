@@ -22,7 +22,7 @@ Version: TypeAlias = tuple[str, Value]
 
 READ, SELECT, LOCK, COUNT = "r", "rp", "lock", "count"
 WRITE, INSERT, CHANGE = "w", "insert", "change"
-"""The kinds of statements. `CHANGE` gives the rows that match a new value, or deletes them."""
+"""The kinds of statement. `CHANGE` updates or deletes all rows that match a predicate."""
 WRITES = (WRITE, INSERT, CHANGE)
 FINAL_READ = "final-read"
 
@@ -32,10 +32,10 @@ class Statement(NamedTuple):
 
     kind: str
     rows: Sequence[str]
-    """The rows that it can match."""
+    """The rows that the statement can match."""
     matches: Callable[[Value], bool]
     value: Value = None
-    """What it writes."""
+    """The value that the statement writes."""
     found: tuple[Version, ...] = ()
     """What a read returned."""
     matched: int | None = None
@@ -57,7 +57,7 @@ class Transaction(NamedTuple):
     committed: bool
     may_write: bool
     part: int = 0
-    """Which of several joined keys it is on (see `sessions.py`)."""
+    """The number of the transaction's key, when several keys are checked together (see `sessions.py`)."""
 
     @property
     def is_final(self) -> bool:

@@ -54,7 +54,7 @@ class DataType:
     knows_every_state: ClassVar[bool] = False
     """Whether there are so few states that even one which no call observes can be named."""
     unexplained_first: ClassVar[frozenset[str]] = frozenset()
-    """Rules of its algorithm whose first call is the one that no order explains."""
+    """The `Refutation.rule`s of this data type in which no order explains the first call of the `core`."""
 
     by_simulation: ClassVar[bool] = False
     """Whether to drop the calls that `simulation.py` finds superfluous. The verifier has no such rule."""

@@ -20,9 +20,15 @@ if TYPE_CHECKING:
     from ...models import Model
 
 MAX_VISITED_CALLS = 1_000_000
-"""A second or two. It is enough for the whole bisection of a key with 50,000 calls."""
+"""The most calls that the bisection for the earliest violation may visit in all: a second or two.
+
+That is enough for the whole bisection of a key with 50,000 calls.
+"""
 MAX_SEARCHED_CALLS = 5_000
-"""In a longer key no search looks for an earlier violation: it would cost more than the refutation did."""
+"""In a key with more calls than this, only the fast algorithms look for an earlier violation.
+
+A search would cost more than finding the first violation did.
+"""
 
 
 def end_of(calls: Calls, refutation: Refutation) -> int:

@@ -35,18 +35,18 @@ if TYPE_CHECKING:
 
 
 _UNEXPLAINED_FIRST = frozenset({"never-written", "read-from-the-future"})
-"""Rules whose first call is the one that no order explains. Data types add more."""
+"""The `Refutation.rule`s in which no order explains the first call of the `core`. Data types add more."""
 MAX_SHOWN_CALLS = 60
-"""A witness of more calls than this is explained by its cut; the calls around it are listed."""
+"""Of a witness with more calls than this, only those at the violation and the latest others are listed."""
 MAX_CONCURRENT_WRITES, MAX_SCANNED_CALLS = 3, 2_000
 """How many overlapping writes are added to a witness, and how far back they are looked for."""
 _CITED = ("process", "f", "value", "result", "status", "invoke", "complete", "applied")
 MAX_DRAWN_STEPS = 60
-"""A witness whose graph of configurations has more edges is stored without it."""
+"""The graph of all ways to order a witness is stored for drawing only if it has at most this many edges."""
 STATES_SHOWN = 20
-"""The maximum number of states listed at a cut."""
+"""The most states that the evidence lists for the point at which the search got stuck."""
 ORDER_SHOWN = 200
-"""This many calls from the end of the furthest order are listed."""
+"""The evidence lists this many calls from the end of the legal order that leads up to the violation."""
 
 
 class WitnessEvidence:

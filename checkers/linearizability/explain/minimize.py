@@ -50,13 +50,19 @@ if TYPE_CHECKING:
     from ...models import Model
 
 MAX_VISITED_CALLS = 400_000
-"""The number of calls that a reduction may visit, summed over all candidates."""
+"""The most calls that may be visited while a witness is shrunk, summed over all attempts."""
 MAX_VISITED_CALLS_AFTER_TIMEOUT = 10_000
-"""The same limit once the time has run out."""
+"""Replaces `MAX_VISITED_CALLS` once the check's time has run out."""
 SMALL_WITNESS_MAX_CALLS = 6
-"""A witness of at most this many calls gets no window: it is clearer with the writers included."""
+"""A witness of at most this many calls is not narrowed to a part of the history.
+
+It is clearer with the writes of its values included.
+"""
 WINDOW_SEARCH_MIN_CALLS = 200
-"""With more calls than this, as in a long chain of cas, windows are tried before calls are dropped."""
+"""A witness of more calls than this is first narrowed to a part of the history, before calls are dropped.
+
+A long chain of cas calls is an example.
+"""
 FINALISTS = 3
 """This many windows of similar width are minimised, and the smallest result is kept."""
 STEPS_PER_CONFIGURATION = 8
@@ -85,7 +91,7 @@ class Reduction:
         initial, kinds = initial if seen is kinds else seen.values[seen.initial], seen
         self._values = [*kinds.values]
         self.kinds = with_crashed(kinds)._replace(values=self._values)
-        """The original kinds, followed by a crashed variant of each."""
+        """The table of distinct calls, followed by a copy of each as a call that never returned."""
         self._dropping = Dropping(
             calls, self.kinds, model, self.elements, by_simulation=self.data_type.by_simulation
         )

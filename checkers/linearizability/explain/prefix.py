@@ -28,7 +28,7 @@ if TYPE_CHECKING:
     from ...models import Model
 
 MAX_TRIES = 3
-"""How often an earlier violation may turn up in what was taken for the valid part."""
+"""How often the part before a violation is checked, since it may turn out to have an earlier violation."""
 
 
 class Prefix(NamedTuple):
@@ -40,7 +40,7 @@ class Prefix(NamedTuple):
     illegal: Sequence[tuple[Operation, str]]
     """The completed operations that may come next, each with why the model refuses it."""
     optional: Sequence[tuple[Operation, Any]]
-    """Those with an unknown outcome that could still take effect, each with the state that it would leave."""
+    """The operations of unknown outcome that could still take effect, each with the state it would leave."""
 
     @property
     def state(self) -> Any:

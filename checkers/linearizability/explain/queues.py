@@ -69,7 +69,10 @@ _OF_PAIRS = {
     "stack-order": (" was on top of it", "Last in, first out."),
     "priority": (", which is larger, was in the queue", "The largest value must be removed first."),
 }
-"""By rule: its headline (for a pair, the end of it), and its last sentence."""
+"""The wording for two values that left a container out of order, by the rule that they break.
+
+Each entry has the end of the headline, and the last sentence of the explanation.
+"""
 RULES = frozenset({*_OF_ONE_VALUE, *_OF_SEVERAL})
 
 

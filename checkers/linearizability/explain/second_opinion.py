@@ -25,7 +25,10 @@ GENERAL = frozenset({"configurations", "depth-first", "priced", "graph"})
 CONFIGURATIONS_PER_CALL = 4
 LARGE_WITNESS_CALLS = 200
 LARGE_WITNESS_SECONDS = 1.0
-"""A count of steps doesn't bound the time for a large witness: one step may copy a whole log."""
+"""The time limit for confirming a witness of more than `LARGE_WITNESS_CALLS` calls.
+
+A limit on steps would not bound the time, since one step may copy a whole log.
+"""
 
 
 def is_confirmed(witness: Witness, model: Model, initial: Any, budget: Budget) -> bool | None:

@@ -25,7 +25,7 @@ _RETURNS_SHOWN = 10
 _CALLS_NAMED = 10
 _FEW_STATES = 3
 _MAX_REPEATED_NAME_CHARACTERS = 90
-"""A name of more characters isn't repeated."""
+"""A call whose name is longer than this is referred to by a short form after its first mention."""
 
 
 class SearchExplanation:
@@ -43,10 +43,10 @@ class SearchExplanation:
         operation = names.operations[cut.stuck]
         long = len(self._stuck) > _MAX_REPEATED_NAME_CHARACTERS
         self._again = f"that {operation.f} ({operation.place})" if long else self._stuck
-        """The name from its second use on."""
+        """The name of the call that no order explains, for each mention after the first."""
         crashed = any(names.calls.returns[call] == FOREVER for call in names.members)
         self._alone = not crashed and not set(cut.open) - {cut.stuck}
-        """Whether nothing else could still have happened at the cut."""
+        """Whether no other call was running or had timed out when the search got stuck."""
 
     def headline(self) -> str:
         """Return the contradiction in one clause."""

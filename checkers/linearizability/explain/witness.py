@@ -119,11 +119,14 @@ def _doubled(values: Sequence[Any]) -> Sequence[Any]:
 
 
 PRICING_CONFIGURATIONS = 200_000
-"""Work that may be spent on prices for a witness."""
+"""The most search states that may be visited to find a proof by counting timed-out calls for a witness."""
 CANDIDATE_CONFIGURATIONS = 20_000
 """Configurations that the search of one candidate for a witness may visit."""
 MAX_UNPRICED_OPTIONAL_CALLS = 6
-"""A witness with more optional calls gets prices, so it can be verified without trying all subsets."""
+"""A witness with more timed-out calls than this gets a proof by counting them, if one is found.
+
+The verifier then need not try all subsets of those calls.
+"""
 
 
 @dataclass(frozen=True, slots=True)

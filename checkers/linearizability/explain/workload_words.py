@@ -36,7 +36,10 @@ if TYPE_CHECKING:
 MAX_OPERATIONS = 2_000
 """How many of a key's operations before the wrong answer are looked at."""
 MAX_OPTIONAL = MAX_SUSPECTS = 10
-"""Every subset of the transfers that may or may not have been applied is tried, so there can't be many."""
+"""The most transfers of uncertain effect whose subsets are tried, and the most tried as half applied.
+
+The number of subsets grows exponentially, so the limit has to be low.
+"""
 MAX_NAMED_ACCOUNTS = 5
 Balances: TypeAlias = "Mapping[str, float]"
 CITED = ("process", "f", "value", "result", "status", "invoke", "complete", "applied")

@@ -43,14 +43,27 @@ if TYPE_CHECKING:
 MIN_CRASHED_TRANSFERS = 6
 MIN_CALLS = 500
 MIN_OPEN_CALLS = 16
-"""With fewer of all three, the general search is as fast, and explains more."""
+"""A history that is below all three of these limits is left to the general search.
+
+They count timed-out transfers, all calls, and concurrent calls. On such a history the general search is as
+fast, and explains more.
+"""
 SHORTFALL_MIN_CRASHED_TRANSFERS = 16
-"""From here on, the sums for one read are too many to list."""
+"""With at least this many timed-out transfers, `shortfalls.py` is used instead of trying their subsets.
+
+The sums that could explain one read are then too many to list.
+"""
 SUSPICION_TURNS = 2_000
-"""Few dead ends of a valid history last this long, so a cheap attempt to refute it is worth a pause."""
+"""After this many turns without progress, the heuristic search pauses for a cheap attempt to refute.
+
+Few dead ends in a valid history last this long.
+"""
 MAX_OPTIONAL_TRANSFERS = 36
 MAX_UNHALVED_TRANSFERS = 5
-"""So few have their sums listed sooner than two halves are matched."""
+"""Up to this many transfers, the sums of all subsets are listed directly.
+
+That is faster for so few than splitting them into two halves and matching the sums of the halves.
+"""
 BASE_MAX_SUMS, MAX_SUMS_PER_CALL = 3_000_000, 300
 """The search gives up after this much work: about a second, and more for a long history."""
 SUMS_PER_CONFIGURATION = 64
@@ -69,7 +82,7 @@ class _Node(NamedTuple):
 
     cursor: int
     reads: tuple[int, ...]
-    """The first to return comes first."""
+    """The reads that may be ordered next, sorted by when they return."""
     transfers: tuple[int, ...]
     balances: int | None
     """None before the first read, if the opening balances are unknown."""

@@ -63,7 +63,7 @@ if TYPE_CHECKING:
 
 _ANYWHERE: Final = 0
 _NO_END: Final = 1 << 62
-"""The upper slot of a call that may be late."""
+"""The latest slot of a call that may take effect arbitrarily late."""
 _LEFT_OUT: Final = -1
 """Placeholder for the slot of a call that is left out of the linearization."""
 

@@ -21,11 +21,11 @@ if TYPE_CHECKING:
     from .read_by_read import AfterRead
 
 RECENT_TIMEOUT_COST, OLD_TIMEOUT_COST = 2, 3
-"""A completed transfer costs 1."""
+"""The cost of choosing a recent or an old timed-out transfer to explain a read. A completed one costs 1."""
 RECENT_TIMEOUTS = 8
-"""So many of the unused timeouts count as recent."""
+"""How many of the latest unused timed-out transfers count as recent."""
 MAX_ORDERINGS = 200
-"""The steps, besides one for each transfer, in which a set has to find its order."""
+"""The most steps, besides one for each transfer, spent on ordering transfers so that none overdraws."""
 
 
 class _Paid(NamedTuple):

@@ -29,13 +29,16 @@ if TYPE_CHECKING:
 
 READS_PER_DOUBLING = 6
 MAX_DEPTHS = 200
-"""Depths further behind would never get a turn, and are dropped."""
-MAX_TIMEOUTS = 200
-"""So many of the latest unused timeouts are kept. Most take effect soon or never."""
-MAX_VISITS = 2
-"""How often the same calls are left to be ordered, each time with other timeouts spent.
+"""Search states that are more than this many reads behind the furthest one are dropped.
 
-A node that has more kinds of timeouts left than the earlier ones gets its turns in any case.
+They would never get a turn.
+"""
+MAX_TIMEOUTS = 200
+"""How many of the latest unused timed-out calls a search state keeps. Most take effect soon or never."""
+MAX_VISITS = 2
+"""How many search states are explored that differ only in which timed-out calls they have used.
+
+A state that has more kinds of timed-out calls left than the earlier ones is explored in any case.
 """
 BASE_PATIENCE, PATIENCE_PER_CALL, MAX_PATIENCE = 1_000, 10, 30_000
 """How many turns without progress end the search. A turn takes 0.1 to 0.5 ms."""

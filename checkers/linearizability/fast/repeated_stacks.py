@@ -54,7 +54,7 @@ class _Element(NamedTuple):
 
 
 _Place: TypeAlias = "tuple[_Element, _Node]"
-"""The element on top, and a node that is reached with it on top."""
+"""A state of the search: the element on top of the stack, and the calls that are ordered so far."""
 
 
 class _Way(NamedTuple):
@@ -90,9 +90,9 @@ class _Search:
         self._numbers: dict[Hashable, int] = {}
         self._ways: dict[_Place, _Way] = {}
         self._under: dict[_Element, list[tuple[_Place, int]]] = {}
-        """For each element the places from which it was pushed, and the push."""
+        """For each element, the search states from which it was pushed, each with the push."""
         self._gone: dict[_Element, list[tuple[_Place, int, _Node]]] = {}
-        """For each element the places at which it was popped, the pop, and the node behind."""
+        """For each element, the search states in which it was popped, each with the pop and the next node."""
         self._waiting: list[_Place] = []
 
     def gather(self, kinds: Kinds) -> bool:

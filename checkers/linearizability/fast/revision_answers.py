@@ -35,7 +35,10 @@ class Rank(NamedTuple):
 
 
 NEEDED, UNOBSERVED, OVERWRITTEN = range(3)
-"""The groups of ranks: an observation needs the change, none tells, or another change must follow it."""
+"""How a change of a key fits the later responses, the best first.
+
+A response needs the change, or no response shows it, or another change must follow before the key is seen.
+"""
 
 
 class _Observation(NamedTuple):
@@ -90,17 +93,20 @@ class Answers:
         self._irregular_keys: set[str] = set()
         """Keys with responses that an `_Observation` can't represent."""
         self.settled: dict[int, int] = {}
-        """Loose calls whose revision is known."""
+        """By revision, the call of unknown outcome that is known to have created it."""
         self.changed_keys: dict[int, set[str]] = {}
         """The keys that were certainly changed at a revision."""
         self.keys = {each.asked["key"] for call in loose for each in _actions(described[call])}
         deletes = [each.asked for call in loose for each in _actions(described[call]) if each.f == "delete"]
         self._deletable = {asked["key"] for asked in deletes}
-        """Keys that loose calls may delete one by one."""
+        """The keys that calls of unknown outcome may delete one by one."""
         self._deletes_ranges = False
         asked_for = (action.asked for call in loose for action in _actions(described[call]))
         self._has_leases = any("lease" in asked for asked in asked_for)
-        """Observations leave out the lease, so then they never tell the whole cell."""
+        """Whether a call of unknown outcome names a lease.
+
+        Observations leave out the lease, so they then never determine a key's whole cell.
+        """
         revisions = {call: revision for revision, call in record.takers.items()}
         for call, each in enumerate(watch.over(described, "collecting the observations of each key")):
             for key, value in written(each):

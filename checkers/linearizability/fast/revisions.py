@@ -81,7 +81,10 @@ class _Timeline:
         self.looks: dict[int, list[int]] = {}
         self.loose: list[int] = []
         self.limits: dict[int, int] = {}
-        """For each gap, by ascending revision: the position before which its call must be invoked."""
+        """For each revision that no completed call created, the position by which its creator had begun.
+
+        The revisions are in ascending order.
+        """
 
     def gather(self, watch: Watch) -> Outcome | None:
         """Sort the calls by revision, or report why that is impossible."""

@@ -34,16 +34,18 @@ if TYPE_CHECKING:
     from .read_by_read import AfterRead
 
 LEVELS_AHEAD = 20
-"""How far the search looks ahead. Few additions are open for longer."""
+"""How many of the next values that were read the search looks ahead. Few additions are open for longer."""
 MAX_SETS, MAX_SUMS = 2_000, 2_000
-"""For one gap: the most sets of completed additions, and the most sums of timeouts."""
+"""The most sets of completed additions, and sums of timed-out ones, that are tried between two reads."""
 SPENDING_DELAYS = (0, 40)
-"""For each attempt, how many turns pass before the last timeout of the amount 1 is spent. Cheaper ones wait
-less. In those turns, the search looks among the reads before for an order that does without it.
+"""For each attempt, how many turns the search waits before it uses the last timed-out addition of 1.
+
+It waits less before it uses larger or commoner amounts. Meanwhile it looks among the earlier reads for an
+order that does without that addition.
 """
 
 _Change: TypeAlias = dict[int, tuple[float, tuple[int, ...]]]
-"""By sum, the cheapest timeouts that have it, after their cost."""
+"""For each sum, the lowest cost found of making it from timed-out additions, and those additions."""
 
 
 def find_order(calls: Calls, kinds: Kinds, watch: Watch) -> Linearization | None:
@@ -87,7 +89,10 @@ class _LikelyAdditions:
         self._amounts = amounts
         self._levels = sorted({0, *levels.values()})
         self._due: list[list[int]] = [[] for _ in self._levels]
-        """The additions by their last levels. Each needs a gap that is large enough for it."""
+        """For each value that was read, the additions that must have taken effect by then.
+
+        An addition is listed under an earlier value if the step to the later one is too small to hold it.
+        """
         gaps = [0, *(above - below for below, above in pairwise(self._levels))]
         invokes = [calls.invokes[read] for read in levels]
         lowest_from = [*accumulate(reversed([*levels.values()]), min)][::-1]

@@ -48,15 +48,21 @@ WALK, DEPTH_FIRST, PRICED, GREEDY = "configurations", "depth-first", "priced", "
 """The names of the algorithms. The compiled search also counts as `WALK`."""
 OPTIMISTIC = "optimistic"
 OPTIMISTIC_LEAD = 8
-"""A short key that the walk can't finish has many concurrent calls. The optimistic search then gets more."""
+"""How many times more work the heuristic search gets than the exact ones on a short key without timeouts.
+
+If the exact searches can't finish such a key, it has many concurrent calls.
+"""
 PRICING_TURN_FACTOR = 20
-"""Pricing starts anew in each turn, so its first is long enough for nearly every key that it can decide."""
+"""The first turn of the method for many timed-out calls gets this many times `before_pricing` in work.
+
+That method starts anew in each turn, so the first is long enough for nearly every key that it can decide.
+"""
 COMPILED_SEARCH_MIN_CALLS = 20_000
 """Histories of at least this many calls go straight to the compiled search."""
 KERNELS_FIRST_MIN_CALLS = 50
-"""With fewer calls than this, the plain walk is fast enough to go first."""
+"""With fewer calls than this, the plain breadth-first search is fast enough to go first."""
 CROWDED_MIN_OPEN_CALLS = 16
-"""With this many calls open at once, it is slow however short the key is."""
+"""With this many calls open at once, the plain breadth-first search is slow however short the key is."""
 STEPS_PER_CALL = 1_000
 """Steps per call for the compiled search when it goes first. With 10 clients it needs about 40."""
 MAX_EXPLAINED_CALLS = 1_000

@@ -34,15 +34,24 @@ if TYPE_CHECKING:
     from ...models import Model
 
 RETURNS_BEYOND = (0, 4, 16)
-"""Where narrow windows end. A call that is still running at the end loses its result, which may be needed."""
+"""How many returns past the search's dead end the short stretches of the history end, in successive tries.
+
+A call that is still running at the end of a stretch loses its result, which may be needed.
+"""
 MAX_RETURNS_BEYOND = 128
 MAX_WIDE_STATES = 16
-"""The limits of a wide window. The work of pricing grows with the square of the states."""
+"""The limits on a long stretch of the history: the returns past the dead end, and the number of states.
+
+The work of checking it grows with the square of the states.
+"""
 WIDE_WINDOWS = 2
 FROZEN_MIN_CALLS = 64
-"""If so many completed calls show only a few states, the object has probably stopped changing."""
+"""If this many completed calls show only a few states, the object has probably stopped changing."""
 MAX_CONFIGURATIONS = 20 * CANDIDATE_CONFIGURATIONS
-"""The work for narrow windows. If this many are too hard, so are the rest."""
+"""The most search states that are visited in all short stretches together.
+
+If the stretches so far were too hard for that, so are the rest.
+"""
 WALK, PRICED = "configurations", "priced"
 SEARCHES = {WALK: configuration_graph.decide, PRICED: pricing.decide}
 

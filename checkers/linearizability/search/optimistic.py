@@ -50,33 +50,60 @@ if TYPE_CHECKING:
     """
 
 RECENT_TIMEOUTS = 3
-"""How many kinds of unused timeouts count as the latest. More than one, as some of them never take effect."""
+"""How many different unused timed-out calls, the latest ones, are tried first.
+
+It is more than one, since some of them never take effect.
+"""
 OLDER_TIMEOUTS_FACTOR = 4
-"""Each level adds this many times as many, so that the timeouts of a long past don't hide the likely ones."""
+"""Each further level tries this many times as many older timed-out calls as the level before.
+
+That way, the timed-out calls of a long past don't hide the likely ones.
+"""
 STEPS_PER_TURN = 32
-"""Enough to make the choice of a level cheap."""
+"""The steps that a level takes in one turn. They are enough to make the choice of the next level cheap."""
 HEAD_START_STEPS = 512
 """How long a level works before the next joins in. With ten clients, most dead ends are left sooner."""
 RESTART_STEPS = 6_000
 RESTART_RETURNS = 256
-"""When the first restart comes, and how far it goes back. Both grow while the search gets no further."""
+"""The steps without progress after which the search first restarts, and how many returns it goes back.
+
+Both double with each restart while the search gets no further.
+"""
 RESTART_NODES = 64
 """A restart begins with this many nodes of the old path, since the last few may be in a dead end."""
 MAX_RESTARTS = 12
-"""By then a search has either tried everything, or has run for minutes."""
+"""The search gives up after this many restarts without progress.
+
+By then it has either tried everything, or has run for minutes.
+"""
 PATIENCE_STEPS = 20_000
 PATIENCE_STEPS_WITH_TIMEOUTS = 300_000
-"""Enough for five restarts. The exact searches are slow with timeouts, so they can wait."""
+"""The steps without progress after which the first turn ends, without and with timed-out calls.
+
+The latter is enough for five restarts. The exact searches are slow with timed-out calls, so they can wait.
+"""
 PATIENCE_STEPS_PER_CALL = 100
-"""They are quick on a short key, too."""
+"""The first turn also ends after this many fruitless steps per call of the key.
+
+The exact searches are quick on a short key, so they should not have to wait long.
+"""
 SUSPICION_STEPS = 50_000
-"""Few dead ends of a valid history last this long, so a cheap attempt to refute the key is worth a pause."""
+"""After this many steps without progress, the search pauses for a cheap attempt to refute the key.
+
+Few dead ends in a valid history last this long.
+"""
 MAX_VISITS = 3
-"""How often a configuration is explored with other timeouts. A counter reaches a sum in countless ways."""
+"""How often the same search state is explored with different timed-out calls used.
+
+A limit is needed because a counter, for example, reaches one sum in countless ways.
+"""
 STATES_ON_FIRST_LEVEL = 4
 """How many states of the same calls are explored on level 0. Each further level doubles that."""
 FEW_STATES = 256
-"""With no more states than this, permutations soon meet again, and putting some off gains nothing."""
+"""Until the search has seen more states than this, it doesn't put off other orders of the same calls.
+
+With so few states, those orders soon lead to the same state again, so nothing would be gained.
+"""
 
 
 class Problem(NamedTuple):
@@ -147,7 +174,7 @@ class _Stages(list[_Stage]):
         self.by_return = sorted(completed, key=returns.__getitem__)
         self.timeouts: list[int] = []
         self.timeouts_of_kind: dict[int, int] = defaultdict(int)
-        """As bits, by their places in `timeouts`."""
+        """For each kind of call, a bit mask of its timed-out calls, by their indices in `timeouts`."""
         self._rank = {call: rank for rank, call in enumerate(self.by_return)}
         self._open_ranks: list[int] = []
         self._invoked = 0
@@ -198,7 +225,7 @@ class OptimisticSearch:
         """The nodes that got further than all before them, without those that a restart gave up."""
         self._fruitless_steps = 0
         self._restarts = 0
-        """These two are counted since `furthest` last grew."""
+        """The restarts since `furthest` last grew. `_fruitless_steps` counts the steps since then."""
         self._random = Random(0)
         self._push(0, 0, iter(self._records[:]))
 

@@ -20,9 +20,12 @@ Value = TypeVar("Value")
 
 PAGE_SIZE = 256
 PAGES_BEFORE_PACKING = 200
-"""At this size, all tables of a cluster of five nodes together take about 150 MB."""
+"""A table begins to compress its pages once it has this many.
+
+At this size, all tables of a cluster of five nodes together take about 150 MB.
+"""
 MAX_OPEN_PAGES = 3
-"""Once packing has begun."""
+"""The most pages that a table keeps uncompressed, once it has begun to compress them."""
 
 
 class Pages(Generic[Key, Value]):

@@ -253,7 +253,7 @@ class _Group:
             if each.status != "fail" and any(action[0] != "undone" for action in self._actions[each.invoke])
         }
         self._placed: dict[int, int] = {}
-        """By position, the number of writing commits up to and with it."""
+        """By the position of each ordered transaction, how many commits up to and including it had writes."""
         self._commits = 0
         self._foreign: dict[str, list[tuple[Any, int, bool]]] = {}
         self.restrict(set(self.transactions))

@@ -35,7 +35,7 @@ UNCOMMITTED, _, MAV, ATOMIC, CAUSAL, PARALLEL, SNAPSHOT, SERIAL = range(len(BASE
 MAX_TRANSACTIONS: Final = 500
 """Larger certificates are refused without trying their orders."""
 INITIAL: Final = -1
-"""As a read's writer: it returned the initial value."""
+"""Stands for the writer of a read that returned the initial value."""
 
 
 class Read(NamedTuple):

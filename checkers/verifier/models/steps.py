@@ -75,7 +75,7 @@ def always(_: Transition) -> bool:
 
 
 UNKNOWN: Final = object()
-"""What a register holds after a step that doesn't tell."""
+"""The result of `Rule.leaves` for a step that doesn't by itself determine the register's value."""
 
 
 def or_nothing(sure: After) -> After:

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
 
 READS = ("read", "r")
 UNREAD = ("unread",)
-"""It is the identity of no value."""
+"""Stands for all values of a register that no step reads. It differs from the identity of every value."""
 
 
 def _looked_at(step: Transition, elements: frozenset[Hashable]) -> Transition | None:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 UNDECIDED: Found = ("undecided", None)
-"""Money may be missing in this bank, so it doesn't help that another one was tested."""
+"""The result for a bank in which money may be missing. It prevents a pass even if another bank was tested."""
 
 
 def plain_bank(facts: Facts) -> Iterator[Found]:

@@ -35,7 +35,7 @@ _JEPSEN_TESTS: _Rules = {
     "monotonic-keys": (jepsen_tests.monotonic_keys, ("inc", "add", "read")),
     "monotonic-reads": (jepsen_tests.monotonic_reads, ("inc", "add", "read", "read-at")),
 }
-"""These take the results as the file has them."""
+"""The rule and the functions of each of Jepsen's own tests. They get the results as the file has them."""
 WORKLOADS: _Rules = {
     **_JEPSEN_TESTS,
     "echo": (rules.echo, ("echo",)),

@@ -24,7 +24,11 @@ if TYPE_CHECKING:
 Found: TypeAlias = "tuple[str, Operation | None]"
 UNTESTED: Found = ("untested", None)
 LATE = "late-elements"
-"""An anomaly only of a system that claims more than its model. It can be confirmed, and refutes no pass."""
+"""The anomaly of elements that reach a set's final reads late.
+
+It is an anomaly only of a system that claims more than its model. So a certificate of it can be confirmed,
+but it doesn't refute a certificate that the history is valid.
+"""
 
 
 class Facts(NamedTuple):

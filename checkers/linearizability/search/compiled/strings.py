@@ -25,9 +25,9 @@ if TYPE_CHECKING:
     from ....budget import Budget
 
 HIDDEN = 0
-"""The number of the hidden state."""
+"""The number of the one state that stands for all strings which no call can observe."""
 STATES_PER_CHECK = 64
-"""The budget is checked once for so many states."""
+"""The budget is checked each time that this many states have been processed."""
 
 
 class Edges(NamedTuple):
@@ -50,7 +50,7 @@ class Strings:
         texts = sorted({value for value in named if isinstance(value, str)})
         longest = [text for text, following in pairwise(texts) if not following.startswith(text)]
         self._named = longest + texts[-1:]
-        """Only prefixes of these matter, so a string that begins another is left out."""
+        """The strings that calls look for, except those that begin another: only prefixes matter."""
         self._pieces = pieces
         self._numbers: dict[Hashable, int] = {}
         self.states: list[Any] = [max(self._named, key=len, default="") + (max(pieces) or " ")]

@@ -82,7 +82,7 @@ class GuidedSearch:
         self._spare = _packed([1 << (self._bits - 1)] * len(relaxed.groups), self._bits)
         self._limits = [_packed(epoch, self._bits) | self._spare for epoch in relaxed.epochs]
         self._runs: dict[tuple[int, int], Mapping[int, Sequence[Run]]] = {}
-        """By epoch and first state, and then by last state."""
+        """Cached sequences of timed-out calls, by epoch and first state, and then by last state."""
         self._first = [0] * (len(relaxed.state_of) + 1)
         self._last = [0] * len(relaxed.state_of)
         for edge, source in enumerate(relaxed.sources):

@@ -29,15 +29,18 @@ if TYPE_CHECKING:
     from ....budget import Budget
 
 MAX_STATES = 64
-"""A key with more states is left to the exact walk: runs between all of them would cost too much."""
+"""A key with more states than this is left to the exact search.
+
+Finding the sequences of timed-out calls between all its states would cost too much.
+"""
 MAX_EDGES = 4_000_000
 """This many edges take about 200 MB; 10,000 operations of 10 clients have 1.5 to 3 million."""
 MAX_OPEN_CALLS = 60
 """The maximum number of open calls: the set that an edge linearizes must fit into 64 bits."""
 USUAL_MAX_EDGES = 16
-"""A configuration counts once more for each this many edges: with many states, it may have hundreds."""
+"""A node costs one more unit of work per this many edges. With many states it may have hundreds."""
 NO_RUN = 0
-"""The change of an edge without crashed calls."""
+"""The number of the state change of an edge that uses no timed-out calls."""
 
 
 STAYS = (1 << 31) - 1
@@ -149,7 +152,7 @@ class _Builder:
         self._relaxed.changes.append(StateChange(0, 0, 0))
         self._reach: dict[int, Sequence[int]] = {}
         self._fans: dict[tuple[int, int], _Fan] = {}
-        """By state and kind, within the epoch."""
+        """Cached edges for the current epoch, by the state and the kind of call."""
         self._kind_of: dict[int, int] = {}
         self._opened: dict[int, int] = {}
         self._observers = 0
