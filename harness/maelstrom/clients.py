@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 FINAL_READ = "final-read"
 MALFORMED_REPLY = re.compile(r"\S+ answered `\w+` with .*; expected ")
 LATER_REQUEST = re.compile(r" \(at `(\w+)`\)$")
-"""Ends the error of an operation whose first request succeeded, and names the one that did not."""
+"""Matches the end of an operation's error if a request after its first one failed.
+
+The group is the type of that request.
+"""
 
 Exchange: TypeAlias = Generator[Body, Body, Complete]
 """An operation: it yields requests, is sent their replies, and returns how it ended."""
@@ -46,9 +49,12 @@ class MaelstromClient(Client):
     """A client whose operations are implemented by `perform`."""
 
     harmless: ClassVar[tuple[str, ...]] = ("read", FINAL_READ)
-    """Operations that change nothing, so that they failed if they have no result."""
+    """The operations that change nothing. If one gets no result, its outcome is `fail` rather than `info`."""
     results: ClassVar[Mapping[str, tuple[int, ...]]] = {}
-    """By type of request, the error codes that `perform` is sent as replies."""
+    """By type of request, the error codes that are passed to `perform` as ordinary replies.
+
+    Any other error ends the operation.
+    """
 
     def __init__(self, name: str, nodes: Sequence[str], preferred: str, settings: Mapping[str, Json]) -> None:
         super().__init__(name, nodes, preferred, settings)

@@ -29,7 +29,10 @@ if TYPE_CHECKING:
 
 SERVICES = ("lin-kv", "seq-kv", "lww-kv", "lin-tso")
 TYPE = "@type"
-"""The field that has a body's own `type`, in a list, where that is not a string; empty if it has none."""
+"""The field that keeps the original `type` of a message body if that is missing or not a string.
+
+It holds a list of that one value, or an empty list if the body had no `type`.
+"""
 
 
 class MaelstromNode(Service):

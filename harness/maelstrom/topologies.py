@@ -35,7 +35,10 @@ TOPOLOGIES: Mapping[str, Callable[[int, int], Iterable[int]]] = {
     "tree": partial(_tree, 2),
     **{f"tree{branches}": partial(_tree, branches) for branches in (2, 3, 4)},
 }
-"""The numbers of a node's neighbours, given its own and how many nodes there are. Some may not exist."""
+"""By name, a function from a node's index and the number of nodes to the indices of its neighbours.
+
+It may give indices that are out of range, which the caller drops.
+"""
 
 
 def neighbours(topology: str, names: Sequence[str]) -> dict[str, list[str]]:

@@ -34,12 +34,16 @@ FINAL_ATTEMPTS = 10
 
 KEY_OPTIONS = {"key_count": 5, "max_writes_per_key": 16}
 WIDE_OPTIONS = {"max_writes_per_key": 256, "max_txn_length": 32}
-"""Elle has as many writes of a key. Few keys get them all, and few transactions have more than four steps."""
+"""Larger limits for transactional workloads, in runs that also send unusual operations.
+
+Elle allows the same number of writes to a key. Few keys get all those writes, and few transactions have more
+than four steps.
+"""
 FEWEST_WRITES = 8
 LARGE_DELTA_SHARE = 0.2
-"""Of the unusual adds."""
+"""The probability that an add which is chosen to be unusual gets a very large delta."""
 RETIRED_SHARE = 0.03
-"""The share of reads that go to any key that there has been."""
+"""The share of reads that may go to any key used so far, including those that are no longer written."""
 
 
 class MaelstromWorkload(Workload):
