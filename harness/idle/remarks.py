@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 OF_LATENESS = ("jobs-end", "workers-recover", "healthy-again", "recovery", "readable")
-"""The checks that more time may satisfy."""
+"""The checks whose violations may only mean that the run did not wait long enough."""
 
 
 def remarks_on_idle_time(spec: RunSpec, outcome: Outcome, results: Sequence[CheckResult]) -> Iterator[str]:

@@ -16,9 +16,15 @@ if TYPE_CHECKING:
     from ..backends.incarnations import NodeRecord
 
 TRUE_SHARE_OF_STARTUP = 2 / 3
-"""An ordinary start is over by then, and the rest lets open operations end before the node is overdue."""
+"""The share of a node's time limit for starting during which no idle time is skipped.
+
+An ordinary start is over by then. The rest of the limit lets open operations end before the node is overdue.
+"""
 EXITS_OF_A_LOOP, SHORT_LIFE = 3, 10 * SECOND
-"""Docker too lets a container wait ever longer for its restart, unless it has lasted for 10 s."""
+"""A node is in a crash loop once `EXITS_OF_A_LOOP` processes in a row have each exited within `SHORT_LIFE`.
+
+Docker has the same threshold: it delays a container's restart ever longer, unless the container ran for 10 s.
+"""
 
 
 def late_from(node: NodeRecord) -> int | None:

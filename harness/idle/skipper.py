@@ -32,13 +32,21 @@ if TYPE_CHECKING:
     from ..agent.launch import Launch
 
 MAX_STEP = SECOND // 4
-"""Threads are looked at one by one. If two wake each other just then, the harm is that of a short stall."""
+"""The most by which the clocks are moved in one step.
+
+Threads are inspected one by one, so two that wake each other may both seem to be asleep. The limit makes a
+step at such a moment no worse than a short stall.
+"""
 MIN_STEP = SECOND // 5000
-"""A deadline that is nearer comes by itself."""
+"""The clocks are not moved by less than this. A deadline that is nearer is awaited in real time."""
 MAX_SKIP_PER_TICK = SECOND
-"""The kernel stamps files by a clock that ticks every few milliseconds. They seem this much older at most."""
+"""The most time that is skipped within one tick of the kernel's coarse clock.
+
+The kernel dates files by that clock, which ticks every few milliseconds. So a file seems at most this much
+older than it is.
+"""
 UNPROVED_FOR = SECOND
-"""A timeout that nobody announced is waited out in true time. If that takes longer, it is an obstacle."""
+"""How long, in real time, a thread may sleep with an unknown timeout before all skipping is given up."""
 REST_SECONDS = 0.00005
 AUDIT_INTERVAL = 2 * SECOND
 """How often, in true time, the known processes are inspected again. One may have executed another program."""
@@ -57,7 +65,7 @@ class Skipper:
         self.obstacle = "" if IS_KNOWN_MACHINE else "that works only on x86-64 and ARM64"
         """Why time can't be skipped in this run any more, as a clause."""
         self.busy: Counter[str] = Counter()
-        """How often each node was found at work."""
+        """By node, how often a thread of it was found busy, so that time could not be skipped."""
         self._files = {
             node: clock_file(Path(launch["folder"]).parent, node) for node, launch in launches.items()
         }

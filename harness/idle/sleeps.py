@@ -27,7 +27,7 @@ class SystemCall(NamedTuple):
     aarch64: int | None
     argument: int = 0
     is_milliseconds: bool = False
-    """Otherwise the argument points to the seconds, or is null."""
+    """Whether the timeout argument is in milliseconds. If not, it points to the seconds or is null."""
 
 
 TIMED = (
@@ -80,7 +80,7 @@ ON_FILES = (
     ),
     SystemCall("sendfile", 40, 71),
 )
-"""Whether these have a timeout depends on the file."""
+"""The system calls that have a timeout only if their file descriptor has one, as a socket may."""
 UNTIMED = (
     *(
         SystemCall("pause", 34, None),
@@ -103,10 +103,13 @@ UNTIMED = (
     ),
     *(SystemCall("fsync", 74, 82), SystemCall("fdatasync", 75, 83)),
 )
-"""These wait for a signal, a child, a lock, the other end of a pipe, or a slow disk of ours."""
+"""The system calls that have no timeout.
+
+They wait for a signal, a child, a lock, the other end of a pipe, or a disk that splitbrain has slowed down.
+"""
 MACHINES = ("x86_64", "aarch64")
 FOREVER_SECONDS = (1 << 62) // 10**9
-"""The clock library takes a timeout of this length for none, as in `sleep infinity`."""
+"""The clock library treats a timeout of at least this many seconds as endless, as in `sleep infinity`."""
 NEGATIVE = 1 << 31
 
 IS_KNOWN_MACHINE = platform.machine() in MACHINES

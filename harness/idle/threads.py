@@ -19,15 +19,15 @@ BUSY = (b"R", b"D")
 """The states of a thread that can run, and of one that waits for a disk."""
 PAUSED, GONE = (b"T", b"t"), (b"Z", b"X")
 SUPERVISORS = frozenset({"bwrap", "catatonit", "docker-init", "tini", "tini-static"})
-"""Programs that run without the library, but only pass signals on to their child."""
+"""Programs that may run without the clock library, since they only pass signals on to their child."""
 C_LIBRARY = re.compile(r"/(libc|libpthread|librt|ld-musl)[.-][^/]*$")
 RUNNING = "is running"
 KEEPER = "timer-keeper"
-"""The thread with which the library moves a process's timers (`agent/clock/timers.c`)."""
+"""The name of the thread with which the clock library moves a process's timers (`agent/clock/timers.c`)."""
 ARMED = re.compile(r"^it_value: \((?!0, 0\))", re.MULTILINE)
 LISTS_CHILDREN = Path("/proc/thread-self/children").exists()
 RETRANSMITTING = re.compile(r" 01:[0-9A-F]{8} (?!0{8})[0-9A-F]{8} ")
-"""In a row of /proc/net/tcp: the timer for retransmission is on, and has fired before."""
+"""Matches a row of /proc/net/tcp whose retransmission timer is on, and has fired before."""
 
 
 class Thread:
@@ -40,7 +40,7 @@ class Thread:
         self._syscall: int | None = None
         ids = re.search(r"^NSpid:.*?(\d+)$", _read(path / "status"), re.MULTILINE)
         self.own_id = int(ids[1] if ids else path.name)
-        """Its ID as it sees it, which differs in a container."""
+        """The thread's ID in its own PID namespace, which in a container differs from its ID on the host."""
 
     @property
     def state(self) -> bytes:

@@ -23,18 +23,31 @@ if TYPE_CHECKING:
     from ..faults.status import PlanStatus
 
 TRUE_START = 5 * SECOND
-"""A wait or an outage begins in true time: most waits are over by then, and a fault has met some load."""
+"""Nothing is skipped for this long at the start of a wait or of a long fault.
+
+Most waits are over by then, and the fault has met some load.
+"""
 TRUE_END = SECOND
-"""An outage ends in true time too, so that its end meets open operations."""
+"""Nothing is skipped for this long before a long fault ends, so that its end meets open operations."""
 LONG_OUTAGE = 120 * SECOND
-"""A shorter one is there to be under load throughout, so that a replica falls behind."""
+"""Time is skipped during a fault only if the fault lasts at least this long.
+
+A shorter fault is meant to be under load throughout, so that a replica falls behind.
+"""
 MIN_LEG, MAX_LEG = 20 * SECOND, 300 * SECOND
-"""Between these, a leg is as long as the wait so far. A run notices that much too late that it may go on."""
+"""The shortest and the longest stretch of skipping during which the clients are held back.
+
+Within these limits, a stretch is as long as the wait has been so far. A run may notice that much too late
+that the system is back.
+"""
 ASKING = SECOND // 3
 TURN = SECOND // 20
-"""The true time after which the loop gets control back, to show progress and to notice an interrupt."""
+"""The real time after which skipping returns to the run's loop, to show progress and notice an interrupt."""
 GIVE_UP_AFTER, MIN_SKIPPED = 60 * SECOND, 6 * SECOND
-"""If a true minute gains less than this, an hour would take most of an hour. The run then ends as unknown."""
+"""A run ends as UNKNOWN if less than `MIN_SKIPPED` is skipped within `GIVE_UP_AFTER` of real time.
+
+At that pace, a wait of an hour would take most of a real hour.
+"""
 
 
 class IdleTime:
@@ -48,10 +61,10 @@ class IdleTime:
         self._cluster = cluster
         self._skipper = cluster.skipper
         self._leg: Skip | None = None
-        """The leg that is under way: its start, its planned end, and what had been skipped before it."""
+        """The current stretch of skipping: its start, its planned end, and the total skipped before it."""
         self._next_leg = 0
         self._progress: tuple[int, int] | None = None
-        """The time, and how much had been skipped, when the current wait last got on."""
+        """When the current wait last made progress, and the total that had been skipped by then."""
 
     @property
     def is_skipping(self) -> bool:
