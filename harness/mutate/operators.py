@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 BOUNDARIES = {ast.Lt: ast.LtE, ast.LtE: ast.Lt, ast.Gt: ast.GtE, ast.GtE: ast.Gt}
 EXITS = (ast.Return, ast.Continue, ast.Break)
 CONSTRUCTORS = ("__init__", "setup")
-"""Methods whose assignments create the state. They reset nothing."""
+"""The methods that create a node's state. Their assignments are not mutated as forgotten resets."""
 
 
 class Change(NamedTuple):
