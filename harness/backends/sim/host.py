@@ -209,7 +209,7 @@ class Host:
         self.armed = False
         """Whether a trigger is set. Checked in each step."""
         self.listened_to: frozenset[str] = frozenset()
-        """The types of message and kinds of note that the node's words are about. "" stands for answers."""
+        """The types of message and kinds of note that the node's invariants check. "" stands for answers."""
 
     @property
     def running(self) -> bool:

@@ -107,7 +107,7 @@ class Processes:
         self.known_repeats: dict[str, set[str]] | None = {} if omits_repeats else None
         """By node, what its earlier restarts have repeated, if that is left out."""
         self.words: InvariantMonitor | None = None
-        """What checks the messages of nodes that keep words."""
+        """Checks the messages of nodes that have `checked_invariants`."""
         self._handling: Event | None = None
         """The event of the step that is under way."""
         self._queue = queue
