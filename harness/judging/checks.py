@@ -69,7 +69,7 @@ class RecordedRun:
 
     @property
     def lenient_reach(self) -> Sequence[Reach]:
-        """The timeline of faulty nodes and links, in which all nodes are down while the network is slow.
+        """The timeline of faulty nodes and links, in which a slow network counts as all nodes being down.
 
         A node that is down or paused is called silent. All members count as silent while the network or the
         disks are slow or lossy. If that lasts until 5 s, all members are silent from 0 s, and a new entry at

@@ -78,7 +78,7 @@ DEFAULT_TIMEOUT = 120.0
 LOG_LINES = 6
 """How many lines of each node's log a violation quotes."""
 LOG_LEAD_SECONDS = 2.0
-"""The quotation starts this long before the errors, since their cause is logged first."""
+"""The quoted lines of a log start this many seconds before the errors, since their cause is logged first."""
 
 
 @collection_rare()

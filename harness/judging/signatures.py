@@ -52,7 +52,7 @@ HEADLINE = "headline.json"
 ERROR_WORDS, ERROR_CHARACTERS = 4, 1000
 """How many words, from how many characters, identify an error. Later words often describe the request."""
 WRITES = ("write", "put", "append", "add", "cas", "delete")
-"""The functions that signatures leave out, since it is chance which of them wrote a value that was missed."""
+"""The writing functions. Signatures leave them out, since it is chance which one wrote a missed value."""
 
 
 def read_shrunk(directory: RunDirectory) -> dict[str, Any]:

@@ -32,7 +32,10 @@ if TYPE_CHECKING:
     from splitbrain.histories.history import Operation
 
 MAX_EARLIER_WRITES = MAX_LATER_ANSWERS = 50
-"""Limits the work: each write is compared with each answer, and a key may have many thousands of both."""
+"""The most writes before a wrong answer, and answers after it, that are examined.
+
+Each write is compared with each answer, and a key may have many thousands of both.
+"""
 
 
 def with_symptoms(result: CheckResult, history: History) -> CheckResult:

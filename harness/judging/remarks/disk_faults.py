@@ -278,8 +278,9 @@ def last_strike(
 ) -> dict[str, Any] | None:
     """Describe the kills and power cuts before a run's first violation, or return None if there were none.
 
-    In the result, `id` is the id of the last such fault, and `folders` has the saved data folders as that
-    fault left them. `lost` has sentences on the data that all of these faults lost.
+    In the result, `id` is the id of the last such fault, or of the last one that hit the violation's node if
+    any did. `folders` has the saved data folders as that fault left them. `lost` has sentences on the data
+    that all of these faults lost.
     """
     if not violations:
         return None

@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 MAX_HINTS = 8
 OF_SERVICE = ("CRASH", "LIVE", "UNREADABLE", "UNWRITABLE")
-"""The kinds of violation that no wrong answer causes."""
+"""The kinds of violation that are about crashes or availability, and not about a wrong answer."""
 
 
 def hints_for_the_author(history: History, notes: Mapping[str, Sequence[NodeNote]]) -> list[str]:

@@ -82,9 +82,9 @@ class Facts:
     now: int
     faults: Sequence[FaultRecord] = ()
     injected: Mapping[str, int] = field(default_factory=dict)
-    """When the injection of each fault began, by id. Its record says when that was complete."""
+    """When the injection of each fault began, by id. The fault's record says when it was fully on."""
     unplanned: Sequence[FaultRecord] = ()
-    """What disturbed the nodes beside the plan: a simulation's crash points, or its slow network."""
+    """Disturbances that are not in the plan: a simulation's crashes at crash points, or its slow network."""
     nodes: Mapping[str, NodeRecord] = field(default_factory=dict)
     """The processes of each node."""
     ending: Ending = field(default_factory=Ending)
@@ -104,13 +104,16 @@ class Facts:
     reads_keys_back: bool = True
     """Whether the run ends by reading all keys at once. Runs from before 0.8.0 count as if they didn't."""
     has_dense_faults: bool = False
-    """Whether the plan has many overlapping faults, so that not each of them has to show its effect."""
+    """Whether the plan has many overlapping faults. Then not every one of them has to show an effect."""
     unclaimed_faults: Collection[str] = ()
-    """The kinds of fault that were added unasked, and that may be unable to reach this system."""
+    """The kinds of fault that were added by default, and that need not have an effect on this system."""
     is_safety_only: bool = False
     """Whether the system need not serve: the plan says so, or a simulated network stays slow or lossy."""
     is_brief: bool = False
-    """Whether the run waits, after its faults, only for what has failed. That changes no verdict."""
+    """Whether the run saves time after its faults, by waiting only for what has failed to work again.
+
+    That changes no verdict.
+    """
     aimed_series: Collection[str] = ()
     """The ids of the plan's entries whose trigger names one crash point, such as a certain disk call."""
     has_hosts: bool = False

@@ -46,9 +46,9 @@ if TYPE_CHECKING:
 
 CRASH_CHECK = "crash"
 EXPLAINING_SILENCE = (CRASH_CHECK, LIVENESS)
-"""If one of these checks fails, the silence of the nodes would be a second finding for the same bug."""
+"""The checks whose failure explains an outage. The outage is then not reported as a second finding."""
 RESTING_ON_SILENCE = ("jobs-end", "workers-recover", "healthy-again")
-"""The properties that are broken by something that did not happen in time."""
+"""The properties that fail when something doesn't happen in time, which a busy machine can excuse."""
 VIOLATIONS_SHOWN = 10
 
 

@@ -90,7 +90,11 @@ class Rise:
     before: Share
     """The share of such operations that failed before the faults."""
     reference: Share
-    """The share that `chance` compares with: that of all nodes before the faults, plus any healthy peers'."""
+    """The share of failures that `chance` takes as normal.
+
+    It counts the operations of all nodes before the faults. If `node` is set and its peers do well in the
+    window, it also counts theirs.
+    """
     least: float
     """The lowest share of failures that counts as a rise."""
     is_unheard_of: bool

@@ -23,7 +23,10 @@ MIN_JOBS_OF_OTHERS = background_jobs.MIN_JOBS_OF_OTHERS
 """The jobs that other workers must have ended before an idle one is blamed, as in `workers-recover`. With
 fewer, it may just have had no turn."""
 MAX_KEYS_CHANGED = 2_000
-"""The most keys that a run changes at its end, although it reads all. Those of an hour would take minutes."""
+"""The most keys that a run writes at its end, although it reads all of them.
+
+Writing all keys of an hour's run would take minutes.
+"""
 
 # Rates of failure.
 
@@ -39,18 +42,25 @@ PROVED_RISE = 0.000_001
 """If a rise of failures is less probable than this by chance, it is a violation. Failures come in bursts,
 which makes them look less probable than they are."""
 FEW_SPANS = 10
-"""A run with more spans than this divides `CLEAR_RISE` by their number. Otherwise each span would add to its
-chance of failing."""
+"""If more time spans than this are judged in a run, `CLEAR_RISE` is divided by their number.
+
+Otherwise each span would add to the chance that a correct system fails.
+"""
 UNEXPLAINED_SHARE = 0.1
 """If nothing failed before the faults, this share of failures keeps a run from passing, however few
 operations there were then."""
 USUAL_REFUSALS = 0.2
 """Nodes that refuse more than this share of requests before the faults may each own only some keys."""
 RECENT_ATTEMPTS = 30
-"""A failure is forgotten after so many successes in a row. If one in six fails, that happens once in 200."""
+"""A failure counts as recent at least until this many operations on its node have followed it.
+
+If one operation in six fails, this many successes in a row come by chance once in 200 times.
+"""
 ATTEMPTS_AFTER_A_RETURN = 10
-"""How often a node is asked after it serves again, since its first successes may be luck. A node that refuses
-half of all requests has so many successes in a row once in 1,000 times."""
+"""How many operations a node is sent after it serves again, since its first successes may be luck.
+
+A node that refuses half of all requests serves this many in a row once in 1,000 times.
+"""
 SUSPICION_FACTOR = 2
 """Failures that recur, but are too few to judge, are watched for this many times the liveness timeout."""
 MIN_WINDOW = SECOND // 4
@@ -59,13 +69,19 @@ MIN_WINDOW = SECOND // 4
 # Processes.
 
 SETTLE = 2 * SECOND
-"""The time in which a process fails on a wrong import or setting, or finishes an exit that it has begun."""
+"""The time that a process gets to fail on a wrong import or setting, or to finish exiting."""
 ATTEMPTS_FOR_A_TURN = 6
-"""With so many attempts for each node, clients that choose at random miss a node once in 400 times."""
+"""After this many operations per node, every node should have been asked.
+
+Clients that choose nodes at random then miss a given node only once in 400 times.
+"""
 MAX_STAY_UP = 10 * SECOND
 """The longest that a node has to stay up at the end, even if `recovery` is longer. Docker asks no more."""
 OUTLIVE_FACTOR = 2
-"""A node that has exited by itself must then last this many times as long, to show that it is in no loop."""
+"""A node that has exited by itself must then stay up this many times as long as it did before.
+
+That shows that it is not in a crash loop.
+"""
 MIN_EXITS_OF_A_LOOP = 3
 """The exits that make a crash loop. A restart policy is there to cover one exit, and another while what the
 node depends on comes back."""
@@ -76,13 +92,16 @@ requests. It gets about as far each time, but may draw its limit at random."""
 # Sanity checks.
 
 SIGNIFICANCE_LEVEL = 0.01
-"""A kind of operation that is missing from a span is put down to chance only if that is this probable."""
+"""A kind of operation may be missing from a time span by chance if that is at least this probable."""
 FAULTS_FOR_A_LATE_RECOVERY = 100
-"""Among so many faults one recovery may be late, as after a few split votes."""
+"""One late recovery is allowed per this many faults, since a few split votes can delay an election."""
 LATE_FACTOR = 2
 """A recovery that is allowed to be late may take this many times as long as the system claims."""
 LONG_FAULT = SECOND
-"""A fault that lasts this long has to meet every kind of operation. A shorter one may be one message wide."""
+"""Faults that last this long must overlap every kind of operation.
+
+A shorter one may span just one message.
+"""
 IN_FLIGHT = SECOND // 2
 """An operation that is sent less than this before a fault begins may be lost to it."""
 MIN_HANG = SECOND // 2
@@ -93,22 +112,25 @@ STALL_FACTOR = 3
 """While no other operation is served, one counts as held up if it takes this many times the typical time, and
 `MIN_HANG` more than that time."""
 ANSWERS_BESIDE_A_HANG = 10
-"""On an overloaded machine, a slow operation counts only if other endpoints gave so many answers then."""
+"""On an overloaded machine, a hang counts only if other endpoints gave this many answers during it."""
 
 # An overloaded machine.
 
 PROMPT = SECOND // 5
-"""A refusal that comes sooner is the node's own answer, and no timeout of ours or of a client library."""
+"""A failure that takes less time than this is the node's own answer, and not a client's timeout."""
 PARTS_OF_AN_OUTAGE = 8
-"""Answers in each of so many equal parts of an outage show that the machine worked throughout."""
+"""An outage is cut into this many equal parts. An answer in each shows that the machine kept working."""
 MIN_SHARE_OF_A_CORE = 0.1
 """A machine that gives less than this share of a core is overloaded. With a tenth of a core, the wait for a
 recovery still has a second of work in it."""
 MAX_STALL = 3 * SECOND
-"""A controller that did not run for this long has let operations time out by itself."""
+"""If the controller did not run for longer than this, operations may have timed out for that reason."""
 BUSY_SHARE_WAITING, STARVED_SHARE_WAITING = 0.6, 0.8
-"""Shares of its working time for which splitbrain's own process waits for a core. Beyond the first it keeps
-neither its rate nor its plan. Beyond the second, nodes that are always at work may miss deadlines too."""
+"""Limits on the share of its runnable time that splitbrain's own process spends waiting for a core.
+
+Above the first, it can keep neither its rate of operations nor its fault plan. Above the second, nodes that
+are always busy may miss deadlines too.
+"""
 MAX_PRESSURE_PERCENT = 40.0
 """If all processes wait for memory or a disk for more of the time than this, one sync can take seconds."""
 
