@@ -35,9 +35,15 @@ ALLOWED_MISS_SHARE = 0.1
 GRID_POINTS = 50
 """The test of a limit bets on this many possible miss rates, spaced evenly above the allowed rate."""
 MARKS = (0.0, 0.25, 0.5)
-"""The bets are that a run is worse than the baseline's worst run, its lower quartile, or its median."""
+"""The quantiles of the baseline that a new run is compared with: its worst run, lower quartile and median.
+
+For each, `evidence_of_change` bets that the new run is worse.
+"""
 SHARES_AT_RISK = (0.25, 0.5, 0.75, 0.95)
-"""How much of its stake a bet risks on each run. With the boldest, ten runs can show a large loss."""
+"""The shares of their stakes that the bets of `evidence_of_change` risk on each run.
+
+With the highest, ten runs are enough to show a large loss of performance.
+"""
 
 
 class Bound(NamedTuple):

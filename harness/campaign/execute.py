@@ -55,7 +55,10 @@ STAMP = "%Y-%m-%dT%H-%M-%S"
 """The time format that begins the name of a campaign's folder, so that names sort by time."""
 
 SEEDS_A_DAY = 1_000_000
-"""Seeds begin with the date, so that nights differ where each begins with an empty store, as in CI."""
+"""A campaign's default first seed is its date times this number.
+
+So each night has other seeds even if it begins with an empty store, as in CI.
+"""
 
 
 class OtherCodeError(Exception):

@@ -99,7 +99,10 @@ def _write_summary(campaign: Campaign, summary: Mapping[str, Any], junit: Path |
 def _explain(
     campaign: Campaign, findings: Iterable[Mapping[str, Any]], shrink: Shrink, tell: Callable[[str], object]
 ) -> None:
-    """Shrink the findings that showed in a campaign, and write a report on one run of each."""
+    """Shrink the findings that showed in a campaign where useful, and write a report on one run of each.
+
+    Findings of seeded bugs are left out, and at most `MAX_FINDINGS` are handled.
+    """
     store = campaign.store
     seconds = campaign.plan.shrink
     plans = 0

@@ -45,7 +45,7 @@ MAX_FOLLOW_UPS_CARRIED = 3
 Any others wait for later batches.
 """
 MAX_FAILED_STARTS = 5
-"""A real test is given up when so many of its runs in a row could not be carried out."""
+"""A test on real processes is given up when this many of its runs in a row could not be carried out."""
 
 
 class Share:
