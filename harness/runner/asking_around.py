@@ -34,7 +34,10 @@ class AskingAround(Generator):
         self._nodes = nodes
         self._interval = interval
         self._last_asked: dict[str, list[int]] = {}
-        """For each function that fails, when each node was last asked for it. At first, when it failed."""
+        """For each function that keeps failing, when it was last sent to each node.
+
+        Until it is sent to a node, the entry is the time at which the function failed.
+        """
         self._last_success = 0
 
     def op(self, context: Context) -> Answer:

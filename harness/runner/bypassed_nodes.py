@@ -52,17 +52,20 @@ class BypassedNodes:
         has_usual_load = spec.operations is None and not (spec.scenario or spec.plan.trials)
         self._applies = bool(spec.checks_each_node) and has_usual_load and not system.redirects_clients
         self._kinds: set[str] | None = None
-        """Those that each node answers itself. That is known once the faults have begun."""
+        """The kinds of operation that every node answers itself, or None until the faults have begun."""
         self._early_bypasses: list[Attempt] = []
         self._last_bypass: dict[NodeAndKind, int] = {}
-        """When the last operation began that a peer answered, unless the node has answered one since."""
+        """For each node and kind of operation, when the last request began that another node answered.
+
+        The entry is removed when the node itself answers one.
+        """
         self._quiet_since = 0
         self._noticed: dict[NodeAndKind, int] = {}
         self._insisting_since: dict[NodeAndKind, int] = {}
         self._cleared: set[NodeAndKind] = set()
-        """What insisting clients were served since the last fault."""
+        """The nodes and kinds of operation that were served, since the last fault, without failover."""
         self._insisted_on: set[str] = set()
-        """The nodes whose clients insist. All clients share this set."""
+        """The nodes whose clients may no longer fail over to other nodes. All clients share this set."""
 
     def enlist(self, client: Client) -> None:
         """Register a new client, so that it can later be told to ask only its own node.

@@ -74,8 +74,6 @@ class SteppedNodes:
 
         In the returned spec, each reference to a build of a server names one exact version.
 
-        In the returned spec, each build is named exactly.
-
         Raises:
             UsageError: the run can't work, or the user has not allowed what it would run.
         """

@@ -23,8 +23,11 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 LEFT_TO_CHANCE = 2 * SECOND // 5
-"""For this long after a change, and after each try, the workload has its way. Writes right after every fault
-would cover up what the fault has lost. It is less than the slack of a plan's long windows."""
+"""For this long after a fault begins or ends, and after each try, the workload chooses operations freely.
+
+Writes right after every fault would cover up what the fault has lost. It is less than the slack of a plan's
+long windows.
+"""
 
 
 @dataclass
@@ -33,7 +36,7 @@ class _Lack:
 
     sent: int | None = None
     asked: int = 0
-    """When the generator was last asked for it. It may have sent something else."""
+    """When the generator was last asked for this kind of operation. It may have sent another kind."""
 
 
 class EveryKind(Generator):
@@ -54,7 +57,10 @@ class EveryKind(Generator):
         self._lacking: list[dict[str, _Lack]] = [{} for _ in range(groups)]
         self._last_success = [0] * groups
         self._has_just_asked = False
-        """At least every second operation is the workload's own choice."""
+        """Whether the generator was last asked for a certain kind.
+
+        At least every second choice is its own.
+        """
 
     def op(self, context: Context) -> Answer:
         if (changed := self._last_change()) is not None and changed != self._changed:

@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from ..faults.status import PlanStatus
 
 RECENT_FAULTS = 32
-"""About a minute of faults."""
+"""How many past faults keep their own record in `FaultRecords.recent`. That is about a minute of faults."""
 
 
 class FaultRecords:
@@ -39,7 +39,7 @@ class FaultRecords:
         self._status = status
         self._past: list[FaultRecord] = []
         self._earlier: FaultRecord | None = None
-        """Stands for the past faults that are not recent."""
+        """One merged record for all faults before the last `RECENT_FAULTS`, or None if there are none."""
 
     def all(self) -> list[FaultRecord]:
         """Return the record of each fault so far."""

@@ -57,7 +57,10 @@ class KeyRounds:
     _options: Mapping[str, Any]
     _facts: Callable[[], Facts]
     _final: Callable[[Liftable, Callable[[], int] | None], None]
-    """Runs operations to their end. The function says since when they wait, if idle time may be skipped."""
+    """Runs operations to their end.
+
+    If idle time may be skipped, its second argument is a function that returns when their wait began.
+    """
 
     def readable_keys(self) -> list[Any]:
         """Return the keys that the run has used, and that its workload can read back at the end.

@@ -16,7 +16,10 @@ if TYPE_CHECKING:
 
 MAX_FOLLOW_UPS = 2
 SLACK_SECONDS = 3.0
-"""A fault takes a moment to begin, and the last operations under it a moment to fail."""
+"""Extra seconds for a lengthened fault, which takes a moment to begin.
+
+The last operations under it also take a moment to fail.
+"""
 
 
 def lengthened(plan: Plan, ids: Collection[str], seconds: float) -> Plan:

@@ -14,11 +14,17 @@ if TYPE_CHECKING:
     from ..spec.run_spec import RunSpec
 
 BYTES_TO_JUDGE = 600
-"""What judging needs for each operation, at least: its history, its facts and its check."""
+"""The least memory that judging a real run needs per operation, for its history, its facts and its check."""
 BYTES_TO_SIMULATE = 2_000
-"""The same for a simulated run, which also holds its nodes and their notes until it ends."""
+"""The memory that a simulated run needs per operation.
+
+It also holds its nodes and their notes until it ends.
+"""
 SURELY_REACHED_RATE = 1_000
-"""A higher `--rate` often only means "as fast as possible", so no more operations a second are counted."""
+"""The highest rate that the estimate of memory assumes.
+
+A higher `--rate` often only means "as fast as possible".
+"""
 CGROUP_LIMITS = (Path("/sys/fs/cgroup/memory.max"), Path("/sys/fs/cgroup/memory/memory.limit_in_bytes"))
 """Where a container has its limit, in versions 2 and 1 of control groups."""
 GIGABYTE = 1 << 30

@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from .starvation import Machine
 
 LONG_WAIT = 5 * SECOND
-"""During a longer wait the history is checked, since a violation in it makes waiting pointless."""
+"""If a run waits for longer than this, its history is checked, since a violation makes waiting pointless."""
 WATCH_INTERVAL = SECOND // 2
 """How often the run looks for crashes."""
 
@@ -73,11 +73,14 @@ class OngoingRun:
         self.crash: Violation | None = None
         """The first exit that was a violation."""
         self.stopped = ""
-        """Why nothing that remains of the run could change its verdict."""
+        """Why the run is stopped early, or "" if it is not.
+
+        The rest of the run could not change its verdict.
+        """
         self.final_reads_until = 0
         """Until when final reads go on although the run has stopped. They may show a second bug."""
         self.may_measure: Callable[[], bool] = lambda: True
-        """Says whether the machine may be measured now. That takes true time."""
+        """Returns whether the machine's load may be sampled now. Sampling takes wall-clock time."""
         self._violation = violation
         self._faults = FaultRecords(phases.nemesis.status)
         self._next_watch = 0

@@ -16,11 +16,20 @@ if TYPE_CHECKING:
 
 OTHER_FILES = 64
 FOR_A_SESSION = 3
-"""An adapter's session has a socket to the controller, one to its server, and often one that is closing."""
+"""The open files that an adapter's session needs.
+
+It has a socket to the controller, one to its server, and often one that is closing.
+"""
 FOR_A_NODE, FOR_A_LINK = 8, 3
-"""A node has pipes and logs. The proxy of a link has a port, and a connection to each end."""
+"""The open files that a node needs for its pipes and logs, and that the proxy of a link needs.
+
+A proxy has a listening port, and a connection to each end.
+"""
 HEADROOM = 4
-"""So many times the need is asked for, if it can be had: client libraries have pools and event loops."""
+"""The limit on open files is raised to this many times the estimated need, if that is possible.
+
+Client libraries need further files for their pools and event loops.
+"""
 
 
 def make_room_for(spec: RunSpec, resolved: Resolved) -> None:

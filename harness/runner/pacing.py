@@ -28,9 +28,12 @@ if TYPE_CHECKING:
     from ..faults.plan import Plan, PlannedFault
 
 SERIES_SECONDS = 1.5
-"""A series may be cut short, so it only needs the time for a few strikes."""
+"""The seconds that must be left for a repeated fault to begin. It may be cut short, so a few repeats do."""
 ON_TIME_SECONDS = 0.1
-"""A fault at 0 s is not late for having waited one turn of the loop."""
+"""A fault that begins within this many seconds of its planned time is not late.
+
+Even one at 0 s has to wait for a turn of the event loop.
+"""
 
 
 def slots_of(faults: Sequence[PlannedFault]) -> list[list[PlannedFault]]:
@@ -67,12 +70,15 @@ class Pacer:
         self._slots = deque(slots_of(plan.faults) if self._is_paced else [list(plan.faults)])
         self._new_kinds = _kinds(plan.faults)
         self._new_aims = self._aims(plan.faults)
-        """Those of the plan that no slot has had yet."""
+        """The roles that the plan's faults target, and that no group of faults has targeted yet."""
         self._slot: list[PlannedFault] = []
         self._late_start = self._delay = 0.0
-        """Seconds by which the first slot, and the current one, are later than planned."""
+        """The seconds by which the first group of faults, and the current one, began later than planned."""
         self._may_be_cut = False
-        """Whether the plan's limit may end the current slot: all of it has begun, and nothing new is left."""
+        """Whether the plan's time limit may end the current group of faults.
+
+        That is so if all of them have begun, and no kind of fault or targeted role has yet to be tried.
+        """
 
     @property
     def end(self) -> int:

@@ -90,17 +90,20 @@ class Prepared:
     programs: tuple[Path, ...] = ()
     """The files beside an adapter of servers that the run uses."""
     asked_faults: tuple[str, ...] = ()
-    """The faults as they were named. An aim, as in `kill@worker`, is only a list of targets in the plan."""
+    """The faults as the user named them, such as `kill@worker`. The plan has only the resulting targets."""
     repeats: str = ""
-    """The run or replay file that it is a replay of."""
+    """The run or replay file that this run is a replay of, if any."""
     with_default_faults: RunOptions | None = None
-    """Its options with its seed, if they left the faults open. It can then be prepared with fewer."""
+    """The run's options and seed, if the user left the choice of faults open, and otherwise None.
+
+    With them the run can be prepared again, without the faults that the backend turns out not to support.
+    """
     leave_running: Callable[[str], object] | None = None
-    """If the cluster is to stay up after the run, what tells the user about it (`inspection.py`)."""
+    """If the cluster stays up after the run, the function that prints how to reach it (`inspection.py`)."""
     ignored: tuple[str, ...] = ()
     """The flags that have no effect because a plan decides what they would. The verdict names them."""
     director: Director | None = None
-    """The test that gives the steps of its `scenario`, if they are not recorded yet."""
+    """The test that supplies the steps of the run's scenario, if they are not recorded yet."""
 
 
 def prepare(options: RunOptions, lacks: Collection[str] = ()) -> Prepared:

@@ -26,7 +26,10 @@ if TYPE_CHECKING:
 
 RETRY = SECOND // 4
 MAX_FAILING_KEYS = 5
-"""With this many, a client stops to see whether they recover. If they don't, more would add nothing."""
+"""Once this many keys have failed, a client retries them before it goes on to other keys.
+
+If they keep failing, more failing keys would add no evidence.
+"""
 
 
 @dataclass
@@ -36,7 +39,7 @@ class Round:
     operation: Callable[[Any], Mapping[str, Any]]
     control: Any
     patience: int
-    """The nanoseconds for which a key is tried while its node serves others."""
+    """The nanoseconds for which a failing key is retried while its node serves other keys."""
     must_serve_kind: Callable[[], bool]
     """Says whether to wait for a node that serves no key at all. A standby is not waited for."""
     is_divided: bool
@@ -45,7 +48,7 @@ class Round:
     """Whether an operation that the system has aborted is repeated."""
     served: set[str] = field(default_factory=set)
     last_progress: int = 0
-    """When a client was last served a key other than its control."""
+    """When an operation last succeeded on any key but the control, which only tests that a node is up."""
     given_up: dict[str, Any] = field(default_factory=dict)
     """The keys that some client was refused or never got to, by their `repr`."""
 

@@ -40,7 +40,7 @@ if TYPE_CHECKING:
     from .waits import Waits
 
 SILENT_PATIENCES = 20
-"""Final operations that bring no new result for so many times the liveness timeout are cut short."""
+"""Final operations are cut short if they bring no new result for about this many liveness timeouts."""
 
 
 class ScenarioDriver(ScriptDriver):

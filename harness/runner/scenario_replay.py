@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from .scenario_stage import Stage
 
 LEAST_PATIENCE = 30 * SECOND
-"""How much longer than the test a replay waits for anything, if the liveness timeout is less."""
+"""How much longer than the original test a replay waits for an event, unless the liveness timeout is more."""
 
 
 class _OffCourseError(Exception):
@@ -45,9 +45,12 @@ class RecordedSteps:
         self._spec = spec
         self._steps = spec.scenario or ()
         self._entries = {entry.id: entry for entry in spec.plan.faults}
-        """A shrunk plan may lack some that the steps name. Those steps are left out."""
+        """The plan's faults by id.
+
+        A shrunk plan may lack some that the steps name. Those steps are skipped.
+        """
         self._parts = {node: node for node in spec.names}
-        """For each node of the record, the one that plays its part."""
+        """For each node of the recorded run, the node that plays its part in this replay."""
         operations = (step for step in self._steps if isinstance(step, InvokeStep))
         self._needed = {end_of(number): number for number, step in enumerate(operations) if step.must_succeed}
 

@@ -87,7 +87,7 @@ class Stage:
         self.served = resolved.served(run.spec)
         self.clients = ScenarioClients(run.spec, self.served, run.phases.interpreter, known_nodes)
         self.completions: dict[int, Mapping[str, Any]] = {}
-        """The last line of each operation that has ended, by its number, up to the last `milestones`."""
+        """The completion line of each ended operation by its number, as of the last call of `milestones`."""
         self._has_sessions = is_adapter(resolved.system)
         self._invoked = 0
         self._open: dict[int, int] = {}
@@ -95,7 +95,7 @@ class Stage:
         self._lines_read = 0
         self._milestones: dict[str, int] = {}
         self._lives: dict[int, int] = {}
-        """By thread, how often its node had been started when it was last used."""
+        """For each client thread, how often its node had been started when the thread was last used."""
 
     @property
     def is_over(self) -> bool:

@@ -54,7 +54,7 @@ def verdict_to_keep(run: RunDirectory) -> dict[str, Any] | None:
     """Return the verdict of a run in a scratch folder if the run must be kept, and otherwise None.
 
     The run is judged first if it has no verdict yet. It must be kept if it has a violation, or if its history
-    can't be checked here. In that case the verdict has the field `error`.
+    can't be checked here. Only in the second case does the verdict have the field `error`.
     """
     if not run.history.is_file() or not run.history.stat().st_size:
         return None
@@ -87,8 +87,6 @@ def scratch_store(store: Path, purpose: str) -> Iterator[Path]:
 
     Those are moved into the store however the block ends. So are the failed runs in temporary folders that
     killed commands have left behind.
-
-    So do those in the folders of commands that were killed.
 
     Raises:
         UsageError: the store can't be written.

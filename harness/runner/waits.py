@@ -33,9 +33,12 @@ Send: TypeAlias = "Callable[[Liftable, Callable[[], int] | None], None]"
 """Runs final operations to their end. It takes the `waiting_since` of `Waits.for_final` too."""
 
 ASK_INTERVAL = SECOND // 50
-"""How often the judge is asked during a wait."""
+"""The least time between two checks of whether a run can stop waiting."""
 REST_FACTOR = 10
-"""No requests are sent while the judge is asked. So the next question waits this many times as long."""
+"""The pause after a check of whether a run can stop waiting, as a multiple of the time that it took.
+
+No requests are sent during such a check.
+"""
 
 
 def _nothing() -> None:
