@@ -28,11 +28,20 @@ if TYPE_CHECKING:
 
 SEEDS_NAMED = 5
 LEAST_VALID_SHARE = 0.1
-"""A known bug that fails more of the runs leaves only the mildest ones, of which `FEW_RUNS` are needed."""
+"""If known findings fail runs, at least this share of the runs, or else `FEW_RUNS` of them, must pass.
+
+When a known bug fails more runs than that, only the mildest ones are left to show a new bug.
+"""
 MAX_CALMED_SHARE = 0.1
-"""A few harsh cases overload any system. If more serve only with the usual settings, a setting is suspect."""
+"""The allowed share of runs whose outage went away only in a repeat with the usual settings.
+
+A few harsh cases overload any system. If there are more, one of the settings is suspect.
+"""
 FEW_RUNS = 100
-"""With fewer runs, all tries of an operation may be in one run, whose faults let nothing succeed."""
+"""Fewer runs than this count as a small sample.
+
+All tries of an operation may then be in one run, whose faults let nothing succeed.
+"""
 
 
 def doubts_about(tally: Tally, bugs: Sequence[str] = (), unit: str = "run") -> Iterator[Doubt]:

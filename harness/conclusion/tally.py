@@ -55,9 +55,9 @@ class Tally:
     runs: int = 0
     valid_runs: int = 0
     findings: list[RunResult] = field(default_factory=list)
-    """The runs with a confirmed violation. The leading one is the first of their `kinds`."""
+    """The runs with a confirmed violation. Each run's main violation is the first of its `kinds`."""
     unrepeated: dict[int, str] = field(default_factory=dict)
-    """The violations that did not come back, by seed."""
+    """The violations that did not recur when their run was repeated, by seed."""
     undecided: dict[int, Undecided] = field(default_factory=dict)
     """The runs that were unknown or could not be carried out, by seed. A follow-up replaces its run."""
     suspicions: dict[int, Suspicion] = field(default_factory=dict)
