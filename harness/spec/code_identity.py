@@ -50,7 +50,10 @@ if TYPE_CHECKING:
 Name = TypeVar("Name", str, tuple[Kind, str, str])
 DIGEST_CHARS = 16
 MAX_PROJECT_ENTRIES = 100
-"""A project has a digest for each file and folder at its top, unless there are more of those."""
+"""A project gets a digest for each of its top-level files and folders, up to this many.
+
+With more, it gets one combined digest.
+"""
 MAX_DIFFERENCES_NAMED = 3
 
 

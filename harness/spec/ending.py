@@ -17,17 +17,23 @@ class Ending(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     healed: int | None = None
     """From when on, after all faults, each node had to show that it serves. None if a fault did not end."""
     insisted: bool = False
-    """Whether clients then went on asking until the judge could decide. A plan may forbid that."""
+    """Whether the clients kept sending after the faults until recovery could be judged.
+
+    A plan may forbid that.
+    """
     stuck: bool = False
     """Whether the run gave up waiting for the system to serve again."""
     starved: str = ""
-    """How a machine was too busy while the run waited, if one was."""
+    """A description of how a machine was overloaded while the run waited for the system, or ""."""
     busy: str = ""
-    """How this machine was too busy over the whole run, if it was. That excuses nothing, but may explain."""
+    """A description of how this machine was too busy over the whole run, or "".
+
+    Unlike `starved`, it excuses no violation, but it may explain a failed sanity check.
+    """
     final: int | None = None
     """When the final operations began."""
     cut: str = ""
-    """Why they were cut short or left out, if they were."""
+    """Why the final operations were cut short or left out, or "" if they were not."""
     read_back: int | None = None
     """When the reads of every key began."""
     keys: Count = 0

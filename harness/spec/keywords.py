@@ -16,7 +16,7 @@ from .members import arguments_as_settings, as_typed
 from .options import OPTIONS, RunKeywords, RunOptions, with_settings
 
 LISTS_OF_NAMES = ("faults", "bugs", "promises", "hosts")
-"""These may also be one text, with commas."""
+"""The keywords that take a list of names, which may also be given as one text with commas."""
 
 
 def run_options(system: str, keywords: Mapping[str, Any], others: tuple[str, ...] = ()) -> RunOptions:

@@ -38,9 +38,9 @@ class Option(NamedTuple):
     metavar: str
     help: str
     takes: Bounds | list[str] | None = None
-    """Its bounds, or its choices."""
+    """The bounds of the option's number, or the words that it accepts."""
     repeated: str = ""
-    """The flag, if that is given once for each value: `--bug` for `bugs`."""
+    """The option's flag, if it is given once for each value, such as `--bug` for `bugs`."""
     is_setting: bool = False
     """Whether it is short for the setting `server.NAME`."""
     names: str = ""
@@ -189,7 +189,7 @@ class RunKeywords(TypedDict, total=False):
             repeated="--host",
         ),
     ]
-    """Their names, or the file that lists them."""
+    """The names of the SSH hosts, or the file that lists them."""
     require: Annotated[
         str | None,
         Option(
@@ -335,9 +335,9 @@ class RunKeywords(TypedDict, total=False):
 
     # These have no flag of their own here.
     arguments: Sequence[str] | None
-    """Those of a Maelstrom program, which follow `--` on the command line."""
+    """The arguments of a Maelstrom program, which follow `--` on the command line."""
     allow: Sequence[str] | None
-    """It changes nothing: whatever a program's own call names is allowed."""
+    """Accepted but without effect, since any code that a call from Python names is allowed anyway."""
 
 
 OPTIONS: dict[str, Option] = {
@@ -346,7 +346,7 @@ OPTIONS: dict[str, Option] = {
     if hasattr(declared, "__metadata__")
 }
 BY_FAULT = ("begin", "end", "probe")
-"""These take NAME=COMMAND, and are short for `server.OPTION.NAME`."""
+"""The options that take NAME=COMMAND, and are short for the setting `server.OPTION.NAME`."""
 OF_A_RUNNING_SYSTEM = ("at", *BY_FAULT, "commands", "recovery", "accept")
 
 

@@ -73,7 +73,7 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     skips: tuple[Skip, ...] = ()
     """Where idle time was skipped. All times of a run are the nodes', and so include it."""
     not_skipped: str = ""
-    """Why no more could be, as a clause."""
+    """A clause on why `--skip-idle` could not skip more idle time, or ""."""
     ending: Ending | None = None
     crash_points: tuple[DiskPoint, ...] = ()
     """The crash points that the faulty disks of real nodes saw."""
@@ -90,13 +90,13 @@ class Outcome(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     programs: tuple[ServerProgram, ...] = ()
     """What real servers ran. A node that was upgraded has two."""
     wrong_program: str = ""
-    """Why that was not the program that the adapter built, if it wasn't."""
+    """If the nodes did not run the program that the adapter built, a sentence that says so."""
     reach: tuple[Reach, ...] | None = None
     """Reachability over time. Only simulation knows it for certain."""
     left_behind: tuple[str, ...] = ()
     """What could not be undone on a running system, in sentences."""
     inspection: tuple[str, ...] = ()
-    """What was accepted on a running system or on remote hosts, or could not be checked, in sentences."""
+    """Sentences on the accepted or unchecked risks to a running system or to remote hosts."""
     waits: tuple[str, ...] = ()
     words: tuple[InvariantRecord, ...] = ()
     """What the simulator found out about each invariant of the nodes."""

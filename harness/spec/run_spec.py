@@ -96,12 +96,18 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     workload: str
     workload_options: Mapping[str, Any] = {}
     mix: Mix | UnsetType = UNSET
-    """Which operations the workload draws. A run from before 0.8.0 names none, and has the first."""
+    """Which operations the workload generates.
+
+    A run from before 0.8.0 has none, and gets the first version.
+    """
     concurrency: Positive = 5
     tied_threads: Count | UnsetType = UNSET
-    """The clients of so many first threads know only their preferred node. Left out of files if unset."""
+    """How many client threads, from thread 0 on, contact only their own node. Left out of files if unset."""
     known_nodes: Mapping[str, tuple[str, ...]] | UnsetType = UNSET
-    """By the number of such a thread, the nodes that it knows instead. Left out of files if unset."""
+    """For some of the `tied_threads`, by number, the nodes that each may contact.
+
+    Left out of files if unset.
+    """
     rate: Annotated[float, Meta(ge=0)] = 10.0
     bursts: tuple[Burst, ...] | UnsetType = UNSET
     """Periods with another rate. Left out of files if unset."""
@@ -126,8 +132,11 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """The hosts of its nodes, if they are not local."""
     operations: tuple[ScriptedOperation, ...] | None = None
     scenario: tuple[Step, ...] | UnsetType = UNSET
-    """The steps of a test on real processes, which begin its operations and the plan's faults in place of any
-    times. Left out of files if unset."""
+    """The steps of a test on real processes.
+
+    They start the run's operations and the plan's faults, in place of fixed times. Left out of files if
+    unset.
+    """
     closing: bool | UnsetType = UNSET
     """Whether the run reads back what its listed operations wrote, and the system must serve that, as at the
     end of a test's scenario (`runner/scenario_driver.py`). Left out of files if unset."""
@@ -138,8 +147,10 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     """Whether a simulation goes through the phases of a real run. Up to 0.10.0 it had others, which a stored
     case keeps (`compat/simulated_phases.py`)."""
     brief: bool | UnsetType = UNSET
-    """Whether the run looks only into what has failed, as most cases of a search do. Another run also waits
-    for each kind of operation through each node, and writes every key at its end. Left out of files if unset.
+    """Whether the run saves time by examining only what has failed, as most cases of a search do.
+
+    Any other run also waits until each node has served each kind of operation, and writes every key at its
+    end. Left out of files if unset.
     """
     omits_repeats: bool | UnsetType = UNSET
     """Whether nodes leave out the notes that an earlier restart has repeated. Left out of files if unset."""
@@ -147,10 +158,10 @@ class RunSpec(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True):
     environment: Environment = EVEN
     overrides: tuple[Override, ...] = field(default=(), name="deviations")
     steps: Steps | UnsetType = UNSET
-    """The only messages that arrive and timers that fire, to shorten the story. Left out of files if unset.
+    """If set, only these messages arrive and only these timers fire, which shortens a failure's story.
 
-    The case fails with all its steps too. A step is addressed within this exact run, so whatever varies the
-    case begins `with_all_steps`.
+    The case also fails without this restriction. The steps are identified within this exact run, so code that
+    varies the case must first call `with_all_steps`. Left out of files if unset.
     """
 
     def __post_init__(self) -> None:

@@ -21,9 +21,9 @@ class _Step(
     gap: Count = 0
     """The time since the previous step."""
     after: tuple[str, ...] = ()
-    """The milestones that were reached in that time."""
+    """The events since the previous step that a replay waits for, such as "operation 3 ended"."""
     rest: Count = 0
-    """The time since the last of them."""
+    """The time between the last of the events in `after` and this step."""
 
 
 class InvokeStep(_Step, frozen=True, kw_only=True, tag="invoke"):
@@ -36,7 +36,10 @@ class InvokeStep(_Step, frozen=True, kw_only=True, tag="invoke"):
     must_succeed: bool = False
     """Whether the test went on only because it succeeded."""
     result_of: Count | None = None
-    """The earlier operation whose result is the `value`, as the ID of a lease is. A replay gets another."""
+    """The number of the earlier operation whose result is this one's `value`, such as the ID of a lease.
+
+    A replay uses the result that it gets itself.
+    """
 
 
 class BeginStep(_Step, frozen=True, kw_only=True, tag="begin"):
