@@ -49,7 +49,7 @@ class Removal:
     kept: list[str] = field(default_factory=list)
     """Sentences on what stays and needs no second attempt: a live run's data, or a late replica's copy."""
     was_found: bool = False
-    """Whether any endpoint had some of the data, and took its removal."""
+    """Whether any endpoint had some of the data, and accepted the request to remove it."""
     is_checked: bool = True
     """False if the adapter can't list its data."""
     is_possible: bool = True

@@ -37,10 +37,13 @@ if TYPE_CHECKING:
     from .settings import Commands
 
 MAX_OUTPUT_CHARACTERS = 2_000
-"""Of the end of a command's output, in the run's record. The log has all of it."""
+"""How much of the end of a command's output is kept in the run's record. The log has all of it."""
 POLL_SECONDS = 0.01
 PROBE_SECONDS, PROBE_PAUSE_SECONDS = 1.0, 0.25
-"""A command may return before it has an effect, so an unchanged probe is asked again for a moment."""
+"""For how long, and at what intervals, a probe is run again while its output is unchanged.
+
+The command that begins a fault may return before it has an effect.
+"""
 BASELINE_SECONDS = 3 * PROBE_SECONDS
 """How long the probes are watched before the first fault. One that changes by itself more seldom than that
 looks like a fault's effect at most one time in three."""

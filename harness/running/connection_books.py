@@ -32,7 +32,10 @@ if TYPE_CHECKING:
 
 NONE_LEFT = f"{NOT_SENT}we hold as many connections as we may, and the server has not answered on the others"
 KEEPALIVE = {"TCP_KEEPIDLE": 1, "TCP_KEEPINTVL": 1, "TCP_KEEPCNT": 127}
-"""A host that has restarted resets the connection at the next probe. One that is cut off gets two minutes."""
+"""The TCP keepalive options for a connection that waits for a late answer.
+
+A host that has restarted resets the connection at the next probe. A host that is cut off gets two minutes.
+"""
 
 
 @dataclass(eq=False)

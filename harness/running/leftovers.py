@@ -23,7 +23,10 @@ if TYPE_CHECKING:
 
 OPTION = "--name"
 SILENCE_SECONDS = 8.0
-"""A run writes its heartbeat once a second, but may first have to give up on an endpoint or two."""
+"""A run counts as dead if its data has not changed for this many seconds.
+
+A live run writes a heartbeat once a second, but may first have to give up on an endpoint or two.
+"""
 SAMPLE_SECONDS = 0.05
 NAMES_SHOWN = 3
 

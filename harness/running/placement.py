@@ -32,7 +32,10 @@ HERE = "localhost"
 LOG = "commands.log"
 POLL_INTERVAL = SECOND // 100
 COMMANDS_OF_A_STEP = 4
-"""The end of the baseline, a probe, the command and another probe."""
+"""How many commands may run one after another when a fault begins, for the time limit of that step.
+
+They are the last probe before the faults, a probe, the fault's command and another probe.
+"""
 
 
 class Endpoints(Placement):
@@ -52,7 +55,7 @@ class Endpoints(Placement):
             name: command for name, command in commands_of(record.settings).items() if name in planned
         }
         self._on: dict[str, tuple[str, str]] = {}
-        """The name and the node of each occurrence that has yet to be ended."""
+        """The fault's name and its node, for each injected fault that has yet to be ended."""
         self._baseline: ProbeBaseline | None = None
         self._folder = str(Path.cwd())
         self._was_refused = False

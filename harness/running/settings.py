@@ -31,7 +31,7 @@ MAX_ENDPOINTS = 16
 MAX_RECOVERY_SECONDS = 3600
 COMMAND_SECONDS = 60.0
 MIN_PASSWORD_CHARACTERS = 6
-"""A shorter one may be in a command by chance."""
+"""Commands are searched only for passwords of at least this length. A shorter one may occur by chance."""
 
 
 class Commands(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, omit_defaults=True):
@@ -43,7 +43,10 @@ class Commands(Struct, frozen=True, kw_only=True, forbid_unknown_fields=True, om
     timeout: Annotated[float, Meta(gt=0, le=3600)] = COMMAND_SECONDS
     """Seconds for each command."""
     aimed: bool | None = None
-    """Whether it hits only the endpoint that it is told of. By default, if `begin` uses that."""
+    """Whether the fault hits only the endpoint that its variables, such as `SPLITBRAIN_HOST`, name.
+
+    If this is None, it does if `begin` uses one of those variables.
+    """
 
     @property
     def is_aimed(self) -> bool:

@@ -56,9 +56,12 @@ class UndoRecord:
     version: int = VERSION
     engine: str = ""
     surroundings: Surroundings | None = field(default_factory=Surroundings.current)
-    """None in version 1."""
+    """The run's working folder and environment variables. None in a record of version 1."""
     was_found: bool = False
-    """Whether its place is certain, as after a partial removal. If not, to find no data is suspect."""
+    """Whether it is certain that the endpoints lead to the run's data, as after a partial removal.
+
+    If not, finding no data there is suspect.
+    """
 
     def __post_init__(self) -> None:
         self._lock: IO[bytes] | None = None

@@ -18,7 +18,10 @@ if TYPE_CHECKING:
     from ..servers.endpoints import Endpoint
 
 OF_LIBPQ = ("postgresql", "postgres")
-"""libpq chooses among the hosts by `target_session_attrs`, so its list stays one endpoint."""
+"""The URL schemes in which a list of hosts stays one endpoint.
+
+For these, libpq itself chooses among the hosts, by `target_session_attrs`.
+"""
 SEED_LIST = "mongodb+srv"
 
 

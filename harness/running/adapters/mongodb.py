@@ -24,7 +24,10 @@ from splitbrain.servers.hazards import (
 )
 
 NOT_PRIMARY = (10107, 13435, 13436)
-"""The codes with which a member refuses before it has begun. Any other leaves the outcome open."""
+"""The error codes with which a member that is no primary rejects a request before executing it.
+
+Any other code leaves the outcome unknown.
+"""
 OVERRULED = (
     *("w", "readconcernlevel", "directconnection", "retrywrites", "retryreads", "minpoolsize"),
     *("timeoutms", "sockettimeoutms", "wtimeoutms", "serverselectiontimeoutms", "servermonitoringmode"),

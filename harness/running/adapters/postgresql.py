@@ -21,12 +21,12 @@ from splitbrain.systems.topology import Up
 REGISTERS = ("register", "read-write")
 LOCK_MILLISECONDS = 500
 DDL_SECONDS = 25.0
-"""A distributed database that speaks this protocol may take long to create or drop a table."""
+"""The time limit for creating or dropping tables, which a distributed database may take long to do."""
 CANARY_KEY = "unlogged"
-"""A row that only the emptying of an unlogged table removes."""
+"""The key of a row that is never deleted. If it is missing, our unlogged table has been emptied."""
 EMPTIED = f"{NOT_SENT}a crash or a failover has emptied our tables, which we made unlogged"
 REFUSALS = (psycopg.ProgrammingError, psycopg.NotSupportedError)
-"""The errors of another engine, or of an account that lacks a right."""
+"""The errors that mean that the server is not PostgreSQL itself, or that the account lacks a right."""
 
 
 class TimedConnection(psycopg.Connection):  # type: ignore[misc]  # psycopg is optional, so it has no types here

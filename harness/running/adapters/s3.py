@@ -32,7 +32,7 @@ FORBIDDEN, BAD_REQUEST, NOT_FOUND, NOT_IMPLEMENTED = 403, 400, 404, (405, 501)
 NOT_CONFIGURED = re.compile(
     r"NotFound|NoSuch(?!Bucket\b)|NotImplemented|Not ?Supported|is missing", re.IGNORECASE
 )
-"""Stores differ in how they say that they, or a bucket, lack a feature."""
+"""Matches the various errors by which stores say that they, or a bucket, lack a feature."""
 TOKENS = ("session_token", "aws_session_token")
 """The two names of the option with the third part of temporary credentials."""
 NOTIFICATIONS = ("TopicConfigurations", "QueueConfigurations", "LambdaFunctionConfigurations")

@@ -38,7 +38,7 @@ OF_ACCOUNT = (
     "SELECT count(*) FROM information_schema.processlist WHERE user = SUBSTRING_INDEX(USER(), '@', 1)"
 )
 _CANCELLING = Lock()
-"""So that to cancel takes only one more connection."""
+"""Lets one thread cancel a statement at a time, so that cancelling takes only one more connection."""
 DUMPS = (
     "A dump of this database may fail if it is under way when we create or drop our tables. One that locks "
     "all tables waits for our transactions. Avoid the time of your backups."

@@ -44,9 +44,15 @@ MYSQL_HIDES_SOURCES = Unknown("to list its sources, this account needs the right
 MARIADB_HIDES_SOURCES = Unknown("to list its sources, this account needs the right SLAVE MONITOR")
 
 SOURCES = ("SHOW ALL SLAVES STATUS", "SHOW REPLICA STATUS", "SHOW SLAVE STATUS")
-"""MariaDB's statement, MySQL's, and that of older MySQL. Each needs a right to monitor replication."""
+"""The statements that list a replica's sources in MariaDB, in MySQL and in older MySQL.
+
+Each needs the right to monitor replication.
+"""
 WAITS = ("MASTER_POS_WAIT", "SOURCE_POS_WAIT")
-"""The function's old name, and MySQL's new one. It returns at once for a log whose name has no number."""
+"""The old name of the function that waits for a replica's position, and MySQL's new name.
+
+It returns at once for a log whose name has no number.
+"""
 WAITING_STAGE = re.compile(r"waiting for the (replica|slave)", re.IGNORECASE)
 SYNTAX_ERROR, NO_RIGHT, SEVERAL_CHANNELS = 1064, 1227, 3079
 

@@ -59,7 +59,10 @@ DECODING_SLOTS = _Search(
         WHERE database = current_database() AND plugin NOT IN ('pgoutput', 'pglogical_output')""",
     "the replication slot {} would pass our writes on to its consumer",
 )
-"""Those two plugins send only the tables that were published. Others, such as wal2json, send all."""
+"""Finds the replication slots that would decode our writes.
+
+The two plugins that the query excludes send only published tables. Others, such as wal2json, send all.
+"""
 EVENT_TRIGGERS = _Search(
     EVENT_TRIGGER,
     "whether an event trigger would run for our tables",

@@ -19,14 +19,20 @@ if TYPE_CHECKING:
     from ...servers.hazards import Ask, Inspection
 
 GRANT = "GRANT SELECT ON {table} TO PUBLIC"
-"""It belongs in the transaction that creates the table. Our rows hold only small numbers."""
+"""Lets any account's `pg_dump` read our table, whose rows hold only small numbers.
+
+It must run in the transaction that creates the table.
+"""
 WAIT_SECONDS, POLL_SECONDS = 15.0, 0.02
-"""A dump that has not locked our tables after so long began before them, or leaves them out."""
+"""For how long to wait for a running `pg_dump` to lock our tables, and how often to look.
+
+A dump that has not locked them by then began before they existed, or leaves them out.
+"""
 DUMPS = "pg_stat_activity WHERE application_name = 'pg_dump' AND datname = current_database()"
-"""Any account sees these two columns of all sessions."""
+"""Selects the sessions of `pg_dump` in this database. Any account can see the two columns that it tests."""
 HAS_BEGUN = "splitbrain waits for the dump with the process ID "
 FAIL_BESIDE_A_DUMP = f"SELECT ('{HAS_BEGUN}' || pid)::int FROM {DUMPS}"
-"""The cast fails if there is such a row, and so undoes the statement before it."""
+"""A query that fails if a `pg_dump` is running, and so undoes the statement that was sent before it."""
 NOT_READABLE = (
     "Not every role may use the schema of our tables, or read them, so a pg_dump by such a role fails while "
     "they exist."
