@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from ..verdict import Verdict
 
 MAX_FILES = 9
-"""How many names are tried beside one log."""
+"""How many file names are tried for the file that is written beside a log."""
 
 
 def ask_by_file(verdict: Verdict, path: Path) -> Verdict:

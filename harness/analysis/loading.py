@@ -25,7 +25,7 @@ HistorySource: TypeAlias = "str | os.PathLike[str] | History | Iterable[Mapping[
 """A file, a directory that holds one history, a `History`, or the entries of one as dictionaries."""
 
 REGISTER_FUNCTIONS = frozenset({"read", "write", "cas", "get", "put", "append", "delete"})
-"""Functions of one data type: if one of them has a key, all have."""
+"""The functions of a register or key-value store. If one of them has a key in a history, all must."""
 ALWAYS_READ = ("process", "type", "f", "key", "value", "applied")
 """The fields of a native history that can't be ignored."""
 FIXED_FIELDS = "its format says what its fields mean"

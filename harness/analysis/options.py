@@ -77,7 +77,10 @@ class CheckKeywords(UntimedKeywords, total=False):
 KEYWORDS = tuple(CheckKeywords.__annotations__)
 
 READING = ("file_format", "fields", "words", "order", "numbers", "null", "ignore", "reading")
-"""What a certificate records under `reading`. It has fields of its own for the rest of `REMEMBERED`."""
+"""The options that a certificate records under `reading`.
+
+It has separate fields for the rest of `REMEMBERED`.
+"""
 REMEMBERED = ("model", *READING, "initial", "keyed", "nil_reads", "failed_cas")
 REMEMBERED_FILE = ".splitbrain.json"
 

@@ -29,16 +29,17 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
 
 BASE_SECONDS, FIRST_CHECK_FACTOR, SECONDS_PER_OPERATION = 5.0, 2.0, 1e-4
-"""A source gets 5 s, plus twice the time of the first check, plus 0.1 ms per operation.
+"""The time for trying the interpretations of one `Source`.
 
-This is CPU time, so that a busy machine reaches the same verdict. `--time-limit` ends it too.
+It is 5 s, plus twice the time of the first check, plus 0.1 ms per operation. This is CPU time, so that a busy
+machine reaches the same verdict. `--time-limit` ends it too.
 """
 BASE_CONFIGURATIONS, CONFIGURATIONS_PER_OPERATION = 2_000_000, 100
 """Search configurations per alternative, so that a hard one leaves time for the others."""
 RAN_OUT = "time or memory ran out before all other interpretations were tried."
 
 Source: TypeAlias = "Callable[[CheckResult, HistoryToDecide], Iterable[Alternative]]"
-"""Yields the alternatives to a verdict on a case, the likeliest first."""
+"""A function that takes a result and its history, and yields other interpretations, the likeliest first."""
 
 
 class Alternative(NamedTuple):
@@ -47,17 +48,20 @@ class Alternative(NamedTuple):
     reason: str
     """What the user is told if the verdict depends on this alternative."""
     cases: Sequence[HistoryToDecide] = ()
-    """The file under this meaning, which is valid if all cases are. Without any, the evidence suffices."""
+    """The histories to check under this interpretation, which is valid if all of them are.
+
+    If there are none, the evidence alone is enough to put the verdict in doubt.
+    """
     assumption: str = ""
     """Completes "The history is invalid even if", for a remark on a violation that survives."""
     is_likelier: bool = False
-    """Whether a violation that survives should lead the explanation, in place of the first violation."""
+    """Whether a violation that remains under this interpretation is reported in place of the original one."""
     quotes_result: bool = False
-    """Whether the reason goes on with the result under this meaning."""
+    """Whether the result of the check under this interpretation is appended to `reason`."""
     only_remarks: bool = False
     """Whether the verdict stands in any case, so that the reason is a remark."""
     combines_with: Source | None = None
-    """The alternatives to a violation that survives this one."""
+    """Yields further interpretations to try on top of this one, if the history is still invalid under it."""
     offers: Sequence[Offer] = ()
     """The options that its reason offers."""
 

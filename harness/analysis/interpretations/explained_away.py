@@ -34,7 +34,7 @@ if TYPE_CHECKING:
     from .fields import Prepare
 
 FRAME = ("process", "type", "f", "value", "expected", "result", "start", "end", "time", "duration")
-"""The names of `--map` without which a log has no operations to speak of."""
+"""The names in `--map` that a log needs to have operations at all. It is never checked without them."""
 MAX_QUOTED = 8
 
 

@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 MAX_CHANCE_OF_TURNS = 0.01
-"""Logs count as concatenated if clients take such turns by chance less often than this."""
+"""A history counts as concatenated logs if chance would separate its clients less often than this."""
 JEPSEN_FORMATS = ("edn", "jepsen-log")
 
 

@@ -87,7 +87,10 @@ if TYPE_CHECKING:
     from ..options import CheckOptions
 
 EVIDENCE_MIN_OPERATIONS = 10
-"""Fewer operations may be a toy example, and fewer unwritten values may be corrupted reads."""
+"""The least number of operations, or of values that were read but never written, that counts as evidence.
+
+Fewer operations may be a toy example, and fewer such values may be corrupted reads.
+"""
 RENAME_MIN_OPERATIONS = 30
 """Minimum operations whose order shows whether `push` and `pop` belong to a queue."""
 MAX_KEYS_NAMED = 3
@@ -332,7 +335,10 @@ TABLE = (
     Interpretation("model", _other_model),
     Interpretation("numbers", _values_not_logged, of_values=True),
 )
-"""The initial state has no row, because it combines with the others: see `other_initial_state`."""
+"""The ways in which a history file may have been misread.
+
+Another initial state is not listed, because it combines with the others: see `other_initial_state`.
+"""
 
 
 def as_stated(history: History, options: CheckOptions) -> History:

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from ..deciding import HistoryToDecide
 
 STEPS_PER_CALL, MIN_STEPS = 50, 20_000
-"""The limit on the search of one key."""
+"""The search for an order of one key may take `MIN_STEPS` steps, plus `STEPS_PER_CALL` for each call."""
 
 
 def guess_ranks(case: HistoryToDecide, proof: Mapping[str, Any]) -> Mapping[int, int]:

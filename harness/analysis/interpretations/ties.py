@@ -34,10 +34,10 @@ if TYPE_CHECKING:
 
 
 MAX_CHECKED_OPERATIONS, MIN_CHECKS = 500_000, 3
-"""The limit on checks times operations, and the number of checks that is always allowed."""
+"""The most operations that all checks of tie breaks may cover together, and the checks always allowed."""
 CHECK_OVERHEAD_OPERATIONS = 100
 MAX_TIES, MAX_HANDOFFS = 12, 7
-"""The most ties whose orders are enumerated together, and the most handoffs in one of them."""
+"""The most tied time stamps whose orders are enumerated together, and the most clients' steps at one."""
 UNDECIDED = (
     "The history is valid if operations with equal time stamps overlap, but no linearization was found that"
     " keeps each client's own order too. Log finer time stamps."
