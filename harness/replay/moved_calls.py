@@ -63,7 +63,7 @@ class Aims:
         self.removed: list[str] = []
         """The calls at which the plan aims, and that the server no longer makes."""
         self.passes: Counter[Aim] = Counter()
-        """How often the server has survived a strike at each further aim."""
+        """For each newly chosen disk call, how many runs with a fault at that call have passed."""
         self._has_looked = False
 
     def look(self, calls: Sequence[DiskPoint], *, has_fired: bool) -> bool:

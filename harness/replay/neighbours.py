@@ -27,13 +27,13 @@ if TYPE_CHECKING:
 ORDERING_GAP_NANOSECONDS = 1_000
 """The least time between two instants, which keeps their order."""
 MAX_DURATION_FACTOR = 3
-"""A neighbour lasts at most this many times as long as the recorded case, plus a second."""
+"""A variation lasts at most this many times as long as the recorded case, plus a second."""
 RESEED_PROBABILITY = 0.25
 """The share of neighbours whose nodes draw other random numbers, such as their election timeouts."""
 DROP_FAULT_PROBABILITY = 0.05
 """The chance that a neighbour lacks a fault. A shrunk case needs each of them, so it is small."""
 MAX_CHANGES = 6
-"""A neighbour has between one and so many of the changes below."""
+"""Each new variation is made by between one and this many random changes."""
 
 # `varied` draws a number from 0 to 1, and makes the first change whose limit is above it. The shares are not
 # derived from anything. Moving instants has the largest, since a change of the code mostly shifts the timing.
@@ -48,9 +48,12 @@ PACE_SPREAD = 0.25
 LENGTH_SPREAD = 0.4
 """The standard deviation of a fault's length, in doublings: mostly between 0.76 and 1.32 times."""
 MOVE_EXPONENTS = (6, 8.7)
-"""Instants move by 10 to such a power of nanoseconds: from 1 ms, for a race, to 0.5 s, for a timeout."""
+"""The range of the power of ten by which a time is moved, in nanoseconds.
+
+That is from 1 ms, for a race, to 0.5 s, for a timeout.
+"""
 MOVE_DIRECTIONS = (-1, 1, 1)
-"""Instants move later twice as often as earlier, where the instant before them soon stops them."""
+"""A time is moved later twice as often as earlier, since it can't be moved past the event before it."""
 MOVES_ONE_INSTANT = 0.25
 """The chance that a single instant moves. Otherwise all later ones move with it."""
 CHANGES_ALL_FAULTS = 0.3
@@ -84,12 +87,12 @@ class Variation(NamedTuple):
     """
 
     seeds: tuple[int, ...]
-    """Of each node's own random draws."""
+    """The seed of each node's own random numbers."""
     times: tuple[int, ...]
     lengths: tuple[float, ...]
-    """Factors for how long each fault that waits for an effect, each crash and each override takes."""
+    """Factors on the duration of each triggered fault, each crash and each overridden message."""
     shifts: tuple[int, ...]
-    """Added to the ordinal by which each of these names its effect or message."""
+    """For each entry of `lengths`, what is added to the number of the occurrence that it waits for."""
     seed_offset: int = 0
     """Added to all other seeds: those of latencies, fault targets and torn writes."""
 

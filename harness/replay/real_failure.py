@@ -149,7 +149,10 @@ class _Repetitions:
         self._undecided = 0
         self._passed = 0
         self._passed_elsewhere = 0
-        """Passes at other calls while the recorded call is still made. They don't count towards `needed`."""
+        """Passes with the fault at another disk call, while the server still makes the recorded one.
+
+        They don't count towards `needed`.
+        """
 
     def add(self, verdict: Verdict, made: RunDirectory, aim: Aim | None) -> Result | None:
         """Count a repetition, whose directory is `made`, and return the result if there now is one."""

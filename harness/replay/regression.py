@@ -59,7 +59,10 @@ DEFAULT_CPU_SECONDS, MAX_RUNS = 25.0, 2_000
 EXTRA_TIME_FACTOR = 6
 """Factor on the default time limit, applied while more than an eighth of the runs reach the scenario."""
 EARLY_STOP_RUNS, EARLY_STOP_SEEDS = 300, 100
-"""Stop early once this many runs since the closest one reached the scenario, with this many seeds."""
+"""When a search stops early, counted in runs that reached the scenario and in their different seeds.
+
+The runs are counted from the one that came closest to the recording.
+"""
 MIN_PASSING_RUNS, MIN_PASSING_SEEDS = 100, 30
 """Runs and seeds needed to declare the failure gone. A seed decides the nodes' own random draws."""
 MIN_FOLLOWED_SHARE = 0.6
@@ -78,19 +81,19 @@ class Regression:
     shown: Repetition
     runs: int = 1
     reached: int = 0
-    """The runs that reached the scenario and held."""
+    """How many runs reached the recorded scenario and passed."""
     seeds: int = 0
-    """How many different seeds these had."""
+    """How many different seeds the `reached` runs had."""
     followed: float = 1.0
-    """The share of the recorded steps in the run that had most."""
+    """The largest share of the recorded steps that any run had."""
     missing: Sequence[str] = ()
     """The faults and steps missing from that run."""
     seeded: Sequence[str] = ()
     """The seeded bugs of the recording, if all of them are still in the system."""
     passed_checks: Sequence[CheckResult] = ()
-    """The checks of a run that reached the scenario and held. The recorded case may now test nothing."""
+    """The checks of one run that reached the scenario and passed. The recorded case may now test nothing."""
     tally: Tally = field(default_factory=Tally)
-    """The runs that reached the scenario and held."""
+    """The counts of the runs that reached the scenario and passed."""
 
     @property
     def sentence(self) -> str:
@@ -241,7 +244,7 @@ class _Search:
         self._random = Random(0)
         self._last = _Tried(self._around.recorded, self._following(first.case, first.outcome))
         self._to_beat = -1.0
-        """The share of the run that the last one was aligned from."""
+        """The share of the recorded steps that the last run must exceed to be retimed and tried again."""
         self._seen = {self._around.recorded}
         self._plateau = 0
         self.best = [self._last]
