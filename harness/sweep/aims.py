@@ -36,7 +36,7 @@ if TYPE_CHECKING:
     from .trials.log import Message
 
 READ_ROUNDS, WRITE_ROUNDS = 3, 20
-"""How many rounds of a loop are steps."""
+"""How many repeats of one request in an operation get faults, if it only reads and if it may write."""
 RIGHT_AFTER_NS = SECOND // 4
 BEST_FIRST: tuple[Mark | None, ...] = (
     NAMES_OTHER_KEY,
@@ -47,7 +47,10 @@ BEST_FIRST: tuple[Mark | None, ...] = (
     None,
     FOLLOWS_OPERATION,
 )
-"""The `only` of a point. Without one, it has a label that is enough, or asks for the shape of the reply."""
+"""The filters (`MessagePoint.only`) by which a fault can recognise its message, the most reliable first.
+
+With None, the message's label is enough, or the form of its reply is used.
+"""
 
 
 class ScenarioStep(NamedTuple):
@@ -59,7 +62,7 @@ class ScenarioStep(NamedTuple):
     point: MessagePoint
     expected: Expected
     is_occasional: bool = False
-    """Whether some calls in the same state lack it, as when a program fetches numbers in blocks."""
+    """Whether only some calls in the same state send this message, as when IDs are fetched in blocks."""
 
     @property
     def is_awaited(self) -> bool:

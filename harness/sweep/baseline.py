@@ -41,17 +41,20 @@ class Purpose(Enum):
     """Why a sweep makes a call without faults, while it learns the system's steps."""
 
     FIRST = auto()
-    """It warms a node up, and shows what an operation does only the first time."""
+    """The call warms a node up, and shows what an operation does only the first time."""
     FRESH_KEY = auto()
     OWN_KEY = auto()
-    """Whether it does more on one of the workload's keys, as where data is seeded."""
+    """The call shows whether an operation does more on one of the workload's keys, which may have data."""
     PAIR = auto()
-    """What it does after one other operation."""
+    """The call shows what an operation does after one other operation."""
     SEQUENCE = auto()
-    """What it does after several. The workload's calls on a key are made in the workload's order."""
+    """The call shows what an operation does after several others on its key, in the workload's order."""
     REPEAT = auto()
     CONTROL = auto()
-    """That a trial passes without its fault. Only then can the fault be the cause of anything."""
+    """The call shows that a trial passes without its fault.
+
+    Only then can the fault be blamed for a failure.
+    """
 
 
 class Planned(NamedTuple):

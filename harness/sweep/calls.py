@@ -25,12 +25,19 @@ if TYPE_CHECKING:
     from .grid import Script
 
 SAMPLED = 5_000
-"""Operations of the dry run. Each value is used once in a run, so a rare operation needs a few hundred."""
+"""How many operations a dry run of the workload generates as samples.
+
+Each value is used once in a run, so even a rare operation needs a few hundred.
+"""
 SAMPLED_FINALS = 200
 SEQUENCE_LENGTH, SEQUENCE_CALLS = 24, 96
 """How many of the workload's calls are replayed on one key, and in all."""
 FIRST_KEY = 700_001
-"""Fresh keys have numbers that no run reaches, and by which messages can be followed (`trials/owners.py`)."""
+"""The number of the first key that trials use.
+
+No ordinary run gets that high. So a trial's messages can be recognised by the number in them
+(`trials/owners.py`).
+"""
 
 
 class Sampled(NamedTuple):
@@ -63,7 +70,10 @@ class Calls:
             for name, calls in self._samples.items()
             if len({repr(call.value) for call in calls}) < len(calls)
         }
-        """The operations that may be given a chosen value. Checkers rely on the others' being sent once."""
+        """The operations whose values repeat in the workload, and so may be sent again.
+
+        Checkers rely on each value of any other operation being sent only once.
+        """
         self.finals = self._sample_finals()
         self.has_fresh_keys = self._allows_fresh_keys()
         self.names = list(self._samples)

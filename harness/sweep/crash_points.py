@@ -50,21 +50,37 @@ if TYPE_CHECKING:
     from ..store.directory import RunDirectory
 
 ALSO_AFTER = ("rename", "unlink", "truncate")
-"""These destroy something, and the next call may be a common one at which crashes seldom follow them."""
+"""The disk calls at which a crash is also tried afterwards, and not only before.
+
+They destroy something, and the next call may be a common one, at which a crash would seldom come right after
+them.
+"""
 LOAD, RECOVERY, CONTROL = "under load", "in recovery from a first crash", "as a control"
 CONTROL_STRIKES = 6
-"""More than the series at a point has, so that the control is no less likely to fail by chance."""
+"""How many crashes at arbitrary moments a control run has.
+
+That is more than a run has at one crash point, so the control is at least as likely to fail by chance.
+"""
 LEAD_SECONDS = 0.5
-"""Before a point is armed, so that there is something to lose."""
+"""The seconds of load before the first crash at a disk call, so that there is data to lose."""
 TASK_LEAD_SECONDS = 0.7
-"""Maintenance begins when the point is armed, since some calls come only in its first round."""
+"""When a maintenance task begins: only once the crash is waiting for its disk call.
+
+Some calls come only in the task's first round.
+"""
 WATCH_SECONDS = 5.0
 START_MARGIN = 2
-"""A restart is awaited for this many times as long as the slowest one took."""
+"""A restart is awaited for this many times as long as the slowest start so far took."""
 STRIKING_SECONDS = 1.0
-"""A point is struck again and again for this long, since what a power cut loses is drawn each time."""
+"""The seconds for which a node is crashed again and again at the same disk call.
+
+One crash is not enough, since what a power cut loses is random.
+"""
 _TEXT_LOG = re.compile(r"(?:^|/)(?:LOG(?:\.old.*)?|[^/*]*[a-z][^/]*\.(?:log|out|err|pid)(?:\.[^/]*)?)$")
-"""Names such as `LOG.old.*` and `server.log`. A write-ahead log has a number for a name, or is synced."""
+"""Matches the names of text logs, such as `LOG.old.*` and `server.log`.
+
+A write-ahead log differs in that it has a number for a name, or is synced.
+"""
 
 
 class Tier(IntEnum):
@@ -100,7 +116,11 @@ class DiskSteps(Steps):
     """
 
     per_run = 1
-    """Whatever a crash has damaged stays on the disk, where a later one could be blamed for it or mend it."""
+    """Each experiment gets its own cluster.
+
+    What a crash has damaged stays on the disk, where a later crash could be blamed for it, or could repair
+    it.
+    """
     own_sanity_check = "triggers-fired"
     tiers = tuple(TIERS.values())
 
@@ -121,7 +141,10 @@ class DiskSteps(Steps):
         self._tasks: list[str | None] = [None, *space.tasks]
         """The maintenance task of each baseline run that is still to come."""
         self._points: dict[tuple[str, str, bool], tuple[DiskPoint, str | None]] = {}
-        """Each point and the task that led there: by effect, previous call, and whether in a recovery."""
+        """Each crash point, and the maintenance task during which it was seen.
+
+        The key is the disk call, the call before it, and whether the server was recovering.
+        """
         self._start_seconds = 0.0
         self._node_count = 1
 

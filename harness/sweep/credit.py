@@ -105,7 +105,10 @@ class Races:
             call.name for call in made if call.record.outcome != "ok" and call.script.nodes == FIRST_TWO_NODES
         }
         self._usual: dict[str, set[MessagePoint]] = {}
-        """What an operation waits for: by a scenario's title, and by its own name on a fresh key."""
+        """The requests that an operation usually waits for.
+
+        They are listed by the title of each scenario, and by the operation's name for its simplest scenario.
+        """
         for scenario in sorted(scenarios, key=lambda scenario: len(scenario.way.before)):
             awaited = {
                 step.point.kind for step in scenario.steps if step.is_awaited and not step.is_occasional

@@ -23,7 +23,7 @@ RIVAL_PLACES = {
     (False, True): "on the same node",
     (True, True): "on another key and the same node",
 }
-"""The name of a rival, by whether it has a key of its own and whether it shares the operation's node."""
+"""The words added to a competing operation's name, by whether it has its own key and uses the same node."""
 
 
 class Result(StrEnum):
@@ -42,9 +42,9 @@ class Expected(Struct, frozen=True):
     replies: tuple[str, ...] = ("",)
     may_write: bool = False
     names_key: bool = False
-    """Whether its request always had the key."""
+    """Whether the request always contained the trial's key."""
     is_awaited: bool = False
-    """Whether it always came and was answered while the operation ran."""
+    """Whether the request was always sent and answered while the operation ran."""
 
 
 class Script(Struct, frozen=True, tag="messages"):
@@ -61,11 +61,11 @@ class Script(Struct, frozen=True, tag="messages"):
     then: tuple[str, ...] = ()
     listens: bool = False
     on_own_key: bool = False
-    """Whether it gets one of the workload's keys, also where others get fresh ones."""
+    """Whether the trial uses one of the workload's own keys, even if other trials get unused ones."""
     goes_on: bool = False
-    """Whether it keeps the key of the trial before it."""
+    """Whether the trial continues on the key of the trial before it."""
     samples: tuple[int, ...] = ()
-    """Which of the workload's calls of each name give their values to the operation and those just before."""
+    """The indexes of the sampled calls whose values the operation and the calls just before it get."""
     is_first: bool = False
     """Whether it has to be the first operation on its cluster."""
     rest: float = 0.0
@@ -74,7 +74,7 @@ class Script(Struct, frozen=True, tag="messages"):
     nodes: NodePair = FIRST_TWO_NODES
     repeats: int = 0
     expected: Expected = Expected()
-    """What its last fault has to strike."""
+    """What the message that the trial's last fault has to hit was like without faults."""
 
     @property
     def calls_on_a_key(self) -> int:
@@ -102,7 +102,7 @@ class Crash(Struct, frozen=True, tag="disk"):
     when: Trigger | None
     task: str | None = None
     period: float = 0.0
-    """The seconds between two calls at that point on one node."""
+    """The seconds between two disk calls at this crash point on one node."""
 
 
 class Found(Struct, frozen=True):
@@ -114,7 +114,7 @@ class Found(Struct, frozen=True):
     run: str
     found_after: float
     is_certain: bool = True
-    """False if the run repeated the workload's final operations, which a workload need not allow."""
+    """False if the run repeated the workload's final operations. A workload need not allow that."""
     has_faults: bool = True
 
 
@@ -135,19 +135,19 @@ class Experiment(Struct, kw_only=True, eq=False):
     result: Result = Result.NOT_TRIED
     found: list[Found] = []
     why: str = ""
-    """Why it was not judged."""
+    """Why the experiment could not be judged, if it could not."""
     run: str | None = None
     attempts: int = 0
     misses: int = 0
     """How often its fault did not strike its step."""
     struck_reply: str | None = None
-    """The kind of reply for which it was credited."""
+    """The kind of reply that the message had in the trial that counted as a pass."""
     workers: list[str] = []
     """The worker that each of its passing tries struck, if several could have taken the work."""
     was_turned_away: bool = False
-    """Whether its rival once stopped short. It then begins later, to get past a brief guard."""
+    """Whether the competing operation was once rejected. It then starts later, to get past a brief guard."""
     rival_failed: bool = False
-    """Whether it passed with a rival that failed, although that never does without faults."""
+    """Whether the experiment passed, but its competing operation failed as it never does without faults."""
     was_alone: bool = False
     """Whether its result is from a fresh cluster that had no other fault."""
 

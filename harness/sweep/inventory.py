@@ -112,7 +112,10 @@ class Inventory:
         operations: Collection[str] = (),
     ) -> None:
         self.has_stray_writes = False
-        """Whether a write came that is no step, and that a survey which waits after each call may explain."""
+        """Whether some write was seen at which no fault can be aimed.
+
+        A survey that waits after each call may find the operation that causes it.
+        """
         self._counts: Counter[Kind] = Counter()
         self._statuses: dict[Kind, Status] = {}
         self._links = [link for log in logs for link in log.links]

@@ -52,7 +52,10 @@ if TYPE_CHECKING:
 
 USUAL_LEASE_SECONDS = 1.0
 LONGEST_LEARNED_LEASE_SECONDS = 10.0
-"""A stall is spent at every step, so the user has to ask for a longer one."""
+"""The longest lock lease, as seen in the traffic, that a stall outlasts by default.
+
+Every step gets a stall, so the user has to ask for longer ones.
+"""
 STALL_MARGIN_SECONDS = 0.1
 OCCASIONAL_REPEATS = 12
 """How often an operation is called again for a step that comes only on some calls."""

@@ -61,9 +61,15 @@ if TYPE_CHECKING:
 
 LOAD_SECONDS = 3.0
 MAX_JOB_RATE = 8.0
-"""Jobs a second under the plain load. Each has to end, and a worker may poll for one at a time."""
+"""The most jobs a second in the run with the workload's plain load.
+
+Each job has to end, and a worker may poll for only one at a time.
+"""
 BATCH_SECONDS = 45.0
-"""How long one run's trials may take. A run that is cut short is lost, and a cluster takes seconds."""
+"""The seconds that the trials of one run may take together.
+
+A run that is cut short is lost, but starting another cluster takes seconds.
+"""
 
 
 class MessageSteps(Steps):
@@ -95,7 +101,7 @@ class MessageSteps(Steps):
         self._inventory = Inventory()
         self._rest = Rest((), ())
         self._usual: set[MessagePoint] = set()
-        """The requests that need no fault to come."""
+        """The requests that were seen in the runs without faults."""
         self._planned: list[Planned] = []
         """The trials of the next baseline run, if one is needed."""
         if self._calls.names:

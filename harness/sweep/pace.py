@@ -50,7 +50,10 @@ class Pace:
         self._has_to_settle = any(
             step.point.asker not in scenario.calls[0].rest.workers for scenario, step in background
         )
-        """Whether a service works on after it has answered. That would be taken for the next call's steps."""
+        """Whether some service keeps working after it has answered a call.
+
+        Trials must then wait, or its messages would be taken for those of the next call.
+        """
 
     def timed(self, trial: Trial, *, is_first: bool = False, is_second_try: bool = False) -> Trial:
         """Return `trial` with its expected duration filled in, and whether to wait for background work."""

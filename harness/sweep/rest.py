@@ -42,16 +42,19 @@ class Rest:
     def __init__(self, logs: Sequence[TrialLog], idle: Sequence[Message]) -> None:
         at_start = [message for log in logs for message in log.between if message.sent == 0]
         self._by_request: dict[tuple[str, str], list[Message]] = defaultdict(list)
-        """Whichever role asks. The same periodic task often runs in several, and only one gets its turn."""
+        """The messages that the cluster sends by itself, by receiver and label, whichever role sends them.
+
+        The same periodic task often runs in several roles, and only one gets its turn.
+        """
         for message in (*at_start, *idle):
             if message.asker != CLIENTS:
                 self._by_request[message.asked, message.label].append(message)
         self._polls = {message.kind for message in idle}
         in_trials = [message for log in logs for record in log.trials for message in record.messages]
         self.workers = unasked_roles([*in_trials, *idle]) & {message.asker for message in idle}
-        """The roles that fetch their work. No operation is seen to wait for their requests."""
+        """The roles that poll for work. No operation is taken to wait for their requests."""
         self.services = {message.asker for message in in_trials}
-        """The roles that ask others. A request to one of them changes no data by itself."""
+        """The roles that send requests to others. A request to such a role changes no data by itself."""
 
     def has(self, message: Message) -> bool:
         """Return whether the cluster has sent this request by itself."""

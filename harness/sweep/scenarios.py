@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from .survey import Way
 
 MOST_CALLS_LISTED = 2
-"""More calls of one operation in a row are counted in a title."""
+"""A scenario's title lists up to this many calls of one operation in a row. More become "3 times post"."""
 
 
 @dataclass(eq=False)
@@ -44,7 +44,11 @@ class Scenario:
 
     @property
     def writes(self) -> bool:
-        """Whether any request of the operation may change data, apart from the client's own request."""
+        """Whether any request of the operation may change data.
+
+        The client's request to a service that sends requests of its own doesn't count. One that the client
+        sends directly to a database does.
+        """
         services = {step.point.asker for step in self.steps}
         return any(
             step.expected.may_write and (step.point.asker != CLIENTS or step.point.asked not in services)

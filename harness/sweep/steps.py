@@ -20,19 +20,19 @@ class Observed:
     """What a run recorded about one try of a fault at a step."""
 
     is_reached: bool
-    """Whether its faults struck its step. Only then can it pass."""
+    """Whether the experiment's faults hit the intended step. Only then can it pass."""
     has_struck: bool = False
-    """Whether they struck anything. That is enough to be the cause of a violation."""
+    """Whether its faults were injected at all, even at another step. That is enough to cause a violation."""
     struck_reply: str | None = None
     is_tentative: bool = False
     """Whether its pass may be due to timing or to earlier experiments, so a second try has to confirm it."""
     worker: str | None = None
     """The node that was struck, if it is one of several that fetch their work. No trial can choose it."""
     is_turned_away: bool = False
-    """Whether its rival stopped short of what it usually sends, and so may not have raced."""
+    """Whether the competing operation did not send all its usual requests, and so may not have raced."""
     rival_failed: bool = False
     began: float = 0.0
-    """Seconds into the run."""
+    """When the experiment began, in seconds of the run."""
     unjudged: str = ""
     passed: bool = False
     """Whether the run was checked right after it, and was valid."""

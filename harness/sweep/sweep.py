@@ -37,9 +37,12 @@ SHORT_BATCH = 12
 ATTEMPTS = 3
 """How often an experiment may stay undecided, or strike nothing. No later pass cancels a violation."""
 MAX_MISSES = 6
-"""How often it may miss its step in all. To strike a timer's message instead is chance."""
+"""How often an experiment's fault may miss its step. It may hit a periodic task's message by chance."""
 MAX_TRIES_FOR_ANOTHER_WORKER = 6
-"""Workers may differ, as during a release, so two are struck. But a standby never takes any work."""
+"""The most tries of an experiment to hit a second worker.
+
+Workers may differ, as during a release, so two are tested. But a standby never takes any work.
+"""
 
 
 @dataclass(frozen=True, kw_only=True)
@@ -80,7 +83,10 @@ class Sweep:
         self._queued: deque[list[Experiment]] = deque()
         """Batches that have to run exactly as they are, to narrow down a shared run that failed."""
         self._other_ways: dict[Experiment, list[Experiment]] = {}
-        """Other first faults that lead to the step of a second fault, in case its own doesn't do so again."""
+        """For an experiment with two faults, fallbacks with another first fault that leads to the same step.
+
+        They are tried if its own first fault doesn't lead there again.
+        """
         self._load: int | None = None
         """The seed of the run with the plain load."""
         for name in grid.baselines:

@@ -27,11 +27,18 @@ REST_SECONDS = 2.5
 MIN_QUIET_SECONDS = 0.25
 """Work in the background is over after this much silence, or after two of the cluster's polls."""
 STRETCHES = (1.0, 1.35, 1.1, 1.0, 1.2)
-"""Waits of one length would keep in step with a periodic task, whose messages would then seem to be steps."""
+"""Factors by which the lengths of successive waits are varied.
+
+Equal waits could keep in step with a periodic task, whose messages would then seem to be caused by the
+operation.
+"""
 BACKGROUND_SECONDS = 2 * REST_SECONDS
 """How long a worker may take to begin with what an operation has left for it."""
 JOB_SECONDS = 12.0
-"""A job that takes longer to recover is left to the drain, which has the workload's patience."""
+"""The seconds for which a trial waits for its job.
+
+A later job is left to the end of the run, which waits for the workload's `patience`.
+"""
 FILLER_AFTER_SECONDS, FILLER_SECONDS = 4.0, 1.0
 FIRST_FILLER, FILLER_THREAD = 100_001, 1
 

@@ -31,7 +31,10 @@ if TYPE_CHECKING:
     Lines = Sequence[Mapping[str, Any]]
 
 CHECK_SECONDS = 5.0
-"""Every message of the cluster waits meanwhile. A check that takes longer is left to the end of the run."""
+"""The time limit for the check after a trial, during which every message of the cluster waits.
+
+A check that takes longer is left to the end of the run.
+"""
 REHEARSAL_NS = 60 * SECOND
 
 

@@ -28,7 +28,7 @@ class OpenRequest:
     """The fault that waits for its reply."""
     has_whole_reply: bool = False
     is_counted: bool = False
-    """Whether its reply was an occurrence of the armed point. A reply may be reported several times."""
+    """Whether the reply was already counted towards the next fault. It may be reported several times."""
 
 
 @dataclass(eq=False)
@@ -39,11 +39,14 @@ class Connection:
     server: str
     link: RoleLink
     latest: OpenRequest | None = None
-    """A COMMIT names no key, and belongs to whoever the request before it does."""
+    """The connection's last request.
+
+    A COMMIT names no key, so it belongs to the same trial as that request.
+    """
     last_sent: int | None = None
     """When the client last sent anything."""
     open: deque[OpenRequest | None] = field(default_factory=deque)
-    """None stands for a request that only sets the connection up."""
+    """The unanswered requests, in order. None stands for a request that only sets the connection up."""
     _answered_last: OpenRequest | None = None
     _reader: ConnectionReader = field(default_factory=ConnectionReader)
 

@@ -52,7 +52,7 @@ if TYPE_CHECKING:
 
 ANSWERED = ("ok", "fail")
 OF_REPLY = (REPLY_HAS_DATA, REPLY_NAMES_KEY)
-"""A request that was stopped can't have these marks yet."""
+"""The marks that come from a reply, which a request that was held back can't have yet."""
 RETRY_SECONDS = 0.05
 MAX_RESULT_CHARACTERS = 200
 

@@ -52,7 +52,7 @@ class Message(Struct, kw_only=True, omit_defaults=True):
     faults_before: int = 0
     fault: FaultName | None = None
     released: int | None = None
-    """When it went on, if it was held."""
+    """When the message was let through, if a fault held it back."""
 
     @property
     def names_key(self) -> bool:
@@ -102,11 +102,11 @@ class RoleLink(Struct, kw_only=True, omit_defaults=True):
     set_ups: int = 0
     """How many of the requests only set a connection up. They are not recorded."""
     unrecorded: int = 0
-    """How many were left out, because the same had come hundreds of times just before."""
+    """How many requests were not recorded, because the same one had come hundreds of times just before."""
     pushed: int = 0
     """Messages of the server that answer no request."""
     unread: dict[str, int] = {}
-    """The bytes that no reader took, by what they seem to be."""
+    """The number of bytes that could not be parsed, by the protocol that they seem to be in."""
 
 
 class TrialRecord(Struct, kw_only=True, omit_defaults=True):
@@ -119,7 +119,7 @@ class TrialRecord(Struct, kw_only=True, omit_defaults=True):
     outcome: str = ""
     """How its operation ended: "ok", "fail" or "info"."""
     result: str = ""
-    """What that returned, or its error, as JSON without the key."""
+    """The operation's result or error, as JSON without the trial's key."""
     struck: int = 0
     """How many of its faults were reached."""
     messages: list[Message] = []
@@ -129,13 +129,13 @@ class TrialRecord(Struct, kw_only=True, omit_defaults=True):
     unjudged: str = ""
     """Why it proves nothing, although its faults struck."""
     was_bypassed: bool = False
-    """Whether the operation sent the same request and ended, while the struck one was still stopped."""
+    """Whether the operation sent the same request again and ended, while the first was still held back."""
     rival_waited: bool = False
-    """Whether the held message went on before the rival had ended, since that seemed to wait for it."""
+    """Whether the held message was released before the competing operation ended, which seemed blocked."""
     rival_outcome: str = ""
     """How the rival of a held message ended."""
     is_unfinished: bool = False
-    """Whether its job had not ended. The run then goes on to its drain."""
+    """Whether the trial's job did not end in time. The run then goes on to its final wait for all jobs."""
     passed: bool = False
     """Whether every property of the run was checked right after it, and held."""
     broken: list[str] = []

@@ -37,7 +37,7 @@ if TYPE_CHECKING:
     from .log import Message
 
 INHERITED: tuple[Mark, ...] = (REQUEST_NAMES_ID, REQUEST_IS_NEW)
-"""A COMMIT has no values, and gets these from its transaction."""
+"""The marks that a request inherits from the one before it in its transaction. A COMMIT has no values."""
 
 _SMALL_NUMBER = re.compile(rb"(?<![\w.])(?<!\d[:-])\d{1,9}(?![\w.]|[:-]\d)")
 """A number by itself. It is no part of a date, and too short for a Unix time."""
@@ -58,7 +58,10 @@ class Marker:
         """For each kind of request, the trial in which each number was first used."""
         self._digests: set[int] = set()
         self._new_digests: set[int] = set()
-        """Those first seen in the present trial. Its operation may send one request twice."""
+        """The digests first seen in the current trial.
+
+        They stay new, since its operation may repeat a request.
+        """
 
     def work_for(self, trial: int | None) -> None:
         """Start marking messages for this trial, or for no trial if it is None."""

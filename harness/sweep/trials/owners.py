@@ -15,7 +15,10 @@ from typing import Any
 
 NOBODY = -1
 MIN_KEY_DIGITS = 6
-"""A key is followed by its number, if that is long enough not to turn up by chance. A sweep's keys are."""
+"""A key is recognised in messages by its number, if that has at least this many digits.
+
+A shorter number could turn up by chance. A sweep's own keys are long enough.
+"""
 
 _ID = re.compile(rb"(?<![0-9a-f])[0-9a-f]{8}-?(?:[0-9a-f]{4}-?){3}[0-9a-f]{12}(?![0-9a-f])|(?<!\d)\d{13}-\d+")
 """A UUID, or the ID of an entry in a Redis stream."""

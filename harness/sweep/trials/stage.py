@@ -27,11 +27,14 @@ if TYPE_CHECKING:
     from .traffic import Stopped, Traffic
 
 TURN_NS = SECOND // 100
-"""Tapped messages don't end a poll, so this is how late a fault may strike."""
+"""The longest sleep of the event loop during trials, and so how late a fault may be injected.
+
+An intercepted message doesn't wake the loop.
+"""
 DOWN_SECONDS = 0.05
 KILL_SECONDS = 10.0
 FIRST_WORD_SECONDS = 15.0
-"""A worker has no port. It counts as started when it asks something, or else after this long."""
+"""The longest wait for a worker's first request. A worker has no port, so that shows that it has started."""
 
 
 class Stage:

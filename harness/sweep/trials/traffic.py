@@ -36,9 +36,9 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterator, Mapping, Sequence
 
 MAX_REPEATS = 500
-"""Of one request in one trial. A worker that polls without a pause would fill the record."""
+"""How often the same request is recorded in one trial. A worker that polls nonstop would fill the record."""
 UNFINISHED_NS = SECOND // 5
-"""Bytes that have not become a request after this long, with no fault, are not of the reader's protocol."""
+"""Bytes that have not become a request after this long, without a fault, count as an unknown protocol."""
 
 
 class Stopped(NamedTuple):
@@ -73,12 +73,15 @@ class Traffic:
         self._calling: int | None = None
         """The trial for which our clients work."""
         self._key: Any = None
-        """The present trial's key. One of plain words would otherwise stay in labels."""
+        """The current trial's key, to be masked in labels.
+
+        A key of plain words would otherwise stay in them.
+        """
         self._record: TrialRecord | None = None
         self._repeats: Counter[MessagePoint] = Counter()
         self._side: Side = "operation"
         self._sides_of: dict[Connection | str, set[Side]] = {}
-        """Which sides have used each node and connection."""
+        """For each node and connection, whether the trial's operation or its competitor has used it."""
         self._armed: list[MessageFault] = []
         """The faults of the present trial that have not struck, the next one first."""
         self._occurrences = 0

@@ -24,7 +24,10 @@ OF_A_LOAD = (
     "served-after-faults",
     "served-while-healthy",
 )
-"""Sanity checks that count on a steady load. Each trial sees to it that the system serves after its fault."""
+"""The sanity checks that need a steady load, which a run of trials doesn't have.
+
+Each trial itself checks that the system serves after its fault.
+"""
 
 
 def gates_for_trials(gates: Sequence[SanityCheck], plan: Plan, directory: RunDirectory) -> list[SanityCheck]:
@@ -64,6 +67,6 @@ def context_of_trials(plan: Plan, directory: RunDirectory) -> dict[str, Any]:
 
 
 def judge_trials(run: StoredRun, draft: Draft) -> None:
-    """Add to a sweep run's verdict the sanity check on its trials, and the record of the faulty trial."""
+    """Add to a sweep run's verdict the sanity check on its trials, and the trial that had a fault."""
     draft.gates = gates_for_trials(draft.gates, run.spec.plan, run.directory)
     draft.context |= context_of_trials(run.spec.plan, run.directory)

@@ -7,13 +7,13 @@ from abc import ABC, abstractmethod
 from typing import ClassVar, NamedTuple
 
 MAX_REQUEST_BYTES = 16 << 20
-"""A reader keeps a request until it is whole. A length beyond this is more likely a misread stream."""
+"""The longest request that is buffered. A greater length more likely means that the stream was misread."""
 
 NAMES_WITH_DIGITS = (
     r"oauth[12]|auth0|saml2|fido2|2fa|x509|sha(?:1|256|512)|md5|crc32|base(?:32|64)|utf(?:8|16)|ipv[46]|http[23]"
     r"|i18n|l10n|k8s|ec2|s3|b2[bc]|p2p|e2e|mp[34]|web3|v\d"
 )
-"""Well-known words whose digits are no value."""
+"""Well-known names, such as `sha256`, whose digits must not be taken for a variable value."""
 
 _NAME_PART = re.compile(r"[^/:{}|]+")
 _NAME_WITH_DIGITS = re.compile(rf"(?<![^\W_])(?:{NAMES_WITH_DIGITS})(?![^\W_])", re.IGNORECASE)
@@ -62,7 +62,7 @@ class Reply(NamedTuple):
     """Whether it proves that the request had no effect, as `UPDATE 0` does."""
     values: bytes = b""
     body: bytes | None = None
-    """What its shape is taken from, if not from `values`."""
+    """The content from which the hash of the reply's form is computed, or None to use `values`."""
     is_whole: bool = True
     """False while its body is still to come. `Protocol.late_reply` then has the rest."""
 

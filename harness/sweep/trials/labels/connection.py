@@ -14,7 +14,7 @@ from .sql import first_table
 PROTOCOLS: tuple[type[Protocol], ...] = (PostgreSQL, Redis, Http1)
 RECOGNISED_BYTES = 8
 MAX_LABEL_CHARACTERS = 400
-"""An ORM lists every column. Beyond this length a label keeps its two ends, its table, and a digest."""
+"""A longer label is cut down to its two ends, its table and a digest. An ORM lists every column."""
 
 
 class ConnectionReader:
@@ -33,7 +33,7 @@ class ConnectionReader:
         self._unanswered: deque[list[LabelledRequest]] = deque()
         self._queued: list[LabelledRequest] = []
         self._replies: list[Reply] = []
-        """Those to the first pieces of `_unanswered`."""
+        """The replies that have come so far to the first requests in `_unanswered`."""
 
     @property
     def pushed(self) -> int:

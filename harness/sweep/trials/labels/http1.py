@@ -19,14 +19,14 @@ from .base import ANYTHING, LabelledRequest, Protocol, Reply, UnreadableError, w
 from .shapes import MAX_BYTES
 
 SAFE_METHODS = (b"GET", b"HEAD", b"OPTIONS")
-"""They only read (RFC 9110, section 9.2.1)."""
+"""The HTTP methods that only read (RFC 9110, section 9.2.1)."""
 LONGEST_EMPTY_BODY = len(b"null\n")
 MAX_HEAD_BYTES = 1 << 20
 MALFORMED = "malformed HTTP/1"
 
 _METHOD = re.compile(rb"(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS) ")
 _AUTHORITY = re.compile(rb"^\w+://[^/]*")
-"""A request to a proxy names the host, and may name a user and a password."""
+"""Matches the scheme and host in a request to a proxy, which may include a user and a password."""
 
 
 @dataclass

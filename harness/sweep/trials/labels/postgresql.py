@@ -45,7 +45,10 @@ _COMMAND_TAG = re.compile(rb"[A-Z ]{1,30}[\d ]{0,20}")
 _CONDITIONAL_WRITE = re.compile(
     r"(?:UPDATE|DELETE|INSERT\b[^;]*\b(?:ON CONFLICT|WHERE|FROM))\b[^;]*", re.IGNORECASE
 )
-"""A write that may match no row. If any other INSERT reports none, a trigger has put the row elsewhere."""
+"""Matches a write that may change nothing because no row meets its condition.
+
+If any other INSERT reports no row, a trigger has put the row elsewhere.
+"""
 _BEGIN = re.compile(r"(?:BEGIN|START TRANSACTION)\b.*", re.IGNORECASE)
 _COMMIT = re.compile(r"(?:COMMIT|END)(?: WORK| TRANSACTION)?", re.IGNORECASE)
 _ROLLBACK = re.compile(r"(?:ROLLBACK|ABORT)(?: WORK| TRANSACTION)?", re.IGNORECASE)
@@ -84,7 +87,7 @@ class PostgreSQL(Protocol):
         self._from_server = bytearray()
         self._has_started = self._is_replicating = False
         self._single_bytes = 0
-        """The server answers each request for encryption with one byte."""
+        """How many one-byte answers the server still owes, one for each request for encryption."""
         self._statements: dict[bytes, LabelledRequest] = {}
         self._portals: dict[bytes, LabelledRequest] = {}
         self._awaited: deque[_Awaited] = deque()

@@ -38,7 +38,7 @@ HANDSHAKE = frozenset(
 )
 """Commands that set a connection up. They are no steps, and some carry passwords."""
 SCRIPTS = ("EVAL", "FCALL")
-"""Commands that begin so take a script, the number of its keys, and then the keys."""
+"""The prefixes of the commands whose arguments are a script, the number of its keys, and the keys."""
 DIGEST_CHARACTERS = 6
 SECONDS_OF_UNIT = {b"EX": 1.0, b"PX": 0.001}
 
@@ -55,7 +55,7 @@ NO_EFFECT_IF_EMPTY = re.compile(
 )
 """Commands that have changed nothing if their reply is nil, empty or 0."""
 STREAMS = ("MONITOR", "PSYNC", "SYNC")
-"""After these the server only pushes, and a replica only acknowledges."""
+"""The commands after which the server only pushes data, and a replica only acknowledges it."""
 PUBLISHED = (b"message", b"pmessage", b"smessage")
 
 _COMMAND = re.compile(rb"[A-Za-z][\w.]{0,31}")

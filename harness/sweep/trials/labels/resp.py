@@ -9,9 +9,9 @@ from .base import MAX_REQUEST_BYTES, UnreadableError
 
 ARRAY, PUSH, ERROR, INTEGER, NULL, ATTRIBUTES = b"*", b">", b"-", b":", b"_", b"|"
 STRINGS = b"$=!"
-"""Their first line has their length."""
+"""The type bytes of the RESP strings whose first line gives their length."""
 LINES = b"+-:_#,("
-"""They are a single line."""
+"""The type bytes of the RESP values that are a single line."""
 ELEMENTS_PER_ENTRY = {ARRAY: 1, PUSH: 1, b"~": 1, b"%": 2, ATTRIBUTES: 2}
 END = b"\r\n"
 MAX_LINE_BYTES = 1 << 16

@@ -11,7 +11,10 @@ from zlib import crc32
 
 MAX_BYTES = 1 << 16
 DIGEST_MASK = 0xFFFF
-"""A digest is stored. One this short doesn't give a reply away to someone who tries all words."""
+"""Cuts a reply's digest to 16 bits.
+
+Digests are stored, and one this short doesn't reveal the reply to someone who tries all words.
+"""
 
 _TOKEN = re.compile(r"[\w+/=.:-]+")
 _KEPT_TOKEN = re.compile(r"(?![a-fA-F]{6})(?:[A-Z]?[a-z]{1,12}|[A-Z]{1,12})|0|-1|:")

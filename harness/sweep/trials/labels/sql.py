@@ -32,11 +32,14 @@ _ESCAPED = r"'(?>(?:[^'\\]|\\.|''|'[^\S\n]*\n\s*')*)'"
 _STANDARD = r"'(?>(?:[^']|''|'[^\S\n]*\n\s*')*)'"
 _STANDARD_TOKEN = re.compile(_GRAMMAR.format(escaped=_ESCAPED, string=_STANDARD), re.VERBOSE | re.DOTALL)
 _OLD_TOKEN = re.compile(_GRAMMAR.format(escaped=_ESCAPED, string=_ESCAPED), re.VERBOSE | re.DOTALL)
-"""With `standard_conforming_strings = off`, a backslash escapes in every string."""
+"""Matches a token under `standard_conforming_strings = off`, where a backslash escapes in every string."""
 _COMMENT_EDGE = re.compile(r"/\*|\*/")
 
 _PLAIN_NAME = re.compile(r'[\w$]+|"[\w$]+"')
-"""A quoted name with other characters, such as an e-mail address, is taken for a value."""
+"""Matches a name that is kept in a label.
+
+Any other, such as a quoted e-mail address, is taken for a value.
+"""
 _WORD_WITH_DIGITS = re.compile(r"(?<![^\W_])[^\W\d_]*+\d[^\W_]*")
 _KEPT_WORD = re.compile(rf"{NAMES_WITH_DIGITS}|[^\W\d_]+\d[^\W\d_]*", re.IGNORECASE)
 _GENERATED_NAME = re.compile(
@@ -45,12 +48,15 @@ _GENERATED_NAME = re.compile(
         | (?:FETCH|MOVE)\ [^;]*?\b(?:FROM|IN) )\ ) (?!ALL\b) (?:"[^"]*"|[\w$?]+)""",
     re.IGNORECASE | re.VERBOSE,
 )
-"""Drivers number their savepoints, cursors and prepared statements, some in hexadecimal."""
+"""Matches the name of a savepoint, cursor or prepared statement.
+
+Drivers number those, some in hexadecimal.
+"""
 _SETTING = re.compile(
     r"((?:^|; )SET (?:LOCAL |SESSION )?(?:ROLE |(?:SESSION )?AUTHORIZATION |[\w.\"?]+(?: TO | ?= ?)))[^;]*",
     re.IGNORECASE,
 )
-"""The value of a setting needs no quotes."""
+"""Matches the value in a SET statement, which can't be recognised by quotes because it needs none."""
 _LIST_OF_VALUES = re.compile(r"\?(?: ?, ?\?)+")
 
 _TABLE = re.compile(
